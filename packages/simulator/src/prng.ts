@@ -54,7 +54,8 @@ export class Prng implements Random {
 
   /** Spread evenly over the orders of magnitude between `min` and `max`, both above 0. */
   logUniform(min: number, max: number): number {
-    return min * (max / min) ** this.next();
+    // Not `**`, whose last digit differs between versions of Node.js, and with it the whole run.
+    return min * Math.exp(Math.log(max / min) * this.next());
   }
 
   /** An exponentially distributed number with this mean. */
