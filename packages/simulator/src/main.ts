@@ -24,6 +24,7 @@ Usage: npm run simulate -- [options]
   --events LINES   of one seed or plan: how many of its newest events to show
   --jobs N         seeds at a time (2)
   --brief          tell a failure in one line, without looking for a smaller plan
+  --keep-going     the same, and go on with the other seeds
 
 A run of many seeds runs the first of them again: the same seed must be the same run.
 Exit codes: 0  every promise held
@@ -46,6 +47,7 @@ async function main(): Promise<number> {
       jobs: { type: "string", default: "2" },
       events: { type: "string" },
       brief: { type: "boolean", default: false },
+      "keep-going": { type: "boolean", default: false },
       worker: { type: "boolean", default: false },
       help: { type: "boolean", default: false },
     },
@@ -66,24 +68,25 @@ async function main(): Promise<number> {
   if (values.seed !== undefined)
     return await single(drawPlan(count("--seed", values.seed)), events);
   const jobs = Math.max(1, count("--jobs", values.jobs));
-  const { brief } = values;
+  const { brief, "keep-going": keepsGoing } = values;
+  const manner = { jobs, brief, keepsGoing };
   if (values.fresh !== undefined) {
     const first = values.change === undefined ? freshSeed() : seedOfChange(values.change);
     const last = first + count("--fresh", values.fresh) - 1;
     console.log(`fresh seeds: npm run simulate -- --seeds ${first}..${last}`);
     const goesOn = (seed: number) => seed <= last;
-    return await many({ first, jobs, brief, goesOn, total: last - first + 1 });
+    return await many({ ...manner, first, goesOn, total: last - first + 1 });
   }
   if (values.minutes !== undefined) {
     const first = freshSeed();
     const endMs = performance.now() + Number(values.minutes) * 60_000;
     const goesOn = () => performance.now() < endMs;
-    return await many({ first, jobs, brief, goesOn, total: undefined });
+    return await many({ ...manner, first, goesOn, total: undefined });
   }
   const [from, to] = (values.seeds ?? "1..200").split("..").map((text) => count("--seeds", text));
   const last = to ?? from!;
   const goesOn = (seed: number) => seed <= last;
-  return await many({ first: from!, jobs, brief, goesOn, total: last - from! + 1 });
+  return await many({ ...manner, first: from!, goesOn, total: last - from! + 1 });
 }
 
 /** Runs that begin in different seconds share no seeds. */
@@ -118,17 +121,18 @@ interface Range {
   readonly first: number;
   readonly jobs: number;
   readonly brief: boolean;
+  /** Whether a failure leaves the other seeds running. */
+  readonly keepsGoing: boolean;
   readonly goesOn: (seed: number) => boolean;
   readonly total: number | undefined;
 }
 
-async function many({ first, jobs, brief, goesOn, total }: Range): Promise<number> {
-  const progress = new Progress(total);
-  const { coverage, failed, outcomes, again } = await campaign(first, goesOn, jobs, progress);
+async function many(range: Range): Promise<number> {
+  const progress = new Progress(range.total);
+  const { coverage, failed, outcomes, again } = await campaign(range, progress);
   progress.end();
   if (failed !== undefined) {
-    const { violation } = failed;
-    if (brief) console.log(`seed ${failed.seed} breaks ${violation?.rule}: ${violation?.message}`);
+    if (range.brief) console.log(failureLine(failed));
     else await explain(failed);
     return 1;
   }
@@ -138,22 +142,25 @@ async function many({ first, jobs, brief, goesOn, total }: Range): Promise<numbe
   console.log(["rare branches reached:", ...names].join("\n"));
   const problems = [neverReached(coverage, progress.seeds), notTheSame(outcomes, again)];
   for (const problem of problems) if (problem !== undefined) console.log(problem);
-  return problems.every((problem) => problem === undefined) ? 0 : 1;
+  return progress.failures === 0 && problems.every((problem) => problem === undefined) ? 0 : 1;
+}
+
+function failureLine({ seed, violation }: SeedOutcome): string {
+  return `seed ${seed} breaks ${violation?.rule}: ${violation?.message}`;
 }
 
 interface CampaignResult {
   readonly coverage: Coverage;
+  /** The seed that ended the campaign early. */
   readonly failed: SeedOutcome | undefined;
   /** Of the seeds that were run again, and what came of them then. */
   readonly outcomes: readonly SeedOutcome[];
   readonly again: readonly SeedOutcome[];
 }
 
-/** Runs seeds from `first` on, up to the first failure, and at last the first of them again. */
+/** Runs seeds from `first` on, and at last the first of them again. */
 async function campaign(
-  first: number,
-  goesOn: (seed: number) => boolean,
-  jobs: number,
+  { first, goesOn, jobs, keepsGoing }: Range,
   progress: Progress,
 ): Promise<CampaignResult> {
   let seed = first;
@@ -181,6 +188,10 @@ async function campaign(
       coverage.merge(new Map(outcome.coverage));
       progress.add(outcome);
       if (outcome.violation === undefined) return;
+      if (keepsGoing) {
+        console.log(failureLine(outcome));
+        return;
+      }
       failed ??= outcome;
       stop.abort();
     },
@@ -208,11 +219,11 @@ async function explain({ seed, violation }: SeedOutcome): Promise<void> {
 /** One line that says how fast it goes and how far it is. */
 class Progress {
   seeds = 0;
+  failures = 0;
   readonly #total: number | undefined;
   readonly #startedMs = performance.now();
   #simulatedMs = 0;
   #operations = 0;
-  #failures = 0;
   #shownMs = 0;
 
   constructor(total: number | undefined) {
@@ -223,7 +234,7 @@ class Progress {
     this.seeds += 1;
     this.#simulatedMs += outcome.simulatedMs;
     this.#operations += outcome.operations;
-    if (outcome.violation !== undefined) this.#failures += 1;
+    if (outcome.violation !== undefined) this.failures += 1;
     const { isTTY } = process.stderr;
     if (performance.now() - this.#shownMs < (isTTY ? 500 : 30_000)) return;
     this.#shownMs = performance.now();
@@ -242,7 +253,7 @@ class Progress {
     return (
       `${this.seeds}${of} seeds in ${seconds.toFixed(0)} s, ` +
       `${(this.seeds / seconds).toFixed(1)} seeds/s, ${hours.toFixed(2)} h simulated, ` +
-      `${this.#operations} answers, ${this.#failures} failures`
+      `${this.#operations} answers, ${this.failures} failures`
     );
   }
 }
