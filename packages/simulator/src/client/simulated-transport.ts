@@ -24,6 +24,8 @@ export interface SimulatedTransportSetup {
   /** A node whose links the client shares, as a program on the same machine; 0 for none. */
   readonly place: number;
   readonly random: Prng;
+  /** The cluster that the client means. @defaultValue the one under test */
+  readonly clusterId?: string;
 }
 
 /** Of the clients, as many use sessions; the others make a call for each operation. */
@@ -55,9 +57,10 @@ export class SimulatedTransport extends NodeConnections {
       clock: new WorldClock(world),
       random,
     };
+    const { clusterId = cluster.plan.addressesMove === true ? CLUSTER_ID : undefined } = setup;
     super(
       { ...CONNECT_DEFAULTS, session: random.chance(sessionChance) },
-      withinCluster(ports, cluster.plan.addressesMove === true ? CLUSTER_ID : undefined),
+      withinCluster(ports, clusterId),
     );
     this.#last = last;
     this.#setup = setup;

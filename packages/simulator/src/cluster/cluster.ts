@@ -41,7 +41,7 @@ import { ANY_NODE, addressOf } from "./node-outside.js";
 import type { CreateMachine, SimulatedNodeSetup } from "./node-setup.js";
 import { ObservedStore } from "./observed-store.js";
 import { SimulatedNode } from "./simulated-node.js";
-import { strangerOf } from "./stranger.js";
+import { strangerOf, takesNothingOfStrangers } from "./stranger.js";
 
 /** Machines with copies have numbers from here on, and those of other clusters. */
 const twinsFrom = 1_000;
@@ -115,6 +115,7 @@ export class Cluster<P extends ClusterPlan = Plan> {
       nothingUnsyncedIsTold(),
       this.oneDirectory,
       quorumKept(plan.raft.electionTimeoutMs),
+      takesNothingOfStrangers(),
       this.appliedOnce,
       this.equalStores,
     ]);

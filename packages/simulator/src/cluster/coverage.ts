@@ -144,6 +144,7 @@ const coverageNames = [
   "silent voter gave way to a learner",
   "majority of the directories lost",
   "address led to another cluster",
+  "client of another cluster answered",
   "member moved",
   "new address recorded",
   "another node called by mistake",

@@ -1,6 +1,7 @@
 import { assertNever } from "@d-engine/core";
 import type { Cluster } from "../cluster/cluster.js";
 import type { SimulatedNode } from "../cluster/simulated-node.js";
+import { runStrangerClient } from "../workload/stranger-client.js";
 import { Ambushes, ambushAtElection, ambushOf } from "./ambushes.js";
 import { MemberChanger } from "./change-members.js";
 import { VolumeCopier } from "./copy-volumes.js";
@@ -179,6 +180,9 @@ export class FaultInjector {
     if (fault.kind === "stranger") {
       this.#crash(node, "process", fault.durationMs);
       const stranger = this.#cluster.addStranger(node);
+      runStrangerClient(this.#cluster, stranger).catch((error: unknown) => {
+        this.#cluster.witness.report("client", String(error));
+      });
       this.#later(fault.durationMs, () => stranger.crash("process"));
       return;
     }

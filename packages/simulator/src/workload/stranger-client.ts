@@ -1,0 +1,41 @@
+import { connectLazilyOver } from "@d-engine/client";
+import { isEngineError } from "@d-engine/core";
+import { SimulatedTransport } from "../client/simulated-transport.js";
+import type { Cluster } from "../cluster/cluster.js";
+import type { SimulatedNode } from "../cluster/simulated-node.js";
+import { STRANGER_CLUSTER_ID, STRANGER_VALUE } from "../cluster/stranger.js";
+import type { ClusterPlan } from "../swarm/plan.js";
+import { WorldClock } from "../world/world-clock.js";
+
+/** Writes that are made after the stranger has gone, when its address leads to the cluster under test again. */
+const lateWrites = 2;
+
+/**
+ * A client of another cluster on the same network. It writes to that cluster's node, and its list of endpoints also
+ * has a wrong one, where a node of the cluster under test listens.
+ */
+export async function runStrangerClient(
+  cluster: Cluster<ClusterPlan>,
+  stranger: SimulatedNode,
+): Promise<void> {
+  const { world, coverage, plan, nodes } = cluster;
+  const name = `${STRANGER_VALUE} ${stranger.id}`;
+  const random = cluster.random.split(name);
+  const clusterId = STRANGER_CLUSTER_ID;
+  const transport = new SimulatedTransport({ cluster, name, place: 0, random, clusterId });
+  const endpoints = random.shuffle([...new Set([stranger.address, random.pick(nodes).address])]);
+  const timeoutMs = plan.raft.electionTimeoutMs;
+  const ports = { transport, clock: new WorldClock(world), random };
+  const client = connectLazilyOver(ports, endpoints, { timeoutMs });
+  for (let write = 1, late = 0; late < lateWrites; write++) {
+    if (stranger.process === undefined) late += 1;
+    try {
+      await client.put("stranger", `${name}.${write}`);
+      coverage.add("client of another cluster answered");
+    } catch (error) {
+      if (!isEngineError(error)) throw error;
+    }
+    await world.sleep(timeoutMs / 2);
+  }
+  await client.close();
+}
