@@ -75,8 +75,8 @@ const lookEveryMs = 5;
 export class Founding implements TakingPart {
   /** Told of a directory that nothing speaks against and that is not recorded. */
   onUnknown: ((peer: Introduction) => void) | undefined;
-  /** Told of a member that has shown its recorded directory, and the newest start of that. */
-  onKnown: ((peer: Introduction) => void) | undefined;
+  /** Told of a member that has shown the newest start of its directory, whether that is recorded yet or not. */
+  onMember: ((peer: Introduction) => void) | undefined;
   readonly #setup: FoundingSetup;
   readonly #others: readonly Member[];
   readonly #logged = new LoggedMembers();
@@ -207,9 +207,9 @@ export class Founding implements TakingPart {
       const { starts } = this.#setup;
       const start = starts.judge(from, true);
       if (start.kind === "outdated") return { standing: "outdated", reason: start.reason };
-      if (start.kind === "current" && known(from.nodeId) !== undefined) {
-        starts.met(from);
-        this.onKnown?.(from);
+      if (start.kind === "current") {
+        if (known(from.nodeId) !== undefined) starts.met(from);
+        this.onMember?.(from);
       }
       return { standing: known(from.nodeId) === undefined ? "unknown" : "known", reason: "" };
     }
@@ -348,7 +348,7 @@ export class Founding implements TakingPart {
     );
     return (
       "this node is empty and waits, as a cluster is founded when all of its first members have said " +
-      `that they are new; ${reasons.join("; ")}. Start what is missing, or ${wayOut}` +
+      `that they are new; ${reasons.join("; ")}. Start what is missing, or ${wayOut}. ${onlyIfNew}` +
       (this.#hasMetStrangers ? `. ${correctedSince}` : "")
     );
   }
@@ -361,6 +361,9 @@ export class Founding implements TakingPart {
 }
 
 const wayOut = "list the members that are gone for good in found_without";
+const onlyIfNew =
+  "Use found_without only if this cluster has never had data: otherwise it founds a second, empty cluster. " +
+  "If the cluster runs on other machines by now, delete this empty data directory and start with join instead";
 const correctedSince =
   "If initial_cluster or cluster_token were corrected since this node was first started, delete its data " +
   "directory, which is empty, as they count when it is made";

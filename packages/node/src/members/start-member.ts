@@ -100,8 +100,9 @@ export async function startMember<Result, Way extends PeerWay>(
   directories.onAdded = (id) => peers.reconnect?.(id);
   const founding = foundingOf(setup, stateMachine, starts);
   const search = searchOf(setup, { directory: stateMachine, starts, founding, peers });
+  const { place } = setup;
   const announcedPlaces: AnnouncedPlaces = {
-    announced: (id) => (id === nodeId ? setup.place : peers.admission.placeOf(id)),
+    announced: (id) => (id === nodeId ? place : peers.admission.placeOf(id)),
     isReachedAt: (id, address) => peers.isReachedAt?.(id, address) ?? true,
   };
   const driver = await Driver.start({
@@ -150,7 +151,7 @@ export async function startMember<Result, Way extends PeerWay>(
   onContact = (peer) => instances.contact(peer);
   if (founding !== undefined) {
     founding.onUnknown = (peer) => instances.contact(peer);
-    founding.onKnown = ({ nodeId: id, address }) => {
+    founding.onMember = ({ nodeId: id, address }) => {
       if (address !== undefined) peers.relocate?.(id, address);
     };
   }
