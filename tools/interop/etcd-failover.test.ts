@@ -33,7 +33,7 @@ it("applies each write of etcd's clients once, whichever member passes it to whi
   const writers = nodes.flatMap((node, at) =>
     Array.from({ length: writersAtEach }, (_, nr) => write(node, `${at}.${nr}`)),
   );
-  await setTimeout(1_000);
+  await expect.poll(() => acknowledged.size, { timeout: 30_000 }).toBeGreaterThan(300);
   await cluster.killLeader();
   const before = acknowledged.size;
   await expect.poll(() => acknowledged.size, { timeout: 30_000 }).toBeGreaterThan(before + 100);
