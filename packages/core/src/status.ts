@@ -89,13 +89,17 @@ function spareVotersOf({ id, nowMs, voters, options }: RaftState, leader: Leader
 }
 
 function peerStatuses(node: RaftState, progress: ReadonlyMap<NodeId, Progress>): PeerStatus[] {
-  return [...progress].map(([id, peer]) => ({
-    id,
-    state: peer.state,
-    matchIndex: peer.matchIndex,
-    nextIndex: peer.nextIndex,
-    inflightMessages: peer.inflight.count,
-    inflightBytes: peer.inflight.bytes,
-    silentMs: node.nowMs - peer.heardMs,
-  }));
+  const statuses: PeerStatus[] = [];
+  for (const [id, peer] of progress) {
+    statuses.push({
+      id,
+      state: peer.state,
+      matchIndex: peer.matchIndex,
+      nextIndex: peer.nextIndex,
+      inflightMessages: peer.inflight.count,
+      inflightBytes: peer.inflight.bytes,
+      silentMs: node.nowMs - peer.heardMs,
+    });
+  }
+  return statuses;
 }

@@ -15,7 +15,14 @@ export function majorityOf(count: number): number {
 export function majorityValue(voters: readonly NodeId[], reached: (id: NodeId) => number): number {
   if (voters.length === 0) return Number.POSITIVE_INFINITY;
   if (voters.length === 1) return reached(voters[0]!);
-  const values = voters.map(reached).sort((a, b) => b - a);
+  // Sorted by insertion, the greatest first: for so few, `sort` takes several times as long.
+  const values: number[] = [];
+  for (const voter of voters) {
+    const value = reached(voter);
+    let at = values.length;
+    for (; at > 0 && values[at - 1]! < value; at--) values[at] = values[at - 1]!;
+    values[at] = value;
+  }
   return values[majorityOf(voters.length) - 1]!;
 }
 

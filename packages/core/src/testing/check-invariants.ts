@@ -57,14 +57,15 @@ function isMember({ members, outgoingVoters }: MembershipConfiguration, id: Node
   return members.some((member) => member.id === id) || outgoingVoters?.includes(id) === true;
 }
 
+function checkNotBack(id: NodeId, field: string, before: number, now: number): void {
+  invariant(now >= before, () => `I6: ${field} of node ${id} goes back from ${before} to ${now}`);
+}
+
 function checkProgress(status: RaftStatus, previous: RaftStatus): void {
   const { id, term } = status;
-  for (const field of ["term", "commitIndex", "appliedIndex"] as const) {
-    invariant(
-      status[field] >= previous[field],
-      () => `I6: ${field} of node ${id} goes back from ${previous[field]} to ${status[field]}`,
-    );
-  }
+  checkNotBack(id, "term", previous.term, term);
+  checkNotBack(id, "commitIndex", previous.commitIndex, status.commitIndex);
+  checkNotBack(id, "appliedIndex", previous.appliedIndex, status.appliedIndex);
   if (term !== previous.term) return;
   invariant(
     previous.votedFor === undefined || status.votedFor === previous.votedFor,

@@ -5,6 +5,7 @@ import {
   type Effects,
   type Entry,
   type Envelope,
+  type Input,
   type InputEvent,
   isEngineError,
   type LogIndex,
@@ -194,7 +195,7 @@ export class CoreLoop<Result> {
   #step(event: InputEvent): void {
     const { node, clock, reachable, silence, counters, events, lease } = this.#setup;
     counters.steps += 1;
-    const effects = node.step({ ...event, nowMs: clock.nowMs() });
+    const effects = node.step(inputOf(event, clock.nowMs()));
     // Before a follower hears of a commit, or of leadership that it may take.
     lease?.stepped(node);
     this.#perform(effects, event.kind === "propose");
@@ -297,5 +298,21 @@ export class CoreLoop<Result> {
     if (this.#stopped) return;
     this.stop();
     this.#setup.events.failed(error instanceof Error ? error : new Error(String(error)));
+  }
+}
+
+/** The frequent kinds are spelled out: V8 takes longer to spread objects of many shapes than the core takes for them. */
+function inputOf(event: InputEvent, nowMs: number): Input {
+  switch (event.kind) {
+    case "tick":
+      return { kind: "tick", nowMs };
+    case "receive":
+      return { kind: "receive", nowMs, from: event.from, message: event.message };
+    case "persisted":
+      return { kind: "persisted", nowMs, batch: event.batch };
+    case "applied":
+      return { kind: "applied", nowMs, upTo: event.upTo };
+    default:
+      return { nowMs, ...event };
   }
 }

@@ -258,7 +258,8 @@ export class Driver<Result> {
   status(): RaftStatus {
     const { places, node } = this.#parts;
     const status = node.status();
-    return { ...status, configuration: places.shown(status.configuration) };
+    const configuration = places.shown(status.configuration);
+    return configuration === status.configuration ? status : { ...status, configuration };
   }
 
   /** On a leader, the learners that could vote at once, the best choice first. */

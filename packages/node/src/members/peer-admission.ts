@@ -66,6 +66,8 @@ export class PeerAdmission {
   readonly #lastRefusal = new Map<NodeId, string>();
   /** What each peer said of itself at its last contact. */
   readonly #peers = new Map<NodeId, PeerIdentity>();
+  /** Kept ready, as every status of the node asks for all of them. */
+  readonly #places = new Map<NodeId, Place | undefined>();
 
   constructor(options: PeerAdmissionOptions) {
     const { identity, secret } = options;
@@ -94,8 +96,7 @@ export class PeerAdmission {
 
   /** Where the peer is, as it announced at its last contact, if it did. */
   placeOf(peer: NodeId): Place | undefined {
-    const { address, zone = "" } = this.#peers.get(peer) ?? {};
-    return address === undefined ? undefined : { address, zone };
+    return this.#places.get(peer);
   }
 
   /** Looks at who calls. */
@@ -177,6 +178,8 @@ export class PeerAdmission {
   #met(peer: PeerIdentity): Admission {
     this.#lastRefusal.delete(peer.nodeId);
     this.#peers.set(peer.nodeId, peer);
+    const { address, zone = "" } = peer;
+    this.#places.set(peer.nodeId, address === undefined ? undefined : { address, zone });
     this.#options.starts?.met(peer);
     this.#options.onContact(peer);
     return { peer };

@@ -46,7 +46,9 @@ export class MirrorLog {
   take({ hardState, reset, entries }: Pick<LogWrite, "hardState" | "reset" | "entries">): void {
     if (reset !== undefined) this.restart(reset);
     const first = entries[0];
-    if (first !== undefined) this.entries.length = first.index - this.base.index - 1;
+    if (first !== undefined && first.index !== this.lastIndex + 1) {
+      this.entries.length = first.index - this.base.index - 1;
+    }
     for (const entry of entries) this.entries.push(mirrorEntry(entry));
     this.hardState = hardState ?? this.hardState;
   }
@@ -91,6 +93,12 @@ const changeFields = ["kind", "nodeId", "nodeIds", "address", "status"];
 
 export function hashBytes(bytes: Uint8Array): number {
   let hash = 0x811c_9dc5;
-  for (let i = 0; i < bytes.length; i += 1) hash = Math.imul(hash ^ bytes[i]!, 0x0100_0193);
+  let i = 0;
+  for (const end = bytes.length - 3; i < end; i += 4) {
+    const word = bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24);
+    hash = Math.imul(hash ^ word, 0x0100_0193);
+    hash ^= hash >>> 15;
+  }
+  for (; i < bytes.length; i += 1) hash = Math.imul(hash ^ bytes[i]!, 0x0100_0193);
   return (hash >>> 0) + 3;
 }

@@ -41,55 +41,66 @@ export interface Checker {
   recovered?(mirror: NodeMirror, hardState: HardState | undefined): string | undefined;
 }
 
+type Occasion = Exclude<keyof Checker, "rule">;
 type Verdict = string | undefined;
 
 /** Passes everything on to the checkers and keeps the first violation. */
 export class Witness {
   violation: Violation | undefined;
-  readonly #checkers: readonly Checker[];
+  /** By what they want to hear of. */
+  readonly #checkers: Readonly<Record<Occasion, readonly Checker[]>>;
 
   constructor(checkers: readonly Checker[]) {
-    this.#checkers = checkers;
+    const hearing = (occasion: Occasion) => checkers.filter((checker) => occasion in checker);
+    this.#checkers = {
+      writing: hearing("writing"),
+      sending: hearing("sending"),
+      applied: hearing("applied"),
+      restored: hearing("restored"),
+      snapshot: hearing("snapshot"),
+      stepped: hearing("stepped"),
+      recovered: hearing("recovered"),
+    };
   }
 
   writing(mirror: NodeMirror, write: LogWrite): void {
-    for (const checker of this.#checkers) {
+    for (const checker of this.#checkers.writing) {
       this.#note(checker, mirror, checker.writing?.(mirror, write));
     }
   }
 
   sending(mirror: NodeMirror, envelope: Envelope): void {
-    for (const checker of this.#checkers) {
+    for (const checker of this.#checkers.sending) {
       this.#note(checker, mirror, checker.sending?.(mirror, envelope));
     }
   }
 
   applied(mirror: NodeMirror, entry: AppliedEntry): void {
-    for (const checker of this.#checkers) {
+    for (const checker of this.#checkers.applied) {
       this.#note(checker, mirror, checker.applied?.(mirror, entry));
     }
   }
 
   restored(mirror: NodeMirror, index: number): void {
-    for (const checker of this.#checkers) {
+    for (const checker of this.#checkers.restored) {
       this.#note(checker, mirror, checker.restored?.(mirror, index));
     }
   }
 
   snapshot(mirror: NodeMirror, lastIncluded: LogId): void {
-    for (const checker of this.#checkers) {
+    for (const checker of this.#checkers.snapshot) {
       this.#note(checker, mirror, checker.snapshot?.(mirror, lastIncluded));
     }
   }
 
   stepped(mirror: NodeMirror, status: RaftStatus, before: RaftStatus | undefined): void {
-    for (const checker of this.#checkers) {
+    for (const checker of this.#checkers.stepped) {
       this.#note(checker, mirror, checker.stepped?.(mirror, status, before));
     }
   }
 
   recovered(mirror: NodeMirror, hardState: HardState | undefined): void {
-    for (const checker of this.#checkers) {
+    for (const checker of this.#checkers.recovered) {
       this.#note(checker, mirror, checker.recovered?.(mirror, hardState));
     }
   }

@@ -1,7 +1,7 @@
+import { crc32 } from "node:zlib";
 import type { EngineError, NodeIdentity } from "@d-engine/core";
 import { KvStateMachine } from "@d-engine/kv";
 import { greeter, kvStamps, type Member, type PeerWay, startMember } from "@d-engine/node";
-import { tableCrc32 } from "@d-engine/storage";
 import type { Process } from "../world/process.js";
 import { ProcessClock } from "../world/process-clock.js";
 import { channelsOf, connecting, MemberProgram } from "./member-program.js";
@@ -90,7 +90,7 @@ export async function startSimulated(
     connect: (parts) => network.wayOf(process, { ...parts, address, logger }),
     clock,
     random: random.split("raft"),
-    crc32: tableCrc32,
+    crc32,
     raftOptions: setup.raftOptions,
     options: setup.driverOptions,
     replaceAfterMs,

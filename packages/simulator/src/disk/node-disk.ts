@@ -1,5 +1,6 @@
+import { crc32 } from "node:zlib";
 import type { OpenedStorage, OpenStorageOptions } from "@d-engine/core";
-import { FileStorage, nodeSha256, tableCrc32 } from "@d-engine/storage";
+import { FileStorage, nodeSha256 } from "@d-engine/storage";
 import {
   batchOffsets,
   type DiskContents,
@@ -50,7 +51,7 @@ export class NodeDisk {
       directory: "/data",
       fileSystem: this.#disk.fileSystem,
       clock,
-      crc32: tableCrc32,
+      crc32,
       sha256: nodeSha256,
       randomBytes: (count) => Uint8Array.from({ length: count }, () => this.#random.uint32()),
       segmentBytes: this.#profile.segmentBytes,

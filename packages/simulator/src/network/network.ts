@@ -69,9 +69,9 @@ export class Network {
   readonly #endpoints = new Map<number, Endpoint>();
   /** By their addresses. */
   readonly #listening = new Map<string, Endpoint>();
-  readonly #cuts = new Set<string>();
-  readonly #slowness = new Map<string, number>();
-  readonly #lastArrivalMs = new Map<string, number>();
+  readonly #cuts = new Set<number>();
+  readonly #slowness = new Map<number, number>();
+  readonly #lastArrivalMs = new Map<number, number>();
   #straysUnderWay = 0;
   /** How often the directory behind an id was replaced by a new one. */
   readonly #replacements = new Map<number, number>();
@@ -212,11 +212,11 @@ export class Network {
       return;
     }
     const sender = { process, headers: this.#introduction(way, target) };
-    const parcel = { from, to, sender, address: link?.address };
-    this.#carry({ ...parcel, message: this.#damaged(message) });
+    const address = link?.address;
+    this.#carry({ from, to, sender, address, message: this.#damaged(message) });
     if (faults.duplicateRate > 0 && this.#random.chance(faults.duplicateRate)) {
       counters.duplicated += 1;
-      this.#carry({ ...parcel, message });
+      this.#carry({ from, to, sender, address, message });
     }
   }
 
@@ -387,6 +387,6 @@ export class Network {
   }
 }
 
-function linkOf(from: number, to: number): string {
-  return `${from}>${to}`;
+function linkOf(from: number, to: number): number {
+  return from * 0x1_0000 + to;
 }

@@ -1,5 +1,9 @@
+import { Slab } from "@d-engine/codec";
 import type { Random } from "@d-engine/core";
-import { SECTOR_BYTES } from "../format/log-format.js";
+import { padToSector, SECTOR_BYTES } from "../format/log-format.js";
+
+/** For what writes replace, which is mostly needed for a moment. */
+const copies = new Slab(64 * 1024);
 
 /** A sector whose content differs, or may differ, between the page cache and the medium. */
 interface DirtySector {
@@ -48,7 +52,7 @@ export class SimulatedFile {
     const end = position + source.length;
     this.#reserve(end);
     const from = position - (position % SECTOR_BYTES);
-    const copy = this.#bytes.slice(from, Math.ceil(end / SECTOR_BYTES) * SECTOR_BYTES);
+    const copy = copies.copy(this.#bytes.subarray(from, padToSector(end)));
     for (let offset = 0; offset < copy.length; offset += SECTOR_BYTES) {
       const sector = (from + offset) / SECTOR_BYTES;
       const known = this.#dirty.get(sector);
@@ -140,7 +144,7 @@ export class SimulatedFile {
 
   /** Room for whole sectors up to `end`. */
   #reserve(end: number): void {
-    const needed = Math.ceil(end / SECTOR_BYTES) * SECTOR_BYTES;
+    const needed = padToSector(end);
     if (needed <= this.#bytes.length) return;
     const grown = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
     grown.set(this.#bytes);
