@@ -50,9 +50,9 @@ export async function runCampaign(options: CampaignOptions): Promise<void> {
 
 /**
  * A seed allocates much and keeps little, and makes many errors that nobody reads: run by itself, it
- * shows where they came from. Each processor has a worker, so threads of the collector would only wait for each other.
+ * shows where they came from.
  */
-const workerFlags = ["--max-semi-space-size=64", "--stack-trace-limit=0", "--single-threaded-gc"];
+const workerFlags = ["--max-semi-space-size=64", "--stack-trace-limit=0"];
 
 /** Feeds one process of its own with seeds, one at a time. */
 function runWorker({ next, workerScript, onOutcome, signal }: CampaignOptions): Promise<void> {

@@ -1,4 +1,3 @@
-import type { RaftStatus } from "@d-engine/core";
 import type { Cluster } from "../cluster/cluster.js";
 import type { SimulatedNode } from "../cluster/simulated-node.js";
 import type { ClusterPlan } from "../swarm/plan.js";
@@ -18,10 +17,11 @@ export async function lostMembersReturn(
   const { plan, world, witness, nodes, roster, isFounded } = cluster;
   const { replaceAfterMs, raft } = plan;
   if (replaceAfterMs === undefined || !isFounded) return;
+  // Not the newest entry: while clients write faster than snapshots travel, a member stays behind (seed 151).
+  const committed = cluster.leader?.driver?.status().commitIndex ?? 0;
   const missing = (): readonly number[] => {
-    const leader = cluster.leader?.driver?.status();
     const expected = nodes.filter(({ id, isFirst }) => isFirst && roster.has(id));
-    return expected.filter((node) => !isBack(node, leader)).map(({ id }) => id);
+    return expected.filter((node) => !isBack(node, cluster, committed)).map(({ id }) => id);
   };
   const eachMs = replaceAfterMs + pausesMs + electionTimeouts * raft.electionTimeoutMs + copyMs;
   const withinMs = (missing().length + 1) * eachMs;
@@ -37,10 +37,11 @@ export async function lostMembersReturn(
 /** Who was set back to before a start that nobody met has lost nothing, and stays a member as it is. */
 function isBack(
   { driver, isDamaged, hasTwin }: SimulatedNode,
-  leader: RaftStatus | undefined,
+  cluster: Cluster<ClusterPlan>,
+  committed: number,
 ): boolean {
   if (driver === undefined) return false;
   if (!isDamaged) return true;
   const { leaderId, commitIndex } = driver.status();
-  return !hasTwin && leaderId === leader?.id && commitIndex === leader?.commitIndex;
+  return !hasTwin && leaderId === cluster.leader?.id && commitIndex >= committed;
 }
