@@ -146,7 +146,19 @@ export class LogRecovery {
     const sequence = this.#replay.nextSequence!;
     const isBegun = map.current.ordinal === file.ordinal;
     const nonce = isBegun ? map.current.nonce : map.current.nextNonce;
-    await this.#refuseIfFollowed(file, offset, reader, { nonce, sequence }, offset);
+    // Side by side, since reading their unused parts is most of what opening a short log takes. Both must have
+    // ended before their files are closed.
+    const scans = await Promise.allSettled([
+      this.#refuseIfFollowed(file, offset, reader, { nonce, sequence }, offset),
+      this.#refuseIfContinued(i, offset, isBegun),
+    ]);
+    for (const scan of scans) if (scan.status === "rejected") throw scan.reason;
+  }
+
+  /** Looks for more of the log in the files behind number `i`, which seems to end at `offset`. */
+  async #refuseIfContinued(i: number, offset: number, isBegun: boolean): Promise<void> {
+    const file = this.#files[i]!;
+    const sequence = this.#replay.nextSequence!;
     const next = this.#files[i + 1];
     if (next === undefined) return;
     const beyond = isBegun ? this.#files[i + 2] : next;
@@ -154,8 +166,9 @@ export class LogRecovery {
       const what = `batch ${sequence} is not valid, though segment ${beyond.ordinal} exists`;
       throw dataCorruption(file.path, offset, what);
     }
-    const wanted = { nonce: map.current.nextNonce, sequence };
-    await this.#refuseIfFollowed(next, 0, this.#reader(next), wanted, offset, file);
+    const wanted = { nonce: this.#replay.map!.current.nextNonce, sequence };
+    const reader = this.#reader(next, readBuffer(next.bytes));
+    await this.#refuseIfFollowed(next, 0, reader, wanted, offset, file);
   }
 
   async #refuseIfFollowed(
@@ -185,8 +198,8 @@ export class LogRecovery {
     );
   }
 
-  #reader(file: HeldSegment): SegmentReader {
-    return new SegmentReader(file.path, file.file, () => file.bytes, this.#buffer);
+  #reader(file: HeldSegment, buffer = this.#buffer): SegmentReader {
+    return new SegmentReader(file.path, file.file, () => file.bytes, buffer);
   }
 
   /** Reports bytes of file number `i`, at most once per buffer and at its end. */
