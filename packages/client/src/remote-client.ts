@@ -102,6 +102,14 @@ export class RemoteClient extends EncodingClient implements EngineClient {
   }
 
   /**
+   * Ends the pauses of calls that found no node, for whoever knows that one serves again.
+   * @internal
+   */
+  retryNow(): void {
+    this.#caller.retryNow();
+  }
+
+  /**
    * Has whoever knows the members say where they are, in place of the endpoints that were given.
    * @internal
    */

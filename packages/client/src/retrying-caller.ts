@@ -119,6 +119,11 @@ export class RetryingCaller {
     return new Promise((resolve) => this.#idleListeners.push(resolve));
   }
 
+  /** Calls that pause for want of a node that serves are tried again now. */
+  retryNow(): void {
+    this.#leaderSearch.found();
+  }
+
   #checkRoom(): void {
     if (this.#closingMs !== undefined) throw new EngineError("CLOSED", "the client is closed");
     const { callsInFlightMax } = this.#options;

@@ -287,6 +287,7 @@ export class SharedPlace implements SharedSurroundings {
   #isServed(): void {
     this.#hasServed = true;
     this.#onServed?.();
+    for (const guest of this.#guests) guest.retryNow();
   }
 
   async #end(error: Error | undefined): Promise<void> {
