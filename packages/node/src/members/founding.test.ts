@@ -156,6 +156,40 @@ describe("Founding", () => {
     expect(one.refusal?.message).toMatch(/belongs to cluster d{32}, .*delete its data directory/);
   });
 
+  it.each([
+    { name: "knows its lost directory", known: instance(1), takesPart: false },
+    { name: "knows none", known: undefined, takesPart: true },
+  ])(
+    "goes by the answer of a caller that has entries and $name (F2, I13)",
+    async ({ known, takesPart }) => {
+      const members = new Members();
+      const third = members.start(3, { isEmpty: false, term: 1, address: "moved:1" });
+      if (known !== undefined) third.applied.instances.set(1, known);
+      members.running.clear();
+      members.running.set("moved:1", third.founding);
+      members.start(2);
+      const again = members.start(1, { life: 7 }).founding;
+      await members.clock.advance(500);
+      again.greeted(third.founding.introduction);
+      await members.clock.advance(500);
+      expect(again.refusal === undefined).toBe(takesPart);
+      expect(members.expelled).toHaveLength(takesPart ? 0 : 1);
+    },
+  );
+
+  it("ends a member that finds another directory recorded under its id (I13)", () => {
+    const members = new Members();
+    for (const id of [1, 2]) {
+      const { founding, applied } = members.start(id, { isEmpty: false });
+      applied.instances.set(1, instance(1)).set(2, instance(2, 7));
+      founding.tick();
+      founding.tick();
+    }
+    expect(members.expelled).toEqual([
+      expect.stringMatching(/^2 NODE_REPLACED: .*member replace 2/),
+    ]);
+  });
+
   it("does without a member that is named as gone", async () => {
     const members = new Members();
     const foundWithout = [3 as NodeId];

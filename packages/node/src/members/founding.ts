@@ -11,6 +11,14 @@ import {
 } from "@d-engine/core";
 import type { TakingPart, WaitingNode } from "../driver/taking-part.js";
 import { firstOthers } from "./first-others.js";
+import {
+  ASKS_AGAIN,
+  JOINS_AGAIN,
+  notAdded,
+  notAllMet,
+  replaced,
+  waitingFor,
+} from "./founding-words.js";
 import { type InstanceDirectory, refusePeer, removedReason } from "./handshake.js";
 import {
   decodeGreeting,
@@ -86,6 +94,9 @@ export class Founding implements TakingPart {
   readonly #missing = new Map<NodeId, string>();
   /** Whether one of them belongs to another cluster. */
   #hasMetStrangers = false;
+  /** Callers whose answer is awaited. */
+  readonly #askedBack = new Set<NodeId>();
+  readonly #isFounder: boolean;
   #mayTakePart: boolean;
   #takesCommands = false;
   #node: WaitingNode | undefined;
@@ -98,6 +109,7 @@ export class Founding implements TakingPart {
     this.#setup = setup;
     this.#others = firstOthers(identity, addresses);
     const isFounder = identity.joinedAt === 0 && this.#others.length > 0;
+    this.#isFounder = isFounder;
     this.#mayTakePart = !isFounder || !isEmpty;
     this.#takesCommands = !isFounder;
     for (const { id } of this.#others) {
@@ -135,10 +147,7 @@ export class Founding implements TakingPart {
     const deadlineMs = clock.nowMs() + timeoutMs;
     while (!this.takesCommands && !this.#hasEnded) {
       if (!(clock.nowMs() < deadlineMs)) {
-        const message =
-          `the cluster is being founded, and its leader has not met ${listed(this.#unrecorded())} ` +
-          `yet: start what is missing, or ${wayOut}`;
-        throw new EngineError("CLUSTER_UNAVAILABLE", message);
+        throw new EngineError("CLUSTER_UNAVAILABLE", notAllMet(this.#unrecorded()));
       }
       await this.#pause(lookEveryMs);
     }
@@ -146,7 +155,7 @@ export class Founding implements TakingPart {
 
   /** What this node says to one that introduces itself, and has proved who it is. */
   greeted(from: Introduction): Greeting {
-    this.#met(from);
+    this.#metCaller(from);
     const judged = this.#judge(from);
     const { applied } = this.#setup;
     const mustJoin = this.#wasAdded(from.nodeId);
@@ -155,6 +164,33 @@ export class Founding implements TakingPart {
     const knownAs = this.#instanceOf(from.nodeId) ?? applied.formerInstanceOf(from.nodeId);
     const { lastApplied } = applied;
     return { from: this.introduction, ...judged, knownAs, mustJoin, lastApplied };
+  }
+
+  /**
+   * Stops a first member whose id the log gives to another directory. The record of a lost directory may still have
+   * been on its way when everybody was asked, and the members would refuse this one at their next connection.
+   */
+  tick(): void {
+    const { applied, identity } = this.#setup;
+    if (!this.#isFounder || this.#hasEnded) return;
+    const known = applied.instanceOf(identity.nodeId);
+    if (known === undefined || known === identity.instanceId) return;
+    this.#end("NODE_REPLACED", `${replaced(this.introduction, known)} on an empty directory`);
+  }
+
+  /**
+   * A caller that has been through an election may know another directory under this node's id, and only its answer
+   * says so (rule F2).
+   */
+  #metCaller(from: Introduction): void {
+    if (from.term === 0) return this.#met(from);
+    const { nodeId, clusterId, address } = from;
+    const member = this.#others.find(({ id }) => id === nodeId);
+    if (this.#isOver || member === undefined || !this.#missing.has(nodeId)) return;
+    if (clusterId !== this.#setup.identity.clusterId || this.#askedBack.has(nodeId)) return;
+    this.#askedBack.add(nodeId);
+    const asked = this.#askOnce({ ...member, address: address ?? member.address });
+    void asked.finally(() => this.#askedBack.delete(nodeId));
   }
 
   #instanceOf(id: NodeId): string | undefined {
@@ -253,14 +289,18 @@ export class Founding implements TakingPart {
   /** Asks one member until it does not matter any more. */
   async #ask(member: Member): Promise<void> {
     for (let pauseMs = pauseFirstMs; !this.#isOver; pauseMs = Math.min(2 * pauseMs, pauseMaxMs)) {
-      const { greet, secret, identity } = this.#setup;
-      const headers = secret?.sign({}, identity) ?? {};
-      const heard = await greet(member.address, encodeGreetRequest(this.introduction), headers);
-      if (this.#isOver) return;
-      if (typeof heard === "string") this.#lacks(member, heard);
-      else this.#heard(member, decodeGreeting(heard.body), heard.headers);
+      await this.#askOnce(member);
       if (!this.#isOver) await this.#pause(pauseMs);
     }
+  }
+
+  async #askOnce(member: Member): Promise<void> {
+    const { greet, secret, identity } = this.#setup;
+    const headers = secret?.sign({}, identity) ?? {};
+    const heard = await greet(member.address, encodeGreetRequest(this.introduction), headers);
+    if (this.#isOver) return;
+    if (typeof heard === "string") this.#lacks(member, heard);
+    else this.#heard(member, decodeGreeting(heard.body), heard.headers);
   }
 
   #heard(
@@ -282,9 +322,9 @@ export class Founding implements TakingPart {
       const code = standing === "removed" ? "NODE_REMOVED" : "NODE_REPLACED";
       if (standing !== "replaced" || this.#setup.mayReplace !== true)
         this.#end(code, says + reason);
-      else this.#end("CLUSTER_UNAVAILABLE", `${says}${reason}; ${asksAgain}`);
+      else this.#end("CLUSTER_UNAVAILABLE", `${says}${reason}; ${ASKS_AGAIN}`);
     } else if (greeting.mustJoin) {
-      this.#end("CLUSTER_UNAVAILABLE", `${says}this node was added anew; ${joinsAgain}`);
+      this.#end("CLUSTER_UNAVAILABLE", `${says}this node was added anew; ${JOINS_AGAIN}`);
     } else {
       this.#met(from);
       if (standing === "known") this.#takePart(`node ${member.id} knows this node`);
@@ -342,15 +382,7 @@ export class Founding implements TakingPart {
   }
 
   #waiting(): string {
-    const missing = this.#others.filter(({ id }) => this.#missing.has(id));
-    const reasons = missing.map(
-      ({ id, address }) => `node ${id} (${address}): ${this.#missing.get(id)}`,
-    );
-    return (
-      "this node is empty and waits, as a cluster is founded when all of its first members have said " +
-      `that they are new; ${reasons.join("; ")}. Start what is missing, or ${wayOut}. ${onlyIfNew}` +
-      (this.#hasMetStrangers ? `. ${correctedSince}` : "")
-    );
+    return waitingFor(this.#others, this.#missing, this.#hasMetStrangers);
   }
 
   #pause(delayMs: number): Promise<void> {
@@ -358,34 +390,4 @@ export class Founding implements TakingPart {
       this.#setup.clock.setTimer(delayMs, resolve);
     });
   }
-}
-
-const wayOut = "list the members that are gone for good in found_without";
-const onlyIfNew =
-  "Use found_without only if this cluster has never had data: otherwise it founds a second, empty cluster. " +
-  "If the cluster runs on other machines by now, delete this empty data directory and start with join instead";
-const correctedSince =
-  "If initial_cluster or cluster_token were corrected since this node was first started, delete its data " +
-  "directory, which is empty, as they count when it is made";
-
-const asksAgain =
-  "this node stops, and asks to take the place of its lost directory when it is started again";
-const joinsAgain = "it stops, and joins the cluster when it is started again";
-
-function replaced({ nodeId: id, instanceId }: Introduction, known: string | undefined): string {
-  return (
-    `node ${id} is known as instance ${known}, not ${instanceId}: its data directory was lost or replaced; run ` +
-    `"d-engine member replace ${id}", then start it again`
-  );
-}
-
-function notAdded(id: NodeId): string {
-  return (
-    `node ${id} was removed from the cluster and not added again: run "d-engine member replace ${id} HOST:PORT", ` +
-    "then start it again"
-  );
-}
-
-function listed(members: readonly Member[]): string {
-  return members.map(({ id, address }) => `node ${id} (${address})`).join(", ");
 }

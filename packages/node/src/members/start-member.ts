@@ -149,18 +149,25 @@ export async function startMember<Result, Way extends PeerWay>(
   });
   replaceSilentVoters(driver, witnessed, founding, setup);
   onContact = (peer) => instances.contact(peer);
-  if (founding !== undefined) {
-    founding.onUnknown = (peer) => instances.contact(peer);
-    founding.onMember = ({ nodeId: id, address }) => {
-      if (address !== undefined) peers.relocate?.(id, address);
-    };
-  }
+  if (founding !== undefined) followFounding(founding, { driver, instances, peers });
   void driver.closed.then(() => {
     instances.close();
     search?.close();
   });
   keepPlaces(setup, { ...announcedPlaces, driver, instances, gate: features });
   return { driver, peers, instances, features, founding, search };
+}
+
+/** Passes on what greetings say of the members. */
+function followFounding<Result, Way extends PeerWay>(
+  founding: Founding,
+  { driver, instances, peers }: Pick<Member<Result, Way>, "driver" | "instances" | "peers">,
+): void {
+  driver.ticks.subscribe(() => founding.tick());
+  founding.onUnknown = (peer) => instances.contact(peer);
+  founding.onMember = ({ nodeId: id, address }) => {
+    if (address !== undefined) peers.relocate?.(id, address);
+  };
 }
 
 function replaceSilentVoters<Result, Way extends PeerWay>(
