@@ -15,7 +15,7 @@ const clusters: readonly Mutation[] = [
     file: `${node}/streams/own-cluster.ts`,
     find: "if (meant === undefined || meant === clusterId) return;",
     replace: 'if (meant !== "") return;',
-    tests: [`${node}/streams/own-cluster.test.ts`],
+    tests: [scenes, `${node}/streams/own-cluster.test.ts`],
   },
   {
     name: "client-means-no-cluster",
@@ -23,7 +23,7 @@ const clusters: readonly Mutation[] = [
     file: `${client}/calls/known-cluster.ts`,
     find: "return this.id === undefined ? own : { ...own, [FOR_CLUSTER_HEADER]: this.id };",
     replace: "return own;",
-    tests: [`${client}/calls/known-cluster.test.ts`],
+    tests: [scenes, `${client}/calls/known-cluster.test.ts`],
   },
 ];
 
@@ -35,7 +35,7 @@ const founding: readonly Mutation[] = [
     file: `${node}/members/founding.ts`,
     find: "this.#mayTakePart = !isFounder || !isEmpty;",
     replace: "this.#mayTakePart = true;",
-    tests: [`${node}/members/founding.test.ts`],
+    tests: [scenes, `${node}/members/founding.test.ts`],
   },
   {
     name: "founds-with-some",
@@ -43,7 +43,7 @@ const founding: readonly Mutation[] = [
     file: `${node}/members/founding.ts`,
     find: "if (this.#missing.size === 0)",
     replace: "if (this.#missing.size < this.#others.length)",
-    tests: [`${node}/members/founding.test.ts`],
+    tests: [scenes, `${node}/members/founding.test.ts`],
   },
   {
     name: "writes-before-all-are-recorded",
@@ -51,7 +51,7 @@ const founding: readonly Mutation[] = [
     file: `${node}/members/founding.ts`,
     find: "this.#takesCommands = !isFounder;",
     replace: "this.#takesCommands = true;",
-    tests: [`${node}/members/founding.test.ts`],
+    tests: [scenes, `${node}/members/founding.test.ts`],
   },
 ];
 
@@ -60,9 +60,17 @@ const directories: readonly Mutation[] = [
   {
     name: "directory-set-back-is-let-in",
     breaks: "a member that lacks what it acknowledged does not vote",
-    file: `${node}/members/met-starts.ts`,
-    find: "start.count <= known.count",
-    replace: "start.count < 0",
+    file: `${core}/start-lineage.ts`,
+    find: "if (start.count <= earlier.count) return false;",
+    replace: "if (start.count <= earlier.count) return true;",
+    tests: [scenes, `${node}/members/met-starts.test.ts`],
+  },
+  {
+    name: "directory-set-back-catches-up-by-restarts",
+    breaks: "no number of starts lets a directory in that was set back",
+    file: `${core}/start-lineage.ts`,
+    find: "earlier.nonce.startsWith(kept)",
+    replace: "true",
     tests: [scenes, `${node}/members/met-starts.test.ts`],
   },
   {
@@ -71,7 +79,7 @@ const directories: readonly Mutation[] = [
     file: `${node}/members/met-starts.ts`,
     find: "if (isOther && isCaller && this.isConnected(id))",
     replace: "if (isOther && !isCaller && this.isConnected(id))",
-    tests: [`${node}/members/met-starts.test.ts`],
+    tests: [scenes, `${node}/members/met-starts.test.ts`],
   },
   {
     name: "lost-log-comes-back",
@@ -79,7 +87,7 @@ const directories: readonly Mutation[] = [
     file: `${node}/members/met-starts.ts`,
     find: "this.#lost.has(instanceId)",
     replace: "this.#lost.has(start.nonce)",
-    tests: [`${node}/members/met-starts.test.ts`],
+    tests: [scenes, `${node}/members/met-starts.test.ts`],
   },
   {
     name: "lost-log-unnoticed",
@@ -92,10 +100,10 @@ const directories: readonly Mutation[] = [
   {
     name: "starts-not-counted",
     breaks: "each start shows a higher count than the one before",
-    file: `${storage}/directory/start-file.ts`,
-    find: "(found?.own.count ?? 0) + 1",
+    file: `${core}/start-lineage.ts`,
+    find: "last.count + 1",
     replace: "1",
-    tests: [`${storage}/directory/start-file.test.ts`],
+    tests: [scenes, `${storage}/directory/start-file.test.ts`],
   },
   {
     name: "running-member-is-replaced",
@@ -103,7 +111,7 @@ const directories: readonly Mutation[] = [
     file: `${node}/services/join-cluster.ts`,
     find: "peer.silentMs < silentMs",
     replace: "peer.silentMs < 0",
-    tests: [`${node}/services/join-cluster.test.ts`],
+    tests: [scenes, `${node}/services/join-cluster.test.ts`],
   },
   {
     name: "lost-directory-replaced-at-once",

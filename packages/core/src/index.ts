@@ -94,6 +94,7 @@ export {
   problemOf,
   shownSetting,
 } from "./settings/setting-rule.js";
+export { descendsFrom, startAfter, withLineage } from "./start-lineage.js";
 export type { RaftNodeSetup } from "./state.js";
 export type { PeerStatus, RaftStatus } from "./status.js";
 export {

@@ -63,10 +63,17 @@ export interface DirectoryStart {
   readonly count: number;
   /** 16 hexadecimal digits, random for each start. */
   readonly nonce: string;
+  /**
+   * The first digits of the nonces of the starts before, newest first. They give away a directory that was set back
+   * and then started so often that its count is ahead again.
+   */
+  readonly lineage?: string;
 }
 
 /** The newest start of a member that was met, and of which directory. */
 export interface KnownStart extends DirectoryStart {
+  /** Whether a copy of the directory has shown itself that did not go through this start. */
+  readonly hasFork?: boolean;
   /** 32 hexadecimal digits. */
   readonly instanceId: string;
 }

@@ -1,5 +1,11 @@
 import type { CallHeaders, ReceivedHeaders } from "@d-engine/client";
-import { type DirectoryStart, type LogIndex, type NodeId, nodeId } from "@d-engine/core";
+import {
+  type DirectoryStart,
+  type LogIndex,
+  type NodeId,
+  nodeId,
+  withLineage,
+} from "@d-engine/core";
 import type { MemorySize } from "@d-engine/kv";
 import { roomOf, textOfRoom } from "./announced-room.js";
 import { placeHeaders, readPlace } from "./member-place.js";
@@ -33,6 +39,7 @@ const keys = {
 } as const;
 
 const startKey = "x-d-engine-start";
+const lineageKey = "x-d-engine-lineage";
 const roomKey = "x-d-engine-store-room";
 const outdatedKey = "x-d-engine-outdated";
 const removedByKey = "x-d-engine-removed-by";
@@ -47,6 +54,7 @@ export function identityHeaders(identity: PeerIdentity): CallHeaders {
     [keys.instanceId]: identity.instanceId,
     [keys.featureLevel]: String(identity.featureLevel),
     ...(identity.start === undefined ? {} : { [startKey]: textOfStart(identity.start) }),
+    ...(identity.start?.lineage === undefined ? {} : { [lineageKey]: identity.start.lineage }),
     ...(identity.room === undefined ? {} : { [roomKey]: textOfRoom(identity.room) }),
     ...placeHeaders(identity),
   };
@@ -79,7 +87,8 @@ export function readIdentity(headers: ReceivedHeaders): ReadIdentity {
   if (!Number.isInteger(featureLevel) || featureLevel < 1) {
     return malformed(keys.featureLevel, text(keys.featureLevel));
   }
-  const start = startOf(headers.get(startKey)[0]);
+  const counted = startOf(headers.get(startKey)[0]);
+  const start = counted && withLineage(counted, headers.get(lineageKey)[0]);
   const room = roomOf(headers.get(roomKey)[0]);
   const who = { clusterId, nodeId: nodeId(id), instanceId, featureLevel, start };
   const known = { ...who, ...readPlace(headers) };

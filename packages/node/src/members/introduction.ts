@@ -1,5 +1,12 @@
 import type { CallHeaders, ReceivedHeaders } from "@d-engine/client";
-import { type DirectoryStart, type LogIndex, type NodeId, nodeId, type Term } from "@d-engine/core";
+import {
+  type DirectoryStart,
+  type LogIndex,
+  type NodeId,
+  nodeId,
+  type Term,
+  withLineage,
+} from "@d-engine/core";
 import { create, fromBinary, peer, toBinary } from "@d-engine/proto";
 import { hostPortOf } from "./member-place.js";
 
@@ -101,7 +108,10 @@ export function introductionOf(from: peer.Introduction | undefined): Introductio
   if (from === undefined || from.nodeId === 0) return undefined;
   const { clusterId, instanceId, hasData, startNonce: nonce } = from;
   if (!isHex128(clusterId) || !isHex128(instanceId)) return undefined;
-  const start = nonce === "" ? undefined : { count: Number(from.startCount), nonce };
+  const start =
+    nonce === ""
+      ? undefined
+      : withLineage({ count: Number(from.startCount), nonce }, from.startLineage);
   return {
     clusterId,
     nodeId: nodeId(from.nodeId),
@@ -114,7 +124,11 @@ export function introductionOf(from: peer.Introduction | undefined): Introductio
 }
 
 function messageOf({ start, term, address = "", ...who }: Introduction) {
-  const counted = { startCount: BigInt(start?.count ?? 0), startNonce: start?.nonce ?? "" };
+  const counted = {
+    startCount: BigInt(start?.count ?? 0),
+    startNonce: start?.nonce ?? "",
+    startLineage: start?.lineage ?? "",
+  };
   return create(peer.IntroductionSchema, { ...who, ...counted, term: BigInt(term), address });
 }
 

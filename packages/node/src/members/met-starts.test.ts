@@ -1,4 +1,11 @@
-import { type KnownStart, type NodeId, nodeId, type StartRecords } from "@d-engine/core";
+import {
+  type DirectoryStart,
+  type KnownStart,
+  type NodeId,
+  nodeId,
+  type StartRecords,
+  startAfter,
+} from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
 import { MetStarts } from "./met-starts.js";
 
@@ -26,7 +33,35 @@ const shows = (count: number, nonce: string, instanceId = directory) => ({
 const judged = (shown: Parameters<MetStarts["judge"]>[0], isCaller = true) =>
   starts.judge(shown, isCaller).kind;
 
+/** Node 2 after more starts of its directory, whose nonces begin with `mark`. */
+function restarted({ start }: { start: DirectoryStart }, times: number, mark: string) {
+  let last = start;
+  for (let n = 0; n < times; n++) last = startAfter(last, `${mark}${last.count}`.padEnd(16, "f"));
+  return { nodeId: two, instanceId: directory, start: last };
+}
+
 describe("MetStarts", () => {
+  it.each([4, 5, 67])(
+    "refuses a directory that was set back and then started %i times (I1)",
+    (times) => {
+      const copied = shows(1, "0".repeat(16));
+      const member = restarted(copied, 3, "a");
+      starts.met(member);
+      expect(judged(restarted(copied, times, "b"))).toBe("outdated");
+      expect(judged(restarted(member, times - 3, "a"))).toBe("current");
+    },
+  );
+
+  it("believes a lineage that does not reach back far enough only while it knows of no copy", () => {
+    const copied = shows(1, "0".repeat(16));
+    const member = restarted(copied, 1, "a");
+    starts.met(member);
+    expect(restarted(member, 500, "a").start.lineage).toHaveLength(384);
+    expect(judged(restarted(member, 500, "a"))).toBe("current");
+    expect(judged(restarted(copied, 1, "b"))).toBe("outdated");
+    expect(judged(restarted(copied, 500, "b"))).toBe("outdated");
+  });
+
   it("takes each later start of a directory, and the same one again", () => {
     starts.met(shows(1, "a"));
     expect(judged(shows(1, "a"))).toBe("current");

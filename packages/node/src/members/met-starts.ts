@@ -1,4 +1,4 @@
-import type { DirectoryStart, NodeId, StartRecords } from "@d-engine/core";
+import { type DirectoryStart, descendsFrom, type NodeId, type StartRecords } from "@d-engine/core";
 import type { PeerIdentity } from "./handshake.js";
 
 /** What is found of the start that a member shows. */
@@ -14,7 +14,7 @@ type Shown = Pick<PeerIdentity, "nodeId" | "instanceId" | "start">;
 /**
  * The newest start of each member's data directory that this node has met. Each start counts one up and draws
  * a nonce. So a copy of a directory, and one that an old snapshot of its volume was put over, show a start
- * that is not the newest: they lack what the member has acknowledged since, and may vote twice.
+ * that does not descend from the newest: they lack what the member has acknowledged since, and may vote twice.
  */
 export class MetStarts {
   readonly #records: StartRecords | undefined;
@@ -52,12 +52,12 @@ export class MetStarts {
       return { kind: "outdated", reason };
     }
     const isOther = known?.instanceId === instanceId && known.nonce !== start.nonce;
-    if (isOther && start.count <= known.count) {
-      const seen = start.count === known.count ? "a different start" : "start";
-      const reason =
-        `node ${id} shows start ${start.count} of its data directory, but ${seen} ${known.count} was seen ` +
-        `already: ${wayOut}`;
-      return { kind: "outdated", reason };
+    // A lineage that is too short to tell is believed, unless a copy is known to be about: a supervisor may
+    // start that one any number of times.
+    if (isOther && !(descendsFrom(start, known) ?? known.hasFork !== true)) {
+      // A lower count may be a late word of an earlier process.
+      if (start.count >= known.count) this.#records.remember(id, { ...known, hasFork: true });
+      return { kind: "outdated", reason: `${describeFork(id, start, known)}: ${wayOut}` };
     }
     if (isOther && isCaller && this.isConnected(id)) {
       const reason =
@@ -67,6 +67,11 @@ export class MetStarts {
     }
     return current;
   }
+}
+
+function describeFork(id: NodeId, { count }: DirectoryStart, known: DirectoryStart): string {
+  const seen = count >= known.count ? "a different start" : "start";
+  return `node ${id} shows start ${count} of its data directory, but ${seen} ${known.count} was seen already`;
 }
 
 const current: StartVerdict = { kind: "current" };

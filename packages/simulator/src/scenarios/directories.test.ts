@@ -1,35 +1,53 @@
+import type { NodeId } from "@d-engine/core";
+import { silentLogger } from "@d-engine/core";
+import { joinCluster } from "@d-engine/node";
 import { describe, expect, it } from "vitest";
+import { channelsOf, connecting } from "../cluster/member-program.js";
+import { instanceIdOf } from "../cluster/node-outside.js";
 import { Script } from "../testing/script.js";
+import { runStrangerClient } from "../workload/stranger-client.js";
+import { WorldClock } from "../world/world-clock.js";
 
 describe("a data directory that is set back", () => {
-  it("gives no vote, so that nothing is lost that its member had acknowledged", async () => {
-    const script = await Script.startCalm();
-    const leader = await script.leader();
-    const [member, behind] = script.others(leader) as [typeof leader, typeof leader];
-    member.crash("process");
-    const copy = member.disk.copy();
-    member.start();
-    const follows = () => member.kv?.status().leaderId === leader.id;
-    await script.until("the member's return", follows);
-    const letGo = script.gate.drop(
-      ({ to, message }) => to === behind.id && message.kind === "appendEntries",
-    );
-    const write = script.put(leader, "x", "kept");
-    await script.until("the write", () => write.status === "ok");
-    leader.crash("process");
-    member.setBack(copy);
-    member.start();
-    letGo();
-    // Together they are a majority, and neither has the write.
-    await script.advance(10 * script.electionTimeoutMs);
-    expect(behind.kv?.status().role).not.toBe("leader");
-    leader.start();
-    const next = await script.leader();
-    const read = script.get(next, "x", "linearizable");
-    await script.until("the read", () => read.status !== "pending");
-    expect(read).toEqual({ status: "ok", value: "kept" });
-    await script.end();
-  });
+  it.each([0, 3])(
+    "gives no vote after %i starts that nobody saw, so that no write is lost (I1, I7)",
+    async (unseen) => {
+      const script = await Script.startCalm();
+      const leader = await script.leader();
+      const [member, behind] = script.others(leader) as [typeof leader, typeof leader];
+      member.crash("process");
+      const copy = member.disk.copy();
+      member.start();
+      const follows = () => member.kv?.status().leaderId === leader.id;
+      await script.until("the member's return", follows);
+      const letGo = script.gate.drop(
+        ({ to, message }) => to === behind.id && message.kind === "appendEntries",
+      );
+      const write = script.put(leader, "x", "kept");
+      await script.until("the write", () => write.status === "ok");
+      leader.crash("process");
+      member.setBack(copy);
+      script.separate([member], [behind]);
+      for (let start = 0; start < unseen; start++) {
+        member.start();
+        await script.until("its start", () => member.kv !== undefined);
+        member.crash("process");
+      }
+      await script.advance(script.electionTimeoutMs);
+      script.cluster.network.heal();
+      member.start();
+      letGo();
+      // Together they are a majority, and neither has the write.
+      await script.advance(10 * script.electionTimeoutMs);
+      expect(behind.kv?.status().role).not.toBe("leader");
+      leader.start();
+      const next = await script.leader();
+      const read = script.get(next, "x", "linearizable");
+      await script.until("the read", () => read.status !== "pending");
+      expect(read).toEqual({ status: "ok", value: "kept" });
+      await script.end();
+    },
+  );
 
   it("is no loss when nobody has met its member since", async () => {
     const script = await Script.startCalm({ replaceAfterMs: 2_000 });
@@ -57,6 +75,97 @@ describe("a data directory that is set back", () => {
     member.start();
     const refused = () => script.cluster.coverage.counts.get("outdated directory refused") === 1;
     await script.until("its end", refused, 10 * script.electionTimeoutMs);
+    await script.end();
+  });
+});
+
+describe("a copy of a running member (I13)", () => {
+  it("is not let in, and the member stays", async () => {
+    const script = await Script.startCalm();
+    const { cluster } = script;
+    const leader = await script.leader();
+    const [member] = script.others(leader) as [typeof leader];
+    await script.advance(2 * script.electionTimeoutMs);
+    cluster.addTwin(member, member.disk.copy());
+    await script.advance(4 * script.electionTimeoutMs);
+    cluster.twins[0]!.crash("process");
+    cluster.network.breakConnection(leader.id, member.id);
+    await script.fill(leader, 5);
+    await script.advance(4 * script.electionTimeoutMs);
+    const { peers, last } = script.status(leader);
+    expect(peers.find(({ id }) => id === member.id)?.matchIndex).toBe(last.index);
+    await script.end();
+  });
+
+  it("cannot have the member replaced", async () => {
+    const script = await Script.startCalm();
+    const { cluster } = script;
+    const { world, network, random, witness } = cluster;
+    const leader = await script.leader();
+    const [member, other] = script.others(leader) as [typeof leader, typeof leader];
+    const channels = channelsOf({
+      ...{ world, network, random, process: other.process! },
+      nodeAt: (address) => cluster.nodeAt(address),
+      onBug: (error) => witness.report("client", String(error)),
+    });
+    const asked = script.tell(async () => {
+      const joined = await joinCluster({
+        endpoints: [leader.address],
+        nodeId: member.id as NodeId,
+        address: "copy:9081",
+        joinAs: "promotable",
+        instanceId: instanceIdOf(member.id, 2),
+        replaces: instanceIdOf(member.id, 1),
+        timeoutMs: 5_000,
+        clock: new WorldClock(world),
+        logger: silentLogger,
+        connect: connecting(channels),
+      });
+      return joined.leader;
+    });
+    await script.until("the answer", () => asked.status !== "pending");
+    expect(asked.status).toBe("CLUSTER_UNAVAILABLE rejected");
+    expect(script.members(leader)).toBe("1 active, 2 active, 3 active");
+    await script.end();
+  });
+});
+
+describe("founding a cluster", () => {
+  it("is not done by two empty members while the one with the data is down (I10)", async () => {
+    const script = await Script.startCalm();
+    const holder = await script.leader();
+    await script.fill(holder, 1);
+    holder.crash("process");
+    const emptied = script.others(holder);
+    for (const node of emptied) node.wipe(true);
+    for (const node of emptied) node.start();
+    await script.advance(10 * script.electionTimeoutMs);
+    expect(script.cluster.leader).toBeUndefined();
+    holder.start();
+    await script.until("their end", () => emptied.every(({ isSpent }) => isSpent));
+  });
+
+  it("takes no write before the directories of all first members are recorded (I13)", async () => {
+    const script = await Script.withLogs([[1], [1], [1]], 1);
+    const unmet = script.node(3);
+    for (const node of script.others(unmet)) node.start();
+    const early = script.put(await script.leader(), "x", "early");
+    await script.until("the answer", () => early.status !== "pending");
+    expect(early.status).toBe("CLUSTER_UNAVAILABLE rejected");
+    await script.end();
+  });
+});
+
+describe("a client of another cluster", () => {
+  it("writes nothing here when the address of its node leads to our leader", async () => {
+    const script = await Script.startCalm({ voters: 1 });
+    const { cluster } = script;
+    const stranger = cluster.addStranger(await script.leader());
+    const client = script.tell(() => runStrangerClient(cluster, stranger).then(() => undefined));
+    const answered = () => cluster.coverage.counts.get("client of another cluster answered")! > 0;
+    await script.until("a write in its own cluster", answered);
+    stranger.crash("process");
+    await script.until("its last write", () => client.status === "ok");
     await script.end();
   });
 });

@@ -1,3 +1,4 @@
+import type { NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import type { SimulatedNode } from "../cluster/simulated-node.js";
 import { MemberMover } from "../swarm/move-members.js";
@@ -63,6 +64,32 @@ describe("members at new addresses", () => {
     expect(write.status).toBe("ok");
     expect(script.cluster.coverage.counts.get("new address recorded")).toBe(0);
     away.start();
+    await script.end();
+  });
+
+  it("are found before the leader has met them, or they have heard of the leader (L5)", async () => {
+    const script = await Script.startCalm({ spares: 2 });
+    const leader = await script.join(4);
+    await script.advance(script.electionTimeoutMs);
+    const first = await script.leader();
+    const promotion = { kind: "promoteLearner", nodeId: 4 as NodeId, status: "active" } as const;
+    const promoted = script.change(first, promotion);
+    await script.until("the promotion", () => promoted.status === "ok");
+    script.transfer(first, leader);
+    await script.leader([leader]);
+    const learner = script.node(5);
+    const { address } = learner;
+    const added = script.change(leader, {
+      kind: "addNode",
+      nodeId: 5 as NodeId,
+      address,
+      status: "readOnly",
+    });
+    await script.until("the addition", () => added.status === "ok");
+    await learner.prepareJoin(leader.driver!.configuration.logId.index, undefined);
+    learner.moveTo("elsewhere:9081");
+    learner.start();
+    await script.until("its first entries", () => learner.hasEntries);
     await script.end();
   });
 

@@ -33,6 +33,27 @@ describe("the record of starts", () => {
     expect((await started(storage)).starts.of(two)).toEqual(met);
   });
 
+  it("keeps in mind that a member has a copy, until it meets a later start", async () => {
+    const storage = new SimulatedStorage(1);
+    const first = await started(storage);
+    for (const start of [met, { ...met, hasFork: true }, met]) first.starts.remember(two, start);
+    await first.opened.close();
+    const { starts } = await started(storage);
+    expect(starts.of(two)?.hasFork).toBe(true);
+    starts.remember(two, { ...met, count: 5, nonce: "b".repeat(16) });
+    expect(starts.of(two)?.hasFork).toBeUndefined();
+  });
+
+  it("shows the start before, and knows the others, when the disk is full", async () => {
+    const storage = new SimulatedStorage(1);
+    const first = await started(storage);
+    first.starts.remember(two, met);
+    await first.opened.close();
+    storage.disk.capacityBytes = storage.disk.usedBytes;
+    const { starts } = await started(storage);
+    expect([starts.own, starts.of(two)]).toEqual([first.starts.own, met]);
+  });
+
   it("begins anew where it is damaged, and says so", async () => {
     const storage = new SimulatedStorage(1);
     await (await started(storage)).opened.close();

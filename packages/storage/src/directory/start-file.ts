@@ -4,6 +4,7 @@ import {
   type KnownStart,
   type NodeId,
   type StartRecords,
+  startAfter,
 } from "@d-engine/core";
 import type { Crc32 } from "../crc32.js";
 import type { FileSystem } from "../file-system.js";
@@ -46,11 +47,14 @@ export class StartFile implements StartRecords {
     );
   }
 
-  /** Counts one more start, durably; `undefined` where the disk is full, which must not keep a node down. */
+  /**
+   * Counts one more start, durably. A full disk must not keep a node down: it then shows the start before, by which
+   * the others still find out that it was set back, or `undefined` if there was none.
+   */
   static async open(context: StartFileContext): Promise<StartFile | undefined> {
     const found = await read(context);
     const nonce = Array.from(context.randomBytes(8), (byte) => byte.toString(16).padStart(2, "0"));
-    const own = { count: (found?.own.count ?? 0) + 1, nonce: nonce.join("") };
+    const own = startAfter(found?.own, nonce.join(""));
     const file = new StartFile(context, { own, members: found?.members ?? {} });
     try {
       await file.#write();
@@ -58,7 +62,7 @@ export class StartFile implements StartRecords {
     } catch (error) {
       if (!(error instanceof EngineError) || !isNoSpace(error.cause)) throw error;
       context.onNotice("the disk is full: this start is not counted");
-      return undefined;
+      return found && new StartFile(context, found);
     }
   }
 
@@ -66,10 +70,11 @@ export class StartFile implements StartRecords {
     return this.#members.get(id);
   }
 
-  remember(id: NodeId, { instanceId, count, nonce }: KnownStart): void {
+  remember(id: NodeId, { instanceId, count, nonce, hasFork }: KnownStart): void {
     const known = this.#members.get(id);
-    if (known?.instanceId === instanceId && known.nonce === nonce) return;
-    this.#members.set(id, { instanceId, count, nonce });
+    const isSame = known?.instanceId === instanceId && known.nonce === nonce;
+    if (isSame && (known.hasFork || !hasFork)) return;
+    this.#members.set(id, { instanceId, count, nonce, ...(hasFork ? { hasFork } : {}) });
     this.#writing = this.#writing
       .then(() => this.#write())
       .catch((error: unknown) => {
