@@ -176,7 +176,10 @@ async function campaign(
     workerScript: fileURLToPath(import.meta.url),
     next: () => {
       if (failed !== undefined) return undefined;
-      if (goesOn(seed)) return seed++;
+      if (goesOn(seed)) {
+        progress.running.add(seed);
+        return seed++;
+      }
       return repeated < Math.min(seed, first + repeatedSeeds) ? repeated++ : undefined;
     },
     onOutcome: (outcome) => {
@@ -220,6 +223,8 @@ async function explain({ seed, violation }: SeedOutcome): Promise<void> {
 class Progress {
   seeds = 0;
   failures = 0;
+  /** Named in the line, so that a slow seed shows, and a run that was ended can be continued. */
+  readonly running = new Set<number>();
   readonly #total: number | undefined;
   readonly #startedMs = performance.now();
   #simulatedMs = 0;
@@ -232,6 +237,7 @@ class Progress {
 
   add(outcome: SeedOutcome): void {
     this.seeds += 1;
+    this.running.delete(outcome.seed);
     this.#simulatedMs += outcome.simulatedMs;
     this.#operations += outcome.operations;
     if (outcome.violation !== undefined) this.failures += 1;
@@ -249,11 +255,12 @@ class Progress {
   #line(): string {
     const seconds = (performance.now() - this.#startedMs) / 1000;
     const hours = this.#simulatedMs / 3_600_000;
+    const at = this.running.size === 0 ? "" : `, at seed ${Math.min(...this.running)}`;
     const of = this.#total === undefined ? "" : ` of ${this.#total}`;
     return (
       `${this.seeds}${of} seeds in ${seconds.toFixed(0)} s, ` +
       `${(this.seeds / seconds).toFixed(1)} seeds/s, ${hours.toFixed(2)} h simulated, ` +
-      `${this.#operations} answers, ${this.failures} failures`
+      `${this.#operations} answers, ${this.failures} failures${at}`
     );
   }
 }
