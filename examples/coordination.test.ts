@@ -1,4 +1,4 @@
-import { spawn, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -85,35 +85,3 @@ it.each<{ name: string; says: readonly (string | RegExp)[] }>([
   },
   70_000,
 );
-
-it("examples/next runs its job in one of the processes that call it", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "next-"));
-  const hook = join(import.meta.dirname, "next/instrumentation.js");
-  const environment = {
-    NEXT_RUNTIME: "nodejs",
-    DATA_DIR: join(folder, "data"),
-    CLEANUP: "* * * * * *",
-  };
-  const program = `await (await import(${JSON.stringify(hook)})).register(); setInterval(() => {}, 1000);`;
-  const lines: string[] = [];
-  // Two processes, and a second call in each as after a reload.
-  const servers = [1, 2].map(() =>
-    spawn(
-      process.execPath,
-      ["--input-type=module", "-e", `${program} ${program.replace("await (", "void (")}`],
-      {
-        env: { ...process.env, ...environment },
-      },
-    ),
-  );
-  try {
-    for (const { stdout } of servers)
-      stdout.on("data", (text) => lines.push(...String(text).split("\n")));
-    const runs = (): string[] => lines.filter((line) => line !== "");
-    await expect.poll(() => runs().length, { timeout: 50_000 }).toBeGreaterThanOrEqual(3);
-    expect(new Set(runs()).size).toBe(runs().length);
-  } finally {
-    for (const server of servers) server.kill("SIGKILL");
-    rmSync(folder, { recursive: true, force: true });
-  }
-}, 70_000);

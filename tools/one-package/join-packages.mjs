@@ -60,7 +60,9 @@ async function joinModules(isForeign) {
       format: "cjs",
       comments: false,
       entryFileNames: "[name].cjs",
-      chunkFileNames: "shared-[hash].cjs",
+      // In a folder of their own: where a module works out a path, Next.js reads every file beside it as
+      // code, and its build fails at declarations of types.
+      chunkFileNames: "shared/[hash].cjs",
     },
   });
   return output.flatMap((file) => (file.type === "chunk" ? Object.keys(file.modules) : []));

@@ -19,7 +19,7 @@ export function findLeftovers(file: SourceFile): Violation[] {
 
 /** Names are exported, so that they are the same everywhere and can be searched for. */
 export function findDefaultExports(file: SourceFile): Violation[] {
-  if (file.path === "vitest.config.ts") return []; // vitest asks for one
+  if (/(?:^vitest|\/next)\.config\.\w+$/.test(file.path)) return []; // these tools ask for one
   const pattern = /\bexport\s+default\b|\bexport\s*\{[^}]*\bas\s+default\b/g;
   return matches(file, "code", pattern, () => "exports a default; export a name");
 }
