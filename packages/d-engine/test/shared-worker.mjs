@@ -30,7 +30,11 @@ async function count(client) {
 
 async function run() {
   const settings = JSON.parse(process.env.SHARED_SETTINGS ?? "{}");
-  const engine = await SharedEngine.start(directory, { electionTimeoutMs: 500, ...settings });
+  const onProgress = ({ phase }) => {
+    if (phase === "replay" && tasks.includes("dieInReplay")) process.kill(process.pid, "SIGKILL");
+  };
+  const config = { electionTimeoutMs: 500, onProgress, ...settings };
+  const engine = await SharedEngine.start(directory, config);
   say({ started: engine.host?.isSelf ? "host" : "guest" });
   const client = engine.client();
   for (const task of tasks) {

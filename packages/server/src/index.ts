@@ -10,7 +10,7 @@ export {
   wrapOpaque,
 } from "@d-engine/node";
 export type { LocalSystem, LockHolder } from "@d-engine/storage";
-export { localSystem, lockFreed, lockHolder, nodeClock } from "@d-engine/storage";
+export { askLockHolder, localSystem, lockFreed, lockHolder, nodeClock } from "@d-engine/storage";
 export type { Actor } from "./admin/embedded-admin.js";
 export { EmbeddedAdmin } from "./admin/embedded-admin.js";
 export { reportOf } from "./admin/node-report.js";

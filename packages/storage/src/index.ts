@@ -15,7 +15,7 @@ export { MemoryStorage } from "./memory/memory-storage.js";
 export type { LocalSystem } from "./node/local-system.js";
 export { localSystem } from "./node/local-system.js";
 export type { LockHolder } from "./node/lock-holder.js";
-export { isDead, lockFreed, lockHolder } from "./node/lock-holder.js";
+export { askLockHolder, isDead, lockFreed, lockHolder } from "./node/lock-holder.js";
 export { socketBehind } from "./node/lock-pointer.js";
 export { NamedSocket } from "./node/named-socket.js";
 export { nodeClock } from "./node/node-clock.js";

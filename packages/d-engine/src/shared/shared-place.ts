@@ -2,6 +2,7 @@ import { join, resolve } from "node:path";
 import type { AbstractKvClient, RemoteClient } from "@d-engine/client";
 import { EngineError, isEngineError, type Logger, silentLogger } from "@d-engine/core";
 import {
+  askLockHolder,
   type GuestLink,
   guardedLogger,
   KeepAlive,
@@ -259,15 +260,20 @@ export class SharedPlace implements SharedSurroundings {
         // What was found first may be of a host that is gone, and the next one about to say who it is.
         const waitedMs = clock.nowMs() - sinceMs;
         const silentMs = Math.min(waitedMs, holder?.silentMs ?? waitedMs - unknownMs + frozenMs);
-        if (silentMs >= frozenMs) throw this.#locked(holder);
+        if (silentMs >= frozenMs) throw await this.#locked(holder);
       }
     } finally {
       await client.close();
     }
   }
 
-  #locked(holder: LockHolder | undefined): EngineError {
-    return new EngineError("DATA_DIR_LOCKED", notAnswering(holder, this.#config.dataDir));
+  async #locked(holder: LockHolder | undefined): Promise<EngineError> {
+    const { dataDir } = this.#config;
+    if (holder !== undefined)
+      return new EngineError("DATA_DIR_LOCKED", notAnswering(holder, dataDir));
+    const who = (await askLockHolder(this.#lockDirectory, this.#ports.system)) ?? "another process";
+    const message = `${who} has ${dataDir} open and cannot share it: end it, or upgrade it if it runs d-engine 0.1.0`;
+    return new EngineError("DATA_DIR_LOCKED", message);
   }
 
   async #takePart(): Promise<void> {

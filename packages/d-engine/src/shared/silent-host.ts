@@ -80,10 +80,7 @@ export class SilentHost {
 }
 
 /** What a person has to know, and can do. */
-export function notAnswering(holder: LockHolder | undefined, dataDir: string): string {
-  if (holder === undefined) {
-    return `another process has ${dataDir} open and cannot share it: end it, or upgrade it if it runs d-engine 0.1.0`;
-  }
+export function notAnswering(holder: LockHolder, dataDir: string): string {
   const who = `process ${holder.pid} (${holder.program})`;
   return `${who} has ${dataDir} open and does not answer: resume it (kill -CONT) or end it`;
 }

@@ -1,5 +1,6 @@
 import { errnoOf } from "../storage-errors.js";
 import { type LocalSystem, localSystem } from "./local-system.js";
+import { askOwner } from "./lock-inquiry.js";
 import { socketBehind } from "./lock-pointer.js";
 import { markIn, thisMachine } from "./machine-mark.js";
 
@@ -43,17 +44,39 @@ export async function lockFreed(
   signal: AbortSignal,
   system: LocalSystem = localSystem,
 ): Promise<void> {
-  const fs = system.files;
   signal.throwIfAborted();
+  await withContenders(lockDirectory, system, (path) => ownerGone(path, signal, system));
+  signal.throwIfAborted();
+}
+
+/**
+ * Asks the lock itself who has it, for a holder of the first release, which writes nothing down. Resolves with words
+ * such as "process 12"; `undefined`: nobody says so.
+ */
+export async function askLockHolder(
+  lockDirectory: string,
+  system: LocalSystem = localSystem,
+): Promise<string | undefined> {
+  const answers = await withContenders(lockDirectory, system, (path) =>
+    askOwner(path, true, system),
+  );
+  return answers.find((answer) => answer.kind === "held")?.holder;
+}
+
+/** Calls `use` with a short path to each who has the lock or tries for it. */
+async function withContenders<T>(
+  lockDirectory: string,
+  { files: fs }: LocalSystem,
+  use: (path: string) => Promise<T>,
+): Promise<readonly T[]> {
   const handle = process.platform === "linux" ? await fs.open(lockDirectory, "r") : undefined;
   const base = handle === undefined ? lockDirectory : `/proc/self/fd/${handle.fd}`;
   try {
     const names = (await fs.readdir(lockDirectory)).filter((name) => contender.test(name));
-    await Promise.all(names.map((name) => ownerGone(`${base}/${name}`, signal, system)));
+    return await Promise.all(names.map((name) => use(`${base}/${name}`)));
   } finally {
     await handle?.close();
   }
-  signal.throwIfAborted();
 }
 
 const contender = /^[0-9a-f]{16}$/;

@@ -2,7 +2,7 @@ import type { FileHandle } from "node:fs/promises";
 import { hostname, uptime } from "node:os";
 import { basename } from "node:path";
 import type { Clock, Timer } from "@d-engine/core";
-import { errnoOf } from "../storage-errors.js";
+import { errnoOf, isNoSpace } from "../storage-errors.js";
 import { type LocalSystem, localSystem } from "./local-system.js";
 
 /** A running system: as long as it is not started again. */
@@ -85,8 +85,15 @@ export class MachineMark {
   async #write(text: string): Promise<void> {
     const { files } = this.#system;
     const unfinished = `${this.#path}.tmp`;
-    await files.writeFile(unfinished, text);
-    await files.rename(unfinished, this.#path);
+    try {
+      await files.writeFile(unfinished, text);
+      await files.rename(unfinished, this.#path);
+    } catch (error) {
+      if (!isNoSpace(error)) throw error;
+      // The file that is there has its room. Left as it is, it would name a holder that is gone, or seems frozen.
+      const { size } = await files.lstat(this.#path);
+      await files.writeFile(this.#path, text.padEnd(size), { flag: "r+" });
+    }
   }
 
   /** One at a time, as a disk may hang. One that takes nothing fails the log as well, and is reported there. */

@@ -1,0 +1,133 @@
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { crc32 } from "node:zlib";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { smallDisk } from "../../server/test/small-disk.js";
+import { formatCheckedJson } from "../../storage/src/directory/checked-json.js";
+import { SharedEngine } from "../src/index.js";
+import { ended, SharedProcesses } from "./shared-processes.js";
+
+function newDirectory(): string {
+  const root = mkdtempSync(join(tmpdir(), "d-engine-takeover-"));
+  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+  return join(root, "data");
+}
+
+/** Starts a process that counts nothing itself, so that no acknowledgment dies with it. */
+async function startIdle(processes: SharedProcesses) {
+  const child = processes.start("read", "stay");
+  await expect.poll(() => processes.having("read").map(({ pid }) => pid)).toContain(child.pid);
+  return child;
+}
+
+async function countingGoesOn(processes: SharedProcesses): Promise<void> {
+  const before = processes.added;
+  await expect.poll(() => processes.added, { timeout: 40_000 }).toBeGreaterThan(before + 10);
+}
+
+describe("the next host of a shared directory", () => {
+  it("takes over on a full disk, says who it is, and writes again when there is room", async ({
+    skip,
+  }) => {
+    const mounted = smallDisk(16 * 1024);
+    if (typeof mounted === "string") return skip(mounted);
+    using disk = mounted;
+    const dataDir = join(disk.path, "data");
+    await using processes = new SharedProcesses(dataDir, { segmentBytes: 4 * 1024 * 1024 });
+    const host = await startIdle(processes);
+    const counters = [processes.start("count"), processes.start("count")];
+    await expect.poll(() => processes.having("started").length).toBe(3);
+    await using guest = await SharedEngine.start({ dataDir, mayHost: false });
+    const client = guest.client();
+    await client.put("kept", "yes");
+    const ballast = join(disk.path, "ballast");
+    const fillDisk = () => writeFileSync(ballast, Buffer.alloc(16 * 1024 * 1024), { flag: "a" });
+    expect(fillDisk).toThrow("ENOSPC");
+    const fillLog = async () => {
+      for (let put = 0; put < 1_000; put++) await client.put("large", Buffer.alloc(32 * 1024));
+    };
+    await expect(fillLog()).rejects.toMatchObject({ code: "DISK_FULL", outcome: "rejected" });
+    expect(fillDisk).toThrow("ENOSPC");
+
+    await ended(host, "SIGKILL");
+    await expect.poll(() => guest.host?.pid).toBeOneOf(counters.map(({ pid }) => pid));
+    expect(await client.getString("kept")).toBe("yes");
+    rmSync(ballast);
+    await countingGoesOn(processes);
+    await startIdle(processes);
+    for (const counter of counters) expect(await ended(counter, "SIGTERM")).toBe(0);
+    expect(Number(await client.getString("count"))).toBe(processes.added);
+    expect(processes.errors).toEqual([]);
+  });
+
+  it("may be killed while it replays a long log, and calls wait for the one after it", async () => {
+    const dataDir = newDirectory();
+    const patient = { requestTimeoutMs: 40_000 };
+    await using hosts = new SharedProcesses(dataDir, patient);
+    await using counters = new SharedProcesses(dataDir, { ...patient, mayHost: false });
+    const first = await startIdle(hosts);
+    await using guest = await SharedEngine.start({ dataDir, ...patient, mayHost: false });
+    const client = guest.client();
+    const [writers, keysEach] = [500, 100];
+    const write = async (_: unknown, writer: number) => {
+      for (let key = 0; key < keysEach; key++) await client.put(`keys/${writer}/${key}`, "value");
+    };
+    await Promise.all(Array.from({ length: writers }, write));
+    const second = hosts.start("read", "dieInReplay", "stay");
+    await expect.poll(() => hosts.having("read").length).toBe(2);
+    const counter = counters.start("count");
+    await countingGoesOn(counters);
+
+    await ended(first, "SIGKILL");
+    const waiting = client.getString(`keys/${writers - 1}/${keysEach - 1}`);
+    await ended(second);
+    expect(second.signalCode).toBe("SIGKILL");
+    await startIdle(hosts);
+    expect(await waiting).toBe("value");
+    await countingGoesOn(counters);
+    expect(await ended(counter, "SIGTERM")).toBe(0);
+    expect(Number(await client.getString("count"))).toBe(counters.added);
+    expect([...counters.having("unknown"), ...counters.errors, ...hosts.errors]).toEqual([]);
+  });
+});
+
+describe("versions that share a directory (S14)", () => {
+  it("leave an older process waiting as a guest, and tell it why", async () => {
+    const dataDir = newDirectory();
+    await using processes = new SharedProcesses(dataDir);
+    const host = await startIdle(processes);
+    const path = join(dataDir, "identity.json");
+    const readable = readFileSync(path, "utf8");
+    const newer = { ...JSON.parse(readable), crc32: undefined, format: 1_000 };
+    writeFileSync(path, formatCheckedJson(newer, crc32));
+    const told: unknown[] = [];
+    const error = (_line: string, fields?: object) => void told.push(fields);
+    const logger = { info: () => undefined, warn: () => undefined, error };
+    await using older = await SharedEngine.start({ dataDir, logger });
+    await older.client().put("key", "value");
+
+    await ended(host, "SIGKILL");
+    await expect.poll(() => told[0]).toMatchObject({ error: { code: "VERSION_MISMATCH" } });
+    const read = older.client().get("key", { timeoutMs: 200 });
+    await expect(read).rejects.toMatchObject({ outcome: "rejected" });
+    writeFileSync(path, readable);
+    expect(await older.client().getString("key", { timeoutMs: 30_000 })).toBe("value");
+  });
+
+  it("name a host that is too old to have guests", async () => {
+    const dataDir = newDirectory();
+    mkdirSync(join(dataDir, "lock"), { recursive: true });
+    // All that version 0.1.0 shows of itself.
+    const old = createServer((socket) => socket.on("error", () => undefined).write("4242\nheld\n"));
+    await new Promise<void>((resolve) =>
+      old.listen(join(dataDir, "lock", "0".repeat(16)), resolve),
+    );
+    onTestFinished(() => void old.close());
+    await expect(SharedEngine.start(dataDir)).rejects.toMatchObject({
+      code: "DATA_DIR_LOCKED",
+      message: expect.stringMatching(/^process 4242 .*cannot share it: end it, or upgrade it/),
+    });
+  });
+});
