@@ -240,6 +240,8 @@ export interface ClientTransport {
   retain(addresses: readonly string[]): void;
   /** Whether there is a connection to `address`. A transport that cannot tell leaves it out. */
   isConnected?(address: string): boolean;
+  /** The node at `address` has not served a call or a watch. When that lasts, a transport may connect anew. */
+  unserved?(address: string): void;
   /** Breaks what is open. Idempotent. */
   close(): Promise<void>;
 }

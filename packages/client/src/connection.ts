@@ -16,6 +16,7 @@ import type {
 import type { NodeWay } from "./contract/own-services.js";
 import { startWatches, type WatchInbound } from "./contract/start-watches.js";
 import { UnaryCalls } from "./contract/unary-calls.js";
+import { DeadEnd } from "./dead-end.js";
 import { SessionLink } from "./session/session-link.js";
 import type { InboundStream } from "./streams/inbound-stream.js";
 import { startStream } from "./streams/start-stream.js";
@@ -57,6 +58,7 @@ export class Connection {
   readonly #channel: NodeChannel;
   readonly #way: NodeWay;
   readonly #unaryCalls: UnaryCalls;
+  readonly #deadEnd = new DeadEnd();
   #callsInFlight = 0;
 
   constructor(address: string, options: ConnectionOptions, ports: ConnectionPorts) {
@@ -110,8 +112,22 @@ export class Connection {
     void this.#channel.isUp; // which begins to connect
   }
 
+  /** The node has not served a call or a watch. */
+  unserved(): void {
+    this.#deadEnd.unserved(this.#ports.clock.nowMs());
+  }
+
+  /** Not while anything is under way, whose outcome would become unknown. */
+  #leaveDeadEnd(): void {
+    if (!this.#deadEnd.isReached || !this.isIdle || !this.isUp) return;
+    this.#deadEnd.left();
+    this.#sessions.replace();
+    this.#channel.renew();
+  }
+
   /** Makes one attempt, or another with a new token when that is what it lacked. Never rejects. */
   call(request: TransportRequest, options: TransportCallOptions): Promise<TransportAnswer> {
+    this.#leaveDeadEnd();
     const { credentials } = this.#options;
     if (credentials === undefined) return this.#attempt(request, options);
     return this.#attemptAs(credentials, request, options);
@@ -189,6 +205,7 @@ export class Connection {
     { timeoutMs, revisionNow }: TransportStreamOptions,
     stream: InboundStream<TransportStreamMessages[Kind], TransportStreamInputs[Kind]>,
   ): void {
+    this.#leaveDeadEnd();
     this.#callsInFlight += 1;
     stream.whenEnded(() => {
       this.#callsInFlight -= 1;

@@ -75,6 +75,15 @@ describe("LeaderSearch", () => {
     expect(ended).toEqual(["first"]);
   });
 
+  it("has one call ask every 20 ms where asking is cheap", async () => {
+    const { clock, search, ended } = arrange();
+    for (const name of ["first", "second"]) {
+      void search.wait(500, undefined, true).then(() => ended.push(name));
+    }
+    await clock.advance(20);
+    expect(ended).toEqual(["first"]);
+  });
+
   it("lets all go on when one was served, and leaves no timer behind", async () => {
     const { clock, search, ended, wait } = arrange();
     wait("first", 500);

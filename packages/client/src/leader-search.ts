@@ -19,12 +19,15 @@ export class LeaderSearch {
     this.#clock = clock;
   }
 
-  /** Resolves after `delayMs` at most; rejects with `signal.reason` when the signal aborts. */
-  async wait(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
+  /**
+   * Resolves after `delayMs` at most; rejects with `signal.reason` when the signal aborts. `isCheap`: another attempt
+   * burdens no node and no network, so the pauses of the scout need not grow.
+   */
+  async wait(delayMs: number, signal: AbortSignal | undefined, isCheap = false): Promise<void> {
     const isScout = !this.#hasScout;
     if (isScout) this.#hasScout = true;
     try {
-      await this.#pause(isScout ? scoutPauseMs(delayMs) : delayMs, signal);
+      await this.#pause(isScout ? scoutPauseMs(delayMs, isCheap) : delayMs, signal);
     } finally {
       if (isScout) this.#hasScout = false;
     }
@@ -54,6 +57,6 @@ export class LeaderSearch {
   }
 }
 
-function scoutPauseMs(delayMs: number): number {
-  return Math.max(Math.min(delayMs, scoutPauseMinMs), delayMs * scoutShare);
+function scoutPauseMs(delayMs: number, isCheap: boolean): number {
+  return Math.max(Math.min(delayMs, scoutPauseMinMs), isCheap ? 0 : delayMs * scoutShare);
 }

@@ -79,6 +79,10 @@ export class NodeConnections implements ClientTransport {
     }
   }
 
+  unserved(address: string): void {
+    this.#connections.get(address)?.unserved();
+  }
+
   isConnected(address: string): boolean {
     return this.#connections.get(address)?.isUp === true;
   }

@@ -191,9 +191,10 @@ export class RetryingCaller {
       random: random.next(),
     });
     if (decision.kind === "giveUp") throw finalError(error, attempt, timeoutMs, said.slice(0, -1));
+    const isCheap = failure.kind === "unreachable" && address.startsWith("unix:");
     // An overload is waited out; every other pause ends when it is known who serves.
     if (error.code === "RATE_LIMITED") await pause(clock, decision.delayMs, signal);
-    else if (decision.delayMs > 0) await this.#leaderSearch.wait(decision.delayMs, signal);
+    else if (decision.delayMs > 0) await this.#leaderSearch.wait(decision.delayMs, signal, isCheap);
   }
 
   #served(route: Route): void {
@@ -220,6 +221,9 @@ export class RetryingCaller {
   }
 
   #learn(address: string, error: EngineError): void {
+    if (error.code === "NOT_LEADER" || error.code === "CLUSTER_UNAVAILABLE") {
+      this.#options.transport.unserved?.(address);
+    }
     switch (error.code) {
       case "NOT_LEADER":
         this.#options.cache.refused(address, error.leader);

@@ -129,6 +129,7 @@ export class WatchStream {
         for (const watch of [...this.#watches]) watch.fail(error);
         break;
       }
+      if (failure.kind !== "unreachable") transport.unserved?.(address);
       this.#tellUnserved(failure);
       if (this.#watches.size === 0) break;
       const pauseMs = Math.min(pace.pauseMs() ?? 0, this.#patienceLeftMs);
