@@ -85,6 +85,8 @@ export class Founding implements TakingPart {
   onUnknown: ((peer: Introduction) => void) | undefined;
   /** Told of a member that has shown the newest start of its directory, whether that is recorded yet or not. */
   onMember: ((peer: Introduction) => void) | undefined;
+  /** Where the leader is that this node follows, for members that cannot find it. */
+  leaderAddress: () => string | undefined = () => undefined;
   readonly #setup: FoundingSetup;
   readonly #others: readonly Member[];
   readonly #logged = new LoggedMembers();
@@ -163,7 +165,8 @@ export class Founding implements TakingPart {
     if (judged.standing === "unknown" && !mustJoin) this.onUnknown?.(from);
     const knownAs = this.#instanceOf(from.nodeId) ?? applied.formerInstanceOf(from.nodeId);
     const { lastApplied } = applied;
-    return { from: this.introduction, ...judged, knownAs, mustJoin, lastApplied };
+    const leaderAddress = this.leaderAddress();
+    return { from: this.introduction, ...judged, knownAs, mustJoin, lastApplied, leaderAddress };
   }
 
   /**
@@ -220,7 +223,8 @@ export class Founding implements TakingPart {
       clusterId,
       nodeId,
       instanceId,
-      hasData: this.#hasData,
+      // A node that has joined is proof of a cluster, even before it has been sent anything.
+      hasData: this.#hasData || identity.joinedAt > 0,
       start: starts.own,
       term,
       address,

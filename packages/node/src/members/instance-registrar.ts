@@ -1,5 +1,11 @@
 import type { Logger } from "@d-engine/core";
-import { type EngineError, isEngineError, type LogIndex, type NodeId } from "@d-engine/core";
+import {
+  type EngineError,
+  type Entry,
+  isEngineError,
+  type LogIndex,
+  type NodeId,
+} from "@d-engine/core";
 import type { LeaderTracker } from "../driver/leader-tracker.js";
 import type { LocalNodeStatus } from "../kv-node/local-node.js";
 import type { InstanceDirectory, PeerIdentity } from "./handshake.js";
@@ -15,6 +21,8 @@ export interface InstanceRegistrarSetup {
   readonly succession: Pick<Succession, "objectionTo">;
   /** Has a peer called at this address. */
   readonly relocate?: ((id: NodeId, address: string) => void) | undefined;
+  /** Has a peer show itself again. */
+  readonly reconnect?: ((id: NodeId) => void) | undefined;
   /** Proposes a command; rejects on a node that does not lead. */
   readonly propose: (command: Uint8Array) => Promise<unknown>;
   readonly logger: Logger;
@@ -47,6 +55,20 @@ export class InstanceRegistrar {
     if (directory.instanceOf(peer.nodeId) !== undefined || !isMember(peer.nodeId)) return;
     this.#met.set(peer.nodeId, peer);
     this.#recordAll();
+  }
+
+  /**
+   * These entries are in the log. Whoever was met under an id that one of them adds is its former directory, whose
+   * record would lock the new one out.
+   */
+  logged(entries: readonly Entry[]): void {
+    if (this.#met.size === 0) return;
+    const { self, reconnect } = this.#setup;
+    for (const { payload } of entries) {
+      if (payload.kind !== "config" || payload.change.kind !== "addNode") continue;
+      const { nodeId } = payload.change;
+      if (nodeId !== self.nodeId && this.#met.delete(nodeId)) reconnect?.(nodeId);
+    }
   }
 
   instanceOf(id: NodeId): string | undefined {

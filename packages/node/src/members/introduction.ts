@@ -17,7 +17,7 @@ export interface Introduction {
   readonly nodeId: NodeId;
   /** 32 hexadecimal digits, of its data directory. */
   readonly instanceId: string;
-  /** Whether its state or its log has a command of a client, committed or not. */
+  /** Whether its state or its log has a command of a client, committed or not, or it has joined a cluster. */
   readonly hasData: boolean;
   /** Of the data directory, where starts are counted. */
   readonly start?: DirectoryStart | undefined;
@@ -50,6 +50,8 @@ export interface Greeting {
   readonly mustJoin: boolean;
   /** Up to where the answerer has applied the log: who has applied most knows best. */
   readonly lastApplied: LogIndex;
+  /** `host:port` of the leader that the answerer follows, if any. */
+  readonly leaderAddress?: string | undefined;
 }
 
 /** An answer as it came: what it says, and what proves who says so. */
@@ -71,12 +73,13 @@ export function encodeGreetRequest(from: Introduction): Uint8Array {
 }
 
 export function encodeGreeting(greeting: Greeting): Uint8Array {
-  const { from, standing, knownAs = "", lastApplied, ...rest } = greeting;
+  const { from, standing, knownAs = "", leaderAddress = "", lastApplied, ...rest } = greeting;
   const message = create(peer.GreetResponseSchema, {
     ...rest,
     from: messageOf(from),
     standing: peer.Standing[numbers[standing]],
     knownAs,
+    leaderAddress,
     lastApplied: BigInt(lastApplied),
   });
   return toBinary(peer.GreetResponseSchema, message);
@@ -96,6 +99,7 @@ export function decodeGreeting(bytes: Uint8Array): Greeting | undefined {
       reason,
       knownAs: isHex128(knownAs) ? knownAs : undefined,
       mustJoin,
+      leaderAddress: hostPortOf(message.leaderAddress),
       lastApplied: Number(message.lastApplied) as LogIndex,
     };
   } catch {

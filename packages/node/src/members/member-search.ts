@@ -4,6 +4,7 @@ import {
   decodeGreeting,
   encodeGreetRequest,
   type Greet,
+  type Greeting,
   type Heard,
   type Introduction,
 } from "./introduction.js";
@@ -56,23 +57,29 @@ export class MemberSearch {
     if (this.#isUnderWay || addresses.length === 0) return;
     this.#isUnderWay = true;
     void this.#pause().then(async () => {
-      await Promise.all(addresses.map((given) => this.#greet(given)));
+      const answers = await Promise.all(addresses.map((given) => this.#greet(given)));
+      // This node and the leader may both have moved, so that neither knows where the other is.
+      const leaders = new Set(answers.flatMap((answer) => answer?.leaderAddress ?? []));
+      for (const { address } of addresses) leaders.delete(address);
+      await Promise.all([...leaders].map((address) => this.#greet({ address })));
       this.#isUnderWay = false;
     });
   }
 
   /**
-   * Greets at once where none of these members is known to be. Who does not answer is greeted again for a
-   * while: members that move together start together, and some take longer.
+   * Greets at once where the settings differ from what is known of these members. Who does not answer is greeted
+   * again for a while: members that move together start together, and some take longer.
    */
   async greetNew(members: readonly Member[]): Promise<void> {
     const { clock, electionTimeoutMs, addresses } = this.#setup;
     const untilMs = clock.nowMs() + firstSearchTimeouts * electionTimeoutMs;
-    const wanted = addresses.filter(({ address }) => {
-      return !members.some((member) => isSameAddress(member.address, address));
+    const wanted = addresses.filter(({ address, id }) => {
+      const meant = members.filter((member) => id === undefined || member.id === id);
+      return !meant.some((member) => isSameAddress(member.address, address));
     });
     const find = async (given: GivenAddress): Promise<void> => {
-      while (!(await this.#greet(given)) && clock.nowMs() < untilMs) await this.#pause();
+      while (!(await this.#greet(given)) && !this.#isClosed && clock.nowMs() < untilMs)
+        await this.#pause();
     };
     await Promise.all(wanted.map(find));
   }
@@ -89,24 +96,26 @@ export class MemberSearch {
     });
   }
 
-  /** Resolves to whether there is nobody to be found any more. */
-  async #greet({ address, id }: GivenAddress): Promise<boolean> {
-    if (this.#isClosed) return true;
+  /** Resolves to the answer, if a member has given it. */
+  async #greet({ address, id }: GivenAddress): Promise<Greeting | undefined> {
+    if (this.#isClosed) return undefined;
     const { greet, secret, identity, introduction, onFound } = this.#setup;
     const headers = secret?.sign({}, identity) ?? {};
     const heard = await greet(address, encodeGreetRequest(introduction()), headers);
-    const member = typeof heard === "string" ? undefined : this.#recognised(heard);
-    if (member === undefined) return false;
+    const greeting = typeof heard === "string" ? undefined : this.#recognised(heard);
+    if (greeting === undefined) return undefined;
+    const member = greeting.from;
     // An address without an id may be a name that leads to any of the members.
     onFound(member.nodeId, member.nodeId === id ? address : (member.address ?? address));
-    return true;
+    return greeting;
   }
 
-  #recognised({ body, headers }: Heard): Introduction | undefined {
+  #recognised({ body, headers }: Heard): Greeting | undefined {
     const { secret, identity, directory, starts } = this.#setup;
-    const from = decodeGreeting(body)?.from;
+    const greeting = decodeGreeting(body);
+    const from = greeting?.from;
     if (from === undefined || secret?.refuse(headers, from) !== undefined) return undefined;
     if (refusePeer(identity, from, directory) !== undefined) return undefined;
-    return starts.judge(from, false).kind === "current" ? from : undefined;
+    return starts.judge(from, false).kind === "current" ? greeting : undefined;
   }
 }

@@ -6,7 +6,6 @@ import type { AnnouncedPlaces } from "../driver/member-places.js";
 import { FEATURE_LEVEL } from "../kv-node/feature-gate.js";
 import { FeatureLevels } from "./feature-levels.js";
 import { Founding, type FoundingState } from "./founding.js";
-import type { PeerIdentity } from "./handshake.js";
 import { InstanceRegistrar } from "./instance-registrar.js";
 import type { Greet } from "./introduction.js";
 import { MemberDirectories } from "./member-directories.js";
@@ -84,7 +83,7 @@ export async function startMember<Result, Way extends PeerWay>(
   const { clusterId, nodeId, instanceId, bootstrap } = storage.identity;
   const stateMachine = new SystemStateMachine(setup.stateMachine, bootstrap);
   // Contacts are taken in from the first message on, before anybody can record them.
-  let onContact: ((peer: PeerIdentity) => void) | undefined;
+  let registrar: InstanceRegistrar | undefined;
   const starts = new MetStarts(storage.starts);
   const directories = new MemberDirectories(stateMachine);
   const peers = setup.connect({
@@ -95,7 +94,7 @@ export async function startMember<Result, Way extends PeerWay>(
     },
     starts,
     directory: directories,
-    onContact: (peer) => onContact?.(peer),
+    onContact: (peer) => registrar?.contact(peer),
   });
   directories.onAdded = (id) => peers.reconnect?.(id);
   const founding = foundingOf(setup, stateMachine, starts);
@@ -112,7 +111,10 @@ export async function startMember<Result, Way extends PeerWay>(
     places: stateMachine,
     announcedPlaces,
     takingPart: founding,
-    onLogged: (entries) => directories.logged(entries),
+    onLogged: (entries) => {
+      directories.logged(entries);
+      registrar?.logged(entries);
+    },
     onLostLog: (peer) => {
       starts.lost(peer);
       peers.reconnect?.(peer);
@@ -132,6 +134,7 @@ export async function startMember<Result, Way extends PeerWay>(
   const instances = new InstanceRegistrar({
     succession,
     relocate: (id, address) => peers.relocate?.(id, address),
+    reconnect: (id) => peers.reconnect?.(id),
     self: peers.admission.identity,
     directory: stateMachine,
     leader: driver.leader,
@@ -148,7 +151,7 @@ export async function startMember<Result, Way extends PeerWay>(
     logger,
   });
   replaceSilentVoters(driver, witnessed, founding, setup);
-  onContact = (peer) => instances.contact(peer);
+  registrar = instances;
   if (founding !== undefined) followFounding(founding, { driver, instances, peers });
   void driver.closed.then(() => {
     instances.close();
@@ -164,6 +167,11 @@ function followFounding<Result, Way extends PeerWay>(
   { driver, instances, peers }: Pick<Member<Result, Way>, "driver" | "instances" | "peers">,
 ): void {
   driver.ticks.subscribe(() => founding.tick());
+  founding.leaderAddress = () => {
+    const { id, leaderId, configuration } = driver.status();
+    if (leaderId === id) return undefined;
+    return configuration.members.find((member) => member.id === leaderId)?.address;
+  };
   founding.onUnknown = (peer) => instances.contact(peer);
   founding.onMember = ({ nodeId: id, address }) => {
     if (address !== undefined) peers.relocate?.(id, address);

@@ -191,16 +191,19 @@ describe("joinCluster for a lost directory", () => {
     expect(statuses()).toEqual(["active", "promotable"]);
   });
 
-  it("lets it come back from another address than the one that it was added anew with", async () => {
-    const { join, statuses, records } = cluster();
-    await join(lost);
-    records.known.clear();
-    await join({ ...lost, address: "c:1" });
-    // Its leader may have moved as well: then only this one can call the other.
-    expect(records.addresses.get(2 as NodeId)).toBe("c:1");
-    expect(statuses()).toEqual(["active", "promotable"]);
-    expect(records.known.get(2 as NodeId)).toBe(fresh);
-  });
+  it.each([true, false])(
+    "lets it come back from another address than it was added anew with (lost: %s)",
+    async (hasLostDirectory) => {
+      const { join, statuses, records } = cluster();
+      await join(lost);
+      records.known.clear();
+      await join({ ...lost, hasLostDirectory, address: "c:1" });
+      // Its leader may have moved as well: then only this one can call the other.
+      expect(records.addresses.get(2 as NodeId)).toBe("c:1");
+      expect(statuses()).toEqual(["active", "promotable"]);
+      expect(records.known.get(2 as NodeId)).toBe(fresh);
+    },
+  );
 
   it("does the same for a node that joined, which does not know its former directory", async () => {
     const joined = { instanceId: fresh, hasLostDirectory: true };

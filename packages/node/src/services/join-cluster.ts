@@ -263,7 +263,8 @@ function refuseOther(known: Member, joiner: Joiner, recorded: string | undefined
     );
   }
   // One that comes back empty says where it is once it runs, as every member does.
-  if (known.address !== joiner.address && !joiner.hasLostDirectory) {
+  const isReturn = joiner.hasLostDirectory || joiner.replaces !== "";
+  if (known.address !== joiner.address && !isReturn) {
     throw refused(
       `node ${id} is a member at ${known.address}, not at ${joiner.address}: join from there, or ` +
         wayOut,
