@@ -53,6 +53,30 @@ const founding: readonly Mutation[] = [
     replace: "this.#takesCommands = true;",
     tests: [scenes, `${node}/members/founding.test.ts`],
   },
+  {
+    name: "caller-counts-as-new",
+    breaks: "F2: a member with entries is asked what it knows",
+    file: `${node}/members/founding.ts`,
+    find: "if (from.term === 0)",
+    replace: "if (from.term >= 0)",
+    tests: [`${node}/members/founding.test.ts`],
+  },
+  {
+    name: "joined-node-counts-as-new",
+    breaks: "F2: a node that has joined proves that there is a cluster",
+    file: `${node}/members/founding.ts`,
+    find: " || identity.joinedAt > 0",
+    replace: "",
+    tests: [scenes],
+  },
+  {
+    name: "former-directory-recorded",
+    breaks: "a node that is added anew can come with a new directory",
+    file: `${node}/members/instance-registrar.ts`,
+    find: "this.#met.delete(nodeId))",
+    replace: "this.#met.has(nodeId))",
+    tests: [`${node}/members/instance-registrar.test.ts`],
+  },
 ];
 
 /** Data directories that were set back or copied. */
@@ -180,6 +204,38 @@ const addresses: readonly Mutation[] = [
     find: "for (const { address } of this.#former) known.add(address);",
     replace: "",
     tests: [`${client}/leader-cache.test.ts`],
+  },
+  {
+    name: "unrecorded-member-not-followed",
+    breaks: "a learner is found that moved before the leader met it",
+    file: `${node}/members/founding.ts`,
+    find: "this.onMember?.(from);",
+    replace: "if (known(from.nodeId)) this.onMember?.(from);",
+    tests: [moves],
+  },
+  {
+    name: "swapped-members-not-searched",
+    breaks: "members are found at each other's former addresses",
+    file: `${node}/members/member-search.ts`,
+    find: "id === undefined || member.id === id",
+    replace: "id !== 0 || member.id === id",
+    tests: [moves],
+  },
+  {
+    name: "leader-not-asked-for",
+    breaks: "a member and its leader find each other when both have moved",
+    file: `${node}/members/member-search.ts`,
+    find: "answer?.leaderAddress ?? []",
+    replace: "answer?.from.address ?? []",
+    tests: [moves],
+  },
+  {
+    name: "client-stays-with-cut-off-node",
+    breaks: "a client behind a load balancer leaves a node that cannot serve",
+    file: `${client}/dead-end.ts`,
+    find: "const patienceMs = 10_000;",
+    replace: "const patienceMs = 1e9;",
+    tests: [moves],
   },
 ];
 

@@ -1,7 +1,12 @@
 import { fork } from "node:child_process";
 import type { Violation } from "./checkers/witness.js";
 import { runPlan } from "./run-plan.js";
+import { drawDirectoryPlan } from "./swarm/directory-plan.js";
 import { drawPlan } from "./swarm/draw-plan.js";
+
+/** What a seed can stand for, by the names of `--focus`. */
+export const PLANS = { all: drawPlan, directories: drawDirectoryPlan } as const;
+export type Focus = keyof typeof PLANS;
 
 /** What is known of one finished seed. */
 export interface SeedOutcome {
@@ -16,6 +21,8 @@ export interface SeedOutcome {
 export interface CampaignOptions {
   /** Gives the next seed, or nothing when no more shall start. */
   readonly next: () => number | undefined;
+  /** @defaultValue "all" */
+  readonly focus?: Focus;
   /** Processes that run seeds side by side; 1 runs them in this one. */
   readonly jobs: number;
   /** The script that a process of its own runs; it must call `serveSeeds`. */
@@ -26,8 +33,8 @@ export interface CampaignOptions {
 }
 
 /** Runs one seed in this process. */
-export async function runSeed(seed: number): Promise<SeedOutcome> {
-  const result = await runPlan(drawPlan(seed));
+export async function runSeed(seed: number, focus: Focus = "all"): Promise<SeedOutcome> {
+  const result = await runPlan(PLANS[focus](seed));
   return {
     seed,
     violation: result.violation,
@@ -40,12 +47,12 @@ export async function runSeed(seed: number): Promise<SeedOutcome> {
 
 /** Runs many seeds; resolves when every seed that was started has ended. */
 export async function runCampaign(options: CampaignOptions): Promise<void> {
-  const { jobs, next, onOutcome } = options;
+  const { jobs, next, onOutcome, focus } = options;
   if (jobs > 1) {
     await Promise.all(Array.from({ length: jobs }, () => runWorker(options)));
     return;
   }
-  for (let seed = next(); seed !== undefined; seed = next()) onOutcome(await runSeed(seed));
+  for (let seed = next(); seed !== undefined; seed = next()) onOutcome(await runSeed(seed, focus));
 }
 
 /**
@@ -55,8 +62,14 @@ export async function runCampaign(options: CampaignOptions): Promise<void> {
 const workerFlags = ["--max-semi-space-size=64", "--stack-trace-limit=0"];
 
 /** Feeds one process of its own with seeds, one at a time. */
-function runWorker({ next, workerScript, onOutcome, signal }: CampaignOptions): Promise<void> {
-  const worker = fork(workerScript, ["--worker"], {
+function runWorker({
+  next,
+  workerScript,
+  onOutcome,
+  signal,
+  focus = "all",
+}: CampaignOptions): Promise<void> {
+  const worker = fork(workerScript, ["--worker", "--focus", focus], {
     execArgv: [...process.execArgv, ...workerFlags],
   });
   return new Promise((resolve, reject) => {
@@ -81,9 +94,9 @@ function runWorker({ next, workerScript, onOutcome, signal }: CampaignOptions): 
 }
 
 /** What a worker does: runs the seeds that its parent sends, one at a time, and answers each. */
-export function serveSeeds(): void {
+export function serveSeeds(focus: Focus = "all"): void {
   process.on("message", (seed: number) => {
-    runSeed(seed).then(
+    runSeed(seed, focus).then(
       (outcome) => process.send?.(outcome),
       (error: unknown) => {
         console.error(`seed ${seed}:`, error);

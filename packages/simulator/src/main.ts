@@ -3,12 +3,11 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { runCampaign, type SeedOutcome, serveSeeds } from "./campaign.js";
+import { type Focus, PLANS, runCampaign, type SeedOutcome, serveSeeds } from "./campaign.js";
 import { neverReached, notTheSame } from "./campaign-verdict.js";
 import { Coverage } from "./cluster/coverage.js";
 import { failureReport, planSummary } from "./report.js";
 import { runPlan } from "./run-plan.js";
-import { drawPlan } from "./swarm/draw-plan.js";
 import type { Plan } from "./swarm/plan.js";
 import { shrinkPlan } from "./swarm/shrink-plan.js";
 
@@ -20,6 +19,7 @@ Usage: npm run simulate -- [options]
   --fresh N        N seeds that nobody ran before, as CI does
   --change HASH    with --fresh: drawn from what is tested, the same again next time
   --minutes N      fresh seeds for that long
+  --focus NAME     all (default), or directories: many that are lost, set back, copied and moved
   --replay FILE    a plan that a failure left behind
   --events LINES   of one seed or plan: how many of its newest events to show
   --jobs N         seeds at a time (2)
@@ -43,6 +43,7 @@ async function main(): Promise<number> {
       fresh: { type: "string" },
       change: { type: "string" },
       minutes: { type: "string" },
+      focus: { type: "string", default: "all" },
       replay: { type: "string" },
       jobs: { type: "string", default: "2" },
       events: { type: "string" },
@@ -56,8 +57,9 @@ async function main(): Promise<number> {
     console.log(usage);
     return 0;
   }
+  const focus = focusOf(values.focus);
   if (values.worker) {
-    serveSeeds();
+    serveSeeds(focus);
     return 0;
   }
   const events = values.events === undefined ? undefined : count("--events", values.events);
@@ -66,10 +68,10 @@ async function main(): Promise<number> {
     return await single(plan, events);
   }
   if (values.seed !== undefined)
-    return await single(drawPlan(count("--seed", values.seed)), events);
+    return await single(PLANS[focus](count("--seed", values.seed)), events);
   const jobs = Math.max(1, count("--jobs", values.jobs));
   const { brief, "keep-going": keepsGoing } = values;
-  const manner = { jobs, brief, keepsGoing };
+  const manner = { jobs, brief, keepsGoing, focus };
   if (values.fresh !== undefined) {
     const first = values.change === undefined ? freshSeed() : seedOfChange(values.change);
     const last = first + count("--fresh", values.fresh) - 1;
@@ -118,6 +120,7 @@ async function single(plan: Plan, events: number | undefined): Promise<number> {
 }
 
 interface Range {
+  readonly focus: Focus;
   readonly first: number;
   readonly jobs: number;
   readonly brief: boolean;
@@ -133,14 +136,15 @@ async function many(range: Range): Promise<number> {
   progress.end();
   if (failed !== undefined) {
     if (range.brief) console.log(failureLine(failed));
-    else await explain(failed);
+    else await explain(failed, range.focus);
     return 1;
   }
   const names = [...coverage.counts].map(
     ([name, times]) => `  ${String(times).padStart(9)}  ${name}`,
   );
   console.log(["rare branches reached:", ...names].join("\n"));
-  const problems = [neverReached(coverage, progress.seeds), notTheSame(outcomes, again)];
+  const unreached = range.focus === "all" ? neverReached(coverage, progress.seeds) : undefined;
+  const problems = [unreached, notTheSame(outcomes, again)];
   for (const problem of problems) if (problem !== undefined) console.log(problem);
   return progress.failures === 0 && problems.every((problem) => problem === undefined) ? 0 : 1;
 }
@@ -160,7 +164,7 @@ interface CampaignResult {
 
 /** Runs seeds from `first` on, and at last the first of them again. */
 async function campaign(
-  { first, goesOn, jobs, keepsGoing }: Range,
+  { first, goesOn, jobs, keepsGoing, focus }: Range,
   progress: Progress,
 ): Promise<CampaignResult> {
   let seed = first;
@@ -173,6 +177,7 @@ async function campaign(
   await runCampaign({
     signal: stop.signal,
     jobs,
+    focus,
     workerScript: fileURLToPath(import.meta.url),
     next: () => {
       if (failed !== undefined) return undefined;
@@ -203,10 +208,12 @@ async function campaign(
 }
 
 /** Prints the failure, looks for a smaller plan that fails alike, and keeps that. */
-async function explain({ seed, violation }: SeedOutcome): Promise<void> {
-  const plan = drawPlan(seed);
+async function explain({ seed, violation }: SeedOutcome, focus: Focus): Promise<void> {
+  const plan = PLANS[focus](seed);
   console.log(failureReport(await runPlan(plan, { tailLines: reportedEvents })));
-  console.log(`again: npm run simulate -- --seed ${seed}\nlooking for a smaller plan …`);
+  console.log(
+    `again: npm run simulate -- --seed ${seed} --focus ${focus}\nlooking for a smaller plan …`,
+  );
   const small = await shrinkPlan(plan, async (candidate) => {
     const result = await runPlan(candidate);
     return result.violation?.rule === violation?.rule;
@@ -263,6 +270,11 @@ class Progress {
       `${this.#operations} answers, ${this.failures} failures${at}`
     );
   }
+}
+
+function focusOf(text: string): Focus {
+  if (Object.hasOwn(PLANS, text)) return text as Focus;
+  throw new RangeError(`--focus must be ${Object.keys(PLANS).join(" or ")}, got "${text}"`);
 }
 
 function count(name: string, text: string): number {

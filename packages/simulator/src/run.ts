@@ -7,6 +7,7 @@ import { lostMembersReturn } from "./checkers/l7-lost-members-return.js";
 import { checkHistory, type HistoryCounts } from "./checkers/linearizability.js";
 import { Cluster } from "./cluster/cluster.js";
 import type { SimulatedNode } from "./cluster/simulated-node.js";
+import { isStranded } from "./cluster/stranded.js";
 import { Coordination } from "./coordination/coordination.js";
 import type { Prng } from "./prng.js";
 import { brokenOf, isAnsweredEnough, ruleOf } from "./run-words.js";
@@ -73,23 +74,13 @@ export class Run {
 
   /** Ends what is wrong, waits for progress and agreement, and judges what was answered. */
   async finish(): Promise<HistoryCounts | undefined> {
-    if (this.#isStranded) return await this.#finishStranded();
+    if (isStranded(this.cluster)) return await this.#finishStranded();
     const { nodes, witness } = this.cluster;
     await this.#phase(() => this.#healAndElect());
     await this.#phase(() => lostMembersReturn(this.cluster, this.#transferMs));
     await this.#phase(() => this.#settle());
     for (const node of nodes) node.countMetrics();
     return witness.violation === undefined ? this.#judge() : undefined;
-  }
-
-  /** Too many directories are lost for a majority: nothing can be served any more, and nothing must be. */
-  get #isStranded(): boolean {
-    const { nodes, roster, isFounded } = this.cluster;
-    const isLost = nodes.some(({ isDamaged }) => isDamaged);
-    // All first members are needed for the founding. Without one of them, those that are empty wait for a person.
-    const canServe = ({ isDamaged, hasEntries }: SimulatedNode): boolean =>
-      !isDamaged && (hasEntries || isFounded || !isLost);
-    return !roster.isQuorum((id) => nodes.some((node) => node.id === id && canServe(node)));
   }
 
   /** Gives the nodes time to do wrong, and judges what was answered. */

@@ -25,6 +25,8 @@ export interface Counted {
 export class OneDirectoryAMember implements Checker {
   readonly rule = "I13";
   readonly #additions = new Map<number, Addition[]>();
+  /** Directories, by their node and the entry that admitted them. */
+  readonly #counted = new Set<string>();
 
   stepped(_mirror: NodeMirror, status: RaftStatus, before: RaftStatus | undefined): undefined {
     const { logId, members } = status.configuration;
@@ -46,7 +48,13 @@ export class OneDirectoryAMember implements Checker {
     if (!status.configuration.members.some(({ id }) => id === from)) return undefined;
     const holds = ({ index, term }: Addition): boolean => by.written.holds(index, term);
     const newest = this.#additions.get(from)?.filter(holds).at(-1);
-    if (newest === undefined || joinedAt >= newest.index) return undefined;
+    const directory = `${from}/${joinedAt}`;
+    if (newest === undefined || joinedAt >= newest.index) {
+      this.#counted.add(directory);
+      return undefined;
+    }
+    // One that joined and was never counted has promised nothing, and is as good as a new one.
+    if (joinedAt > 0 && !this.#counted.has(directory)) return undefined;
     return (
       `counts ${message.kind} of node ${from} with the directory admitted by ${joinedAt}, ` +
       `which was added anew by ${newest.index}`

@@ -20,7 +20,8 @@ export async function lostMembersReturn(
   // Not the newest entry: while clients write faster than snapshots travel, a member stays behind (seed 151).
   const committed = cluster.leader?.driver?.status().commitIndex ?? 0;
   const missing = (): readonly number[] => {
-    const expected = nodes.filter(({ id, isFirst }) => isFirst && roster.has(id));
+    // Nobody starts a machine that was emptied for an addition which was then refused (seed 1786).
+    const expected = nodes.filter((node) => node.isFirst && node.isEnrolled && roster.has(node.id));
     return expected.filter((node) => !isBack(node, cluster, committed)).map(({ id }) => id);
   };
   const eachMs = replaceAfterMs + pausesMs + electionTimeouts * raft.electionTimeoutMs + copyMs;

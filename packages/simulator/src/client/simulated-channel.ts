@@ -121,10 +121,11 @@ export class SimulatedChannel implements NodeChannel {
   }
 
   #connect(): Promise<boolean> {
+    if (this.#connecting !== undefined) return this.#connecting;
     const node = this.#find(this.#address);
     const mustWait = this.#setup.place.nowMs < this.#notBeforeMs;
     if (this.#closed || mustWait || node === undefined) return Promise.resolve(false);
-    this.#connecting ??= this.#attempt(node).then((isUp) => {
+    this.#connecting = this.#attempt(node).then((isUp) => {
       this.#connecting = undefined;
       if (isUp) this.#failures = 0;
       else this.#pause();

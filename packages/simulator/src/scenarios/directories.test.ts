@@ -145,6 +145,19 @@ describe("founding a cluster", () => {
     await script.until("their end", () => emptied.every(({ isSpent }) => isSpent));
   });
 
+  it("is not done with a node that has joined and is still empty (I3)", async () => {
+    const script = await Script.startCalm({ voters: 1, learners: 1 });
+    const voter = await script.leader();
+    await script.fill(voter, 1);
+    const removed = script.change(voter, { kind: "removeNode", nodeId: 2 as NodeId });
+    await script.until("the removal", () => removed.status === "ok");
+    await script.join(2, "readOnly");
+    voter.wipe(true);
+    voter.start();
+    await script.advance(10 * script.electionTimeoutMs);
+    expect(script.cluster.leader).toBeUndefined();
+  });
+
   it("takes no write before the directories of all first members are recorded (I13)", async () => {
     const script = await Script.withLogs([[1], [1], [1]], 1);
     const unmet = script.node(3);

@@ -1,8 +1,9 @@
 import type { NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
+import { ANY_NODE } from "../cluster/node-outside.js";
 import type { SimulatedNode } from "../cluster/simulated-node.js";
 import { MemberMover } from "../swarm/move-members.js";
-import { Script } from "../testing/script.js";
+import { quietPlan, Script } from "../testing/script.js";
 
 /** Where a node has it that the members are, lowest id first. */
 const addressesAt = (node: SimulatedNode) =>
@@ -90,6 +91,54 @@ describe("members at new addresses", () => {
     learner.moveTo("elsewhere:9081");
     learner.start();
     await script.until("its first entries", () => learner.hasEntries);
+    await script.end();
+  });
+
+  it("are found by the settings of their leader where they have swapped addresses (L5)", async () => {
+    const script = await Script.startCalm({
+      voters: 1,
+      learners: 2,
+      raft: { ...quietPlan.raft, autoPromote: false },
+    });
+    const leader = await script.leader();
+    const learners = script.others(leader);
+    leader.crash("process");
+    new MemberMover().move(learners, true);
+    for (const node of learners) node.start();
+    await script.advance(script.electionTimeoutMs);
+    leader.moveTo("elsewhere:9081");
+    leader.start();
+    await script.end();
+  });
+
+  it("hear from a follower where the leader is, when both have moved (L5)", async () => {
+    const script = await Script.startCalm();
+    const leader = await script.leader();
+    const [member, follower] = script.others(leader) as [SimulatedNode, SimulatedNode];
+    script.letCampaign(leader);
+    script.separate([member], [leader, follower]);
+    for (const node of [member, leader]) {
+      node.crash("process");
+      node.moveTo(`elsewhere-${node.id}:9081`);
+      node.start();
+    }
+    await script.advance(20 * script.electionTimeoutMs);
+    await script.end();
+  });
+
+  it("are found through a load balancer by a client whose node is cut off (L2)", async () => {
+    const script = await Script.startCalm();
+    await script.fill(await script.leader(), 1);
+    const client = script.client([ANY_NODE]);
+    // The name leads to one node after the other, and to this one first.
+    const cutOff = script.node(2);
+    script.separate([cutOff], script.others(cutOff));
+    new MemberMover().move(script.others(cutOff), false);
+    for (const node of script.others(cutOff)) node.start();
+    await script.advance(10 * script.electionTimeoutMs);
+    const write = script.tell(() => client.put("x", "found", { timeoutMs: 18_000 }).then(String));
+    await script.until("the write", () => write.status !== "pending");
+    expect(write.status).toBe("ok");
     await script.end();
   });
 

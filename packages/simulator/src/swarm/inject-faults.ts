@@ -211,7 +211,12 @@ export class FaultInjector {
     const holders = nodes.filter((other) => other !== node && !other.isDamaged && other.hasEntries);
     // The first and only voter would lead the same term again, with other entries.
     const leadsAlone = plan.voters === 1 && node.id === 1;
-    const isNew = !leadsAlone && holders.length === 0 && !this.#cluster.isFounded;
+    // So would anybody, if nobody were left who knows of that term.
+    const term = node.mirror.written.hardState?.term ?? 0;
+    const isTermKept = nodes.some(
+      (other) => other !== node && (other.mirror.durable.hardState?.term ?? 0) >= term,
+    );
+    const isNew = !leadsAlone && isTermKept && holders.length === 0 && !this.#cluster.isFounded;
     // What nobody has any more nobody can keep, and a node that began alone founds another cluster.
     const isAlone = plan.voters + plan.learners === 1;
     const isKept =
@@ -220,11 +225,14 @@ export class FaultInjector {
     if (isAlone || !(isNew || isKept) || !node.wipe(true)) node.crash("process");
   }
 
-  /** Whether the settings of a node, which are all that is left of it, name a member besides itself. */
+  /** Whether the settings of a node, which are all that is left of it, name a member that has data. */
   #findsMembers(node: SimulatedNode): boolean {
     const { nodes, roster } = this.#cluster;
     const named = nodes.filter((other) => other !== node && other.isFirst);
-    return !node.isFirst || named.some(({ id }) => roster.has(id));
+    return (
+      !node.isFirst ||
+      named.some((other) => roster.has(other.id) && !other.isDamaged && other.hasEntries)
+    );
   }
 
   /** By hand, whether it runs or not. */

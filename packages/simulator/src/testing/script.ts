@@ -274,12 +274,11 @@ export class Script {
   }
 
   /** A client of the cluster that programs use over the network. */
-  client(): RemoteClient {
+  client(addresses = this.cluster.nodes.map(({ address }) => address)): RemoteClient {
     const { cluster } = this;
     const random = cluster.random.split("script");
     const transport = new SimulatedTransport({ cluster, name: "script", place: 0, random });
     const ports = { transport, clock: new WorldClock(cluster.world), random };
-    const addresses = cluster.nodes.map(({ address }) => address);
     return connectLazilyOver(ports, addresses, {});
   }
 
