@@ -83,8 +83,8 @@ export const authMutations: readonly Mutation[] = [
     name: "session-opened-with-an-old-token",
     breaks: "a client is refused although it has authenticated anew",
     file: `${client}/src/connection.ts`,
-    find: "this.#sessions.replace();",
-    replace: "",
+    find: "this.#sessions.replace();\n    return",
+    replace: "return",
     tests: [`${client}/test/auth.test.ts`],
   },
 ];

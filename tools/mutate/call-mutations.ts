@@ -120,7 +120,7 @@ const members: readonly Mutation[] = [
     name: "first-contacts-not-recorded",
     breaks: "R13, scenario 35: a replaced directory votes again",
     file: `${node}/members/start-member.ts`,
-    find: "onContact = (peer) => instances.contact(peer);",
+    find: "registrar = instances;",
     replace: "",
     tests: [`${node}/members/start-member.test.ts`],
   },

@@ -43,7 +43,7 @@ export const handoverMutations: readonly Mutation[] = [
     breaks: "a host that is killed while it shows that it lives is followed at once",
     file: `${storage}/machine-mark.ts`,
     find: `await files.writeFile(unfinished, text);
-    await files.rename(unfinished, this.#path);`,
+      await files.rename(unfinished, this.#path);`,
     replace: "await files.writeFile(this.#path, text);",
     tests,
   },

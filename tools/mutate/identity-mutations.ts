@@ -219,7 +219,7 @@ const addresses: readonly Mutation[] = [
     file: `${node}/members/member-search.ts`,
     find: "id === undefined || member.id === id",
     replace: "id !== 0 || member.id === id",
-    tests: [moves],
+    tests: [`${node}/members/member-search.test.ts`],
   },
   {
     name: "leader-not-asked-for",

@@ -91,6 +91,16 @@ describe("MemberSearch", () => {
     expect(greeted).toHaveLength(7);
   });
 
+  it("greets at a start members that are at each other's former addresses (L5)", async () => {
+    answering.set("b:1", member(two)).set("c:1", member(three));
+    void search.greetNew([
+      { id: two, address: "c:1", status: "active" },
+      { id: three, address: "b:1", status: "active" },
+    ]);
+    await clock.advance(1);
+    expect(found).toEqual(["2@b:1", "3@c:1"]);
+  });
+
   it("greets for five election timeouts at a start, and not when the node has ended", async () => {
     const known = [{ id: two, address: "b:1", status: "active" as const }];
     void search.greetNew(known);

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { ANY_NODE } from "../cluster/node-outside.js";
 import type { SimulatedNode } from "../cluster/simulated-node.js";
 import { MemberMover } from "../swarm/move-members.js";
-import { quietPlan, Script } from "../testing/script.js";
+import { Script } from "../testing/script.js";
 
 /** Where a node has it that the members are, lowest id first. */
 const addressesAt = (node: SimulatedNode) =>
@@ -91,23 +91,6 @@ describe("members at new addresses", () => {
     learner.moveTo("elsewhere:9081");
     learner.start();
     await script.until("its first entries", () => learner.hasEntries);
-    await script.end();
-  });
-
-  it("are found by the settings of their leader where they have swapped addresses (L5)", async () => {
-    const script = await Script.startCalm({
-      voters: 1,
-      learners: 2,
-      raft: { ...quietPlan.raft, autoPromote: false },
-    });
-    const leader = await script.leader();
-    const learners = script.others(leader);
-    leader.crash("process");
-    new MemberMover().move(learners, true);
-    for (const node of learners) node.start();
-    await script.advance(script.electionTimeoutMs);
-    leader.moveTo("elsewhere:9081");
-    leader.start();
     await script.end();
   });
 
