@@ -142,9 +142,9 @@ export class EventLog {
     return left >= 0;
   }
 
-  /** Visits the events of the revisions [`from`, `to`). */
-  visit(from: number, to: number, visit: EventVisitor): void {
-    visitEvents(this.#chunks, from, to, visit);
+  /** Visits the events of the revisions [`from`, `to`), except for the first `skipped`. */
+  visit(from: number, to: number, visit: EventVisitor, skipped = 0): void {
+    visitEvents(this.#chunks, from, to, visit, skipped);
   }
 
   /** How many events there are from `revision` on, and their bytes. */
@@ -187,16 +187,20 @@ const searchedMax = 16;
 /** Indexes that are kept. An index takes four bytes for an event. */
 const indexesMax = 256;
 
-/** Visits the events of the revisions [`from`, `to`). */
+/** Visits the events of the revisions [`from`, `to`), except for the first `skipped`, which are not looked at. */
 export function visitEvents(
   chunks: readonly EventChunk[],
   from: number,
   to: number,
   visit: EventVisitor,
+  skipped = 0,
 ): void {
+  let toSkip = skipped;
   for (let at = chunkOf(chunks, from); at < chunks.length; at++) {
     const chunk = chunks[at]!;
-    for (let i = chunk.lowerBound(from); i < chunk.length; i++) {
+    const first = chunk.lowerBound(from) + toSkip;
+    toSkip = Math.max(0, first - chunk.length);
+    for (let i = first; i < chunk.length; i++) {
       if (chunk.revision(i) >= to || !visit(chunk.event(i))) return;
     }
   }

@@ -22,7 +22,7 @@ export interface HistoryBounds {
 /** The events of a history as it is, or as it was when a view was taken. */
 export interface HistoryEvents extends HistoryBounds {
   /** Visits the events of the revisions [`from`, `to`), which are not compacted. */
-  visit(from: number, to: number, visit: EventVisitor): void;
+  visit(from: number, to: number, visit: EventVisitor, skipped?: number): void;
 }
 
 /** A key that is gone, and the revision that deleted it. */
@@ -140,8 +140,8 @@ export class History implements HistoryEvents {
     return this.#log.find(revision, key);
   }
 
-  visit(from: number, to: number, visit: EventVisitor): void {
-    this.#log.visit(from, to, visit);
+  visit(from: number, to: number, visit: EventVisitor, skipped = 0): void {
+    this.#log.visit(from, to, visit, skipped);
   }
 
   /** The events of the newest revision, until the next is made; there must be one. */
@@ -195,7 +195,7 @@ export class History implements HistoryEvents {
     return {
       oldestRevision: this.#oldestRevision,
       oldestEventRevision: this.#oldestEventRevision,
-      visit: (from, to, visit) => visitEvents(chunks, from, to, visit),
+      visit: (from, to, visit, skipped) => visitEvents(chunks, from, to, visit, skipped),
     };
   }
 

@@ -80,17 +80,15 @@ export class KvSnapshot implements StateSnapshot {
 
   #addEvents({ revision, state }: KvView, batch: RecordBatch): void {
     let isLast = true;
-    let skipped = this.#place;
-    state.history.visit(this.#revision, revision + 1, (event) => {
-      // Those of the revision that the batch before ended within.
-      if (skipped > 0) return skipped-- > 0;
+    const add = (event: KvEvent): boolean => {
       isLast = !batch.isFull;
       if (!isLast) return false;
       if (event.revision !== this.#revision) this.#place = 0;
       this.#revision = event.revision;
       batch.addEvent(event, this.#place++, state);
       return true;
-    });
+    };
+    state.history.visit(this.#revision, revision + 1, add, this.#place);
     if (isLast) this.#step = "leases";
   }
 
