@@ -26,6 +26,7 @@ import type { KvNode } from "../kv-node/kv-node.js";
 import { membershipSource } from "../kv-node/membership-source.js";
 import { EmbeddedWatch, type EmbeddedWatchOwner } from "./embedded-watch.js";
 import { KeepAlive } from "./keep-alive.js";
+import { LongTasks } from "./long-tasks.js";
 import { WaitingLine } from "./waiting-line.js";
 
 /**
@@ -73,6 +74,7 @@ export class EmbeddedClient extends EncodingClient {
     this.#reads = new WaitingLine({ ...line, isCrowded: () => false });
     this.#watchOwner = {
       keepAlive: this.#keepAlive,
+      tasks: new LongTasks(this.clock),
       open: (spec, options) => node.watch(spec, options),
       copy: (value) => this.#copies.copy(value),
       ended: (watch) => this.#watches.delete(watch),

@@ -27,6 +27,31 @@ describe("EmbeddedWatch", () => {
     expect(watch.revision).toBe(2);
   });
 
+  it.each(["read", "closed", "aborted"])(
+    "copies a large revision in parts, until it is %s (W4, W6)",
+    async (end) => {
+      const count = 9_000;
+      await resolved(
+        running.clock,
+        Promise.all(Array.from({ length: count }, (_, at) => client.put(`k${at}`, "v"))),
+      );
+      const stop = new AbortController();
+      const watch = client.watch({ prefix: "k" }, { signal: stop.signal });
+      await resolved(running.clock, client.deleteRange({ prefix: "k" }));
+      await running.clock.advance(10);
+      const next = watch.next();
+      expect(watch.revision).toBe(count);
+      if (end === "closed") await watch.return?.();
+      if (end === "aborted") stop.abort("enough");
+      const told = await resolved(
+        running.clock,
+        next.then(({ value }) => value?.events.length, String),
+      );
+      expect(told).toBe({ read: count, aborted: "enough" }[end]);
+      expect([watch.revision, open()]).toEqual(end === "read" ? [count + 1, 1] : [count, 0]);
+    },
+  );
+
   it("moves on by progress while nothing that it wants happens (W6)", async () => {
     const watch = client.watch("k");
     const next = follow(watch.next());

@@ -7,10 +7,11 @@ import {
   type WatchOptions,
 } from "@d-engine/client";
 import { type KeySpan, stringToKey } from "@d-engine/codec";
-import { EngineError, isEngineError } from "@d-engine/core";
+import { countWork, EngineError, isEngineError } from "@d-engine/core";
 import { type KvEvent, type KvRecord, recordValue, visibleLease } from "@d-engine/kv";
 import type { LocalWatch, WatchSpec } from "../watch/local-watch.js";
 import type { KeepAlive } from "./keep-alive.js";
+import type { LongTasks } from "./long-tasks.js";
 
 /** What the watches of one client need of it. */
 export interface EmbeddedWatchOwner {
@@ -20,6 +21,17 @@ export interface EmbeddedWatchOwner {
   copy(value: Uint8Array): Uint8Array;
   ended(watch: EmbeddedWatch): void;
   readonly keepAlive: KeepAlive;
+  readonly tasks: LongTasks;
+}
+
+/** Events that are copied for a reader in one turn of the event loop: a few milliseconds. */
+const eventsAtOnce = 4_000;
+
+/** A batch with more events than that, and the copies that there are so far. */
+interface LargeBatch {
+  readonly revision: number;
+  readonly events: readonly KvEvent[];
+  readonly copies: WatchEvent[];
 }
 
 type Result = IteratorResult<WatchBatch, undefined>;
@@ -41,6 +53,7 @@ export class EmbeddedWatch implements Watch {
   /** To be told by the next `next`. */
   #failure: unknown;
   #waiting: Waiting | undefined;
+  #large: LargeBatch | undefined;
   #iterated = false;
 
   /** @throws EngineError `INVALID_REQUEST`, `RATE_LIMITED`, `CLOSED`, and the signal's reason */
@@ -128,13 +141,28 @@ export class EmbeddedWatch implements Watch {
 
   /** What there is now; `undefined`: nothing yet. */
   #take(): Result | undefined {
+    if (this.#large === undefined) return this.#takeFromNode();
+    const { signal } = this.#options;
+    if (signal?.aborted !== true) return this.#takeLarge(this.#large);
+    this.#end();
+    throw signal.reason;
+  }
+
+  #takeFromNode(): Result | undefined {
     while (this.#local !== undefined) {
       try {
         const message = this.#local.take();
         if (message === undefined) return undefined;
+        if (message.kind === "events" && message.events.length > eventsAtOnce) {
+          this.#copyLater({ revision: message.revision, events: message.events, copies: [] });
+          return undefined;
+        }
         this.#revision = message.revision;
         if (message.kind === "events") {
-          return { done: false, value: this.#batchOf(message.revision, message.events) };
+          return {
+            done: false,
+            value: { revision: message.revision, events: this.#copiesOf(message.events) },
+          };
         }
       } catch (error) {
         this.#afterEnd(error);
@@ -144,6 +172,24 @@ export class EmbeddedWatch implements Watch {
     this.#failure = undefined;
     if (failure !== undefined) throw failure;
     return { done: true, value: undefined };
+  }
+
+  #copyLater(large: LargeBatch): void {
+    const { events, copies } = large;
+    this.#large = large;
+    this.#owner.tasks.add(() => {
+      if (this.#large !== large) return true;
+      copies.push(...this.#copiesOf(events.slice(copies.length, copies.length + eventsAtOnce)));
+      this.#settle();
+      return copies.length === events.length;
+    });
+  }
+
+  #takeLarge({ revision, events, copies }: LargeBatch): Result | undefined {
+    if (copies.length < events.length) return undefined;
+    this.#large = undefined;
+    this.#revision = revision;
+    return { done: false, value: { revision, events: copies } };
   }
 
   /** Goes on from the history where that is the way out; whoever closes an engine needs no error. */
@@ -176,12 +222,14 @@ export class EmbeddedWatch implements Watch {
     const local = this.#local;
     if (local === undefined) return;
     this.#local = undefined;
+    this.#large = undefined;
     local.close();
     this.#owner.ended(this);
   }
 
-  #batchOf(revision: number, events: readonly KvEvent[]): WatchBatch {
-    return { revision, events: events.map((event) => this.#eventOf(event)) };
+  #copiesOf(events: readonly KvEvent[]): WatchEvent[] {
+    countWork("telling watches", events.length);
+    return events.map((event) => this.#eventOf(event));
   }
 
   #eventOf({ revision, key: name, record, previous: before }: KvEvent): WatchEvent {

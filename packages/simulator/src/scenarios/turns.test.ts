@@ -59,6 +59,7 @@ describe("turns of the event loop stay short", () => {
     await undisturbed(script, [walk, scan, ...times(50, count)]);
 
     const watches = Array.from({ length: 20 }, () => client.watch(all));
+    watches.push((await script.leader()).program!.local.watch(all));
     const ready = script.tell(async () => void (await Promise.all(watches.map((w) => w.ready()))));
     await script.until("the watches", () => ready.status === "ok");
     const { revision } = await present(script, client);
