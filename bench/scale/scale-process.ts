@@ -13,6 +13,8 @@ let store: ScaleStore | undefined;
 answerRequests<ScaleRequest, Cost | undefined>(async (request) => {
   if (request.kind === "open") {
     store = await ScaleStore.open(request.dataDir, request.keys);
+    // The snapshot that so many writes make due would be charged to the first rows.
+    await store.engine.admin.saveSnapshot();
     return undefined;
   }
   if (store === undefined) throw new Error("asked before it was opened");

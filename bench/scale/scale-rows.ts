@@ -1,3 +1,4 @@
+import { withLock } from "@d-engine/coordination";
 import type { ScaleStore } from "./scale-store.js";
 
 /** A kind of call whose cost must follow from what it answers or changes, and not from the store. */
@@ -17,7 +18,7 @@ const partOf = ({ keys }: ScaleStore): number => Math.max(10, Math.floor(keys / 
 
 function reading(name: string, call: (store: ScaleStore) => Promise<unknown>): ScaleRow {
   const prepare = async (store: ScaleStore) => () => call(store);
-  return { name, grows: "not", calls: 500, prepare };
+  return { name, grows: "not", calls: 2_000, prepare };
 }
 
 export const SCALE_ROWS: readonly ScaleRow[] = [
@@ -32,9 +33,18 @@ export const SCALE_ROWS: readonly ScaleRow[] = [
     return client.txn().then({ kind: "put", key: "other", value: "1" }, read).commit();
   }),
   {
+    name: "a lock passed along 20 waiters",
+    grows: "not",
+    calls: 20,
+    prepare: async ({ client }) => {
+      const wait = () => withLock(client, "passed", async () => undefined);
+      return () => Promise.all(Array.from({ length: 20 }, wait));
+    },
+  },
+  {
     name: "ten keys of the past, deleted since",
     grows: "not",
-    calls: 200,
+    calls: 3_000,
     prepare: async (store) => {
       const { client } = store;
       await store.fill("past", partOf(store));
