@@ -277,7 +277,8 @@ describe("what is held", () => {
         await run.play();
         expect(run.wrong).toEqual([]);
       }),
-      { numRuns: repeats(300), examples: [[askedAfterAStop]] },
+      // Shrinking takes longer than a test may, and the failing plan would be lost.
+      { numRuns: repeats(300), endOnFailure: true, examples: [[askedAfterAStop]] },
     );
     expect(totals.held).toBeGreaterThan(repeats(400));
     expect(totals.lost).toBeGreaterThan(repeats(20));

@@ -25,6 +25,8 @@ export class BedWatch {
   readonly #remote: RemoteWatch;
   readonly #setup: BedWatchSetup;
   #local: LocalWatch | undefined;
+  /** A stream keeps its order, also where the timers of a process that stood still do not. */
+  readonly #underWay: [LocalWatch, WatchMessage][] = [];
   #isOver = false;
 
   constructor(span: KeySpan, options: WatchOptions, setup: BedWatchSetup) {
@@ -44,8 +46,8 @@ export class BedWatch {
     if (local === undefined || this.#setup.isCut()) return;
     try {
       for (let message = local.take(); message !== undefined; message = local.take()) {
-        const arrived = message;
-        this.#after(latencyMs, () => this.#deliver(local, arrived));
+        this.#underWay.push([local, message]);
+        this.#after(latencyMs, () => this.#deliver(...this.#underWay.shift()!));
       }
     } catch (error) {
       this.#local = undefined;
