@@ -35,7 +35,7 @@ const calls: Readonly<Record<string, (client: EngineClient, options: object) => 
 /** Calls of clients without options, those that are not for users, and those of one kind of client. */
 const others = new Set([
   ...["constructor", "close", "endLeases", "putWithLease", "execute", "carry", "write", "query"],
-  ...["getAtOnce", "getLocal", "refresh", "clusterView", "endpointsFrom"],
+  ...["getAtOnce", "getLocal", "refresh", "clusterView", "endpointsFrom", "retryNow"],
 ]);
 
 let cluster: Cluster;
