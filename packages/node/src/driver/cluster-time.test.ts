@@ -48,7 +48,7 @@ describe("ClusterTime", () => {
     expect(time.nowMs()).toBe(70);
   });
 
-  it("goes on from an installed snapshot only if that knows a higher stamp", async () => {
+  it("goes on from an installed snapshot only if that knows another stamp", async () => {
     const clock = new VirtualClock();
     const source = { ...sourceAt(0), lastStampMs: 50 };
     const time = new ClusterTime(clock, source);
@@ -105,6 +105,28 @@ describe("ClusterTime", () => {
     expect(time.nowMs()).toBe(110);
     expect(time.newestStampMs).toBe(100);
   });
+
+  it.each(["entries", "a snapshot"])(
+    "forgets a stamp that %s of another leader replaced (T1, R18)",
+    async (by) => {
+      const clock = new VirtualClock();
+      const source = { ...sourceAt(0), lastStampMs: 10 };
+      const time = new ClusterTime(clock, source);
+      time.restored();
+      time.received(stamped(200), false);
+      if (by === "entries") {
+        time.received(
+          stamped(30).map((entry) => ({ ...entry, term: 2 as Term })),
+          false,
+        );
+      } else {
+        source.lastStampMs = 30;
+        time.restored();
+      }
+      await clock.advance(5);
+      expect([time.nowMs(), time.newestStampMs]).toEqual([35, 30]);
+    },
+  );
 
   it("goes on without a jump when the node begins to lead (scenario 64)", async () => {
     const { time, clock } = timeAt(1);

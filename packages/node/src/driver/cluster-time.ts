@@ -13,7 +13,7 @@ const originMs = 1;
 
 /**
  * The time of the cluster (rule R15): the highest stamp in the log, plus the monotonic time since
- * it was received here. The leader writes stamps from it, and never below one that it has seen, so
+ * it was received here. The leader writes stamps from it, and never below one in its log, so
  * deadlines survive a change of leader, restarts and pauses; a wall clock never counts, nor does
  * the time in which no node of the cluster runs.
  *
@@ -21,12 +21,18 @@ const originMs = 1;
  * of its own stamps would lose the time between stamping and writing, thousands of times a second.
  * A follower begins anew at every higher stamp. So its clock may be fast or slow for the time
  * between two stamps only, and not for as long as the cluster runs.
+ *
+ * A stamp may leave the log, overwritten by a leader whose time is behind because it was down. A node
+ * that went on from such a stamp would, once elected, end the leases that this leader has just renewed.
+ * So it also begins anew at the first stamp of another term, and at that of an installed snapshot.
  * Invariant: the time is never below the highest stamp.
  */
 export class ClusterTime {
   readonly clock: Clock;
   readonly #source: StampSource | undefined;
   #newestStampMs = 0;
+  /** Of the entry with that stamp; 0 if it is not known. */
+  #stampTerm = 0;
   /** The time of the cluster at `#baseAtMs` of the clock. */
   #baseMs = originMs;
   #baseAtMs: number;
@@ -56,33 +62,38 @@ export class ClusterTime {
   /** The state was replayed or replaced; `behind` are the entries of the log that it lacks. */
   restored(behind: readonly Entry[] = []): void {
     if (this.#source === undefined) return;
-    this.#see(Math.max(this.#source.lastStampMs, highestStamp(this.#source, behind)));
+    const stampMs = Math.max(this.#source.lastStampMs, highestStamp(this.#source, behind).stampMs);
+    this.#stampTerm = 0;
+    if (stampMs > 0 && stampMs !== this.#newestStampMs) this.#see(stampMs);
   }
 
   /** Entries are handed to the log; `own` when this node leads, and so has stamped them. */
   received(entries: readonly Entry[], own: boolean): void {
     if (this.#source === undefined) return;
-    const stampMs = highestStamp(this.#source, entries);
-    if (stampMs <= this.#newestStampMs) return;
+    const { stampMs, term } = highestStamp(this.#source, entries);
+    const mayReplace = !own && term !== this.#stampTerm;
+    if (stampMs <= (mayReplace ? this.#source.lastStampMs : this.#newestStampMs)) return;
+    this.#stampTerm = term;
     if (own && stampMs <= this.nowMs()) this.#newestStampMs = stampMs;
     else this.#see(stampMs);
   }
 
   #see(stampMs: number): void {
-    if (stampMs <= this.#newestStampMs) return;
     this.#newestStampMs = stampMs;
     this.#baseMs = stampMs;
     this.#baseAtMs = this.clock.nowMs();
   }
 }
 
-/** 0 when none of the entries has one. */
-function highestStamp(source: StampSource, entries: readonly Entry[]): number {
-  let highestMs = 0;
-  for (const { payload } of entries) {
+/** With the term of its entry; 0 when none of the entries has one. */
+function highestStamp(source: StampSource, entries: readonly Entry[]) {
+  const highest = { stampMs: 0, term: 0 };
+  for (const { payload, term } of entries) {
     if (payload.kind !== "command") continue;
     const stampMs = source.stampOf(payload.command);
-    if (stampMs !== undefined && stampMs > highestMs) highestMs = stampMs;
+    if (stampMs === undefined || stampMs <= highest.stampMs) continue;
+    highest.stampMs = stampMs;
+    highest.term = term;
   }
-  return highestMs;
+  return highest;
 }
