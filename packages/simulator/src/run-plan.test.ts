@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { runPlan } from "./run-plan.js";
+import { drawDirectoryPlan } from "./swarm/directory-plan.js";
 import { drawPlan } from "./swarm/draw-plan.js";
 
 const short = { faultyMs: 3_000 };
@@ -38,6 +39,17 @@ describe("runPlan", () => {
 
   it("has no leader by the votes of those who do not know their admission yet (I4)", async () => {
     const result = await runPlan(drawPlan(500_012), { tailLines: 40 });
+    expect(result.violation, result.tail.join("\n")).toBeUndefined();
+  });
+
+  it("takes in an empty first member that was told to join, where nobody is replaced (L6)", async () => {
+    const result = await runPlan(drawDirectoryPlan(21_009), { tailLines: 40 });
+    expect(result.violation, result.tail.join("\n")).toBeUndefined();
+    expect(result.coverage.get("lost member taken in again")).toBeGreaterThan(0);
+  });
+
+  it("leaves a copy of the entries that were committed before the first command (I4)", async () => {
+    const result = await runPlan(drawDirectoryPlan(21_703), { tailLines: 40 });
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
   });
 });

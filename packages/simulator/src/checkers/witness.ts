@@ -47,6 +47,8 @@ type Verdict = string | undefined;
 /** Passes everything on to the checkers and keeps the first violation. */
 export class Witness {
   violation: Violation | undefined;
+  /** Whether any node has ever committed an entry. */
+  hasSeenCommit = false;
   /** By what they want to hear of. */
   readonly #checkers: Readonly<Record<Occasion, readonly Checker[]>>;
 
@@ -94,6 +96,7 @@ export class Witness {
   }
 
   stepped(mirror: NodeMirror, status: RaftStatus, before: RaftStatus | undefined): void {
+    this.hasSeenCommit ||= status.commitIndex > 0;
     for (const checker of this.#checkers.stepped) {
       this.#note(checker, mirror, checker.stepped?.(mirror, status, before));
     }

@@ -1,13 +1,5 @@
-import {
-  type Entry,
-  type HardState,
-  InvariantViolation,
-  LOG_ORIGIN,
-  type LogIndex,
-  type NodeIdentity,
-  type OpenedStorage,
-  type RaftStatus,
-} from "@d-engine/core";
+import type { Entry, HardState, LogIndex, NodeIdentity, OpenedStorage } from "@d-engine/core";
+import { InvariantViolation, LOG_ORIGIN, type RaftStatus } from "@d-engine/core";
 import type { Driver, KvNode } from "@d-engine/node";
 import type { DiskContents } from "@d-engine/storage/testing";
 import type { NodeMirror } from "../checkers/node-mirror.js";
@@ -51,6 +43,8 @@ export class SimulatedNode {
   #preparing = false;
   /** It has ended, and finds its place when it is started again. */
   wantsStart = false;
+  /** It has ended in that way before. It looks for its place from then on, even in a run that replaces nobody. */
+  wasToldToJoin = false;
   readonly pending: PendingDirectory;
 
   constructor(setup: SimulatedNodeSetup) {
@@ -261,6 +255,7 @@ export class SimulatedNode {
     if (!this.isEnrolled || this.#removed || this.#isReplaced || this.#preparing) return;
     const { world, entered, price } = this.#setup;
     this.#incarnation += 1;
+    this.wasToldToJoin ||= this.wantsStart;
     this.wantsStart = false;
     const process = new Process(world, this.id, this.#incarnation, () => entered(this), price);
     this.#process = process;

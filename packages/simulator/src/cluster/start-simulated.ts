@@ -54,9 +54,9 @@ export async function startSimulated(
   const connect = connecting(channelsOf(outside));
   const given = setup.addresses?.();
   const place =
-    replaceAfterMs === undefined
+    replaceAfterMs === undefined && !node.wasToldToJoin
       ? undefined
-      : { connect, addresses: given, clock, logger, replaceAfterMs };
+      : { connect, addresses: given, clock, logger, replaceAfterMs: replaceAfterMs ?? 0 };
   const { opened, mirror } = await openInPlace(start, onLog, place, clock);
   const storage = await observeStorage(opened, { mirror, witness, seen: setup.seen });
   let runs = false;

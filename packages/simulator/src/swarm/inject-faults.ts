@@ -207,7 +207,7 @@ export class FaultInjector {
 
   /** Deletes the node's directory; with `minority`, only where a majority of them stays. */
   #wipe(node: SimulatedNode, among: "minority" | "any"): void {
-    const { nodes, plan } = this.#cluster;
+    const { nodes, plan, witness, isFounded } = this.#cluster;
     const holders = nodes.filter((other) => other !== node && !other.isDamaged && other.hasEntries);
     // The first and only voter would lead the same term again, with other entries.
     const leadsAlone = plan.voters === 1 && node.id === 1;
@@ -216,7 +216,9 @@ export class FaultInjector {
     const isTermKept = nodes.some(
       (other) => other !== node && (other.mirror.durable.hardState?.term ?? 0) >= term,
     );
-    const isNew = !leadsAlone && isTermKept && holders.length === 0 && !this.#cluster.isFounded;
+    // The checkers hold later leaders to every committed entry, also to those before the first command.
+    const isNeeded = isFounded || (node.hasEntries && witness.hasSeenCommit);
+    const isNew = !leadsAlone && isTermKept && holders.length === 0 && !isNeeded;
     // What nobody has any more nobody can keep, and a node that began alone founds another cluster.
     const isAlone = plan.voters + plan.learners === 1;
     const isKept =
