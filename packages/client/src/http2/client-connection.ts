@@ -102,8 +102,8 @@ export class ClientConnection extends Http2Connection {
     if (this.isUsable) this.#listener.hasRoom();
   }
 
-  protected framesIn(chunk: Buffer): Buffer {
-    return chunk;
+  protected arrived(chunk: Buffer): void {
+    this.readFrames(chunk);
   }
 
   protected isKnown(id: number): boolean {

@@ -21,20 +21,27 @@ export class FrameReader {
     this.#onFrame = onFrame;
   }
 
-  /** @throws ConnectionFault for a frame that is larger than this node allows */
-  push(chunk: Buffer): void {
+  /**
+   * Reads the frames of `chunk`. If `mustWait` says so between two of them, it returns the rest, which has to
+   * be pushed before anything else.
+   *
+   * @throws ConnectionFault for a frame that is larger than this node allows
+   */
+  push(chunk: Buffer, mustWait?: () => boolean): Buffer | undefined {
     let at = this.#have === 0 ? 0 : this.#complete(chunk);
     while (!this.#isStopped && chunk.length - at >= FRAME_HEADER_BYTES) {
       const end = at + frameBytes(chunk, at);
       if (end > chunk.length) break;
+      if (at > 0 && mustWait?.() === true) return chunk.subarray(at);
       this.#emit(chunk, at, end);
       at = end;
     }
-    if (this.#isStopped || at >= chunk.length) return;
+    if (this.#isStopped || at >= chunk.length) return undefined;
     const rest = chunk.subarray(at);
     this.#pieces.push(rest);
     this.#have = rest.length;
     this.#need = rest.length < FRAME_HEADER_BYTES ? FRAME_HEADER_BYTES : frameBytes(rest, 0);
+    return undefined;
   }
 
   /** Nothing is read any more, also of the chunk in hand. */

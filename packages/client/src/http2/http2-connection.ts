@@ -144,8 +144,8 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     this.sending.remove(stream);
   }
 
-  /** What is to be read of a chunk as frames; `undefined`: nothing yet. */
-  protected abstract framesIn(chunk: Buffer): Buffer | undefined;
+  /** Bytes have arrived. Those that belong to frames go to `readFrames`, in their order. */
+  protected abstract arrived(chunk: Buffer): void;
   /** Headers that do not belong to an open stream. */
   protected abstract opened(id: number, headers: Headers, isLast: boolean): void;
   /** Whether a stream of this number was ever opened. */
@@ -204,19 +204,23 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     for (const stream of [...this.streams.values()]) stream.break();
   }
 
-  #received(chunk: Buffer): void {
-    this.heardMs = performance.now();
-    if (this.isEnding) return;
+  /** Acts on frames until `mustWait` says so, and returns what is left then. */
+  protected readFrames(bytes: Buffer, mustWait?: () => boolean): Buffer | undefined {
+    if (this.isEnding) return undefined;
     try {
-      const frames = this.framesIn(chunk);
-      if (frames !== undefined) this.#reader.push(frames);
-      if (this.writer.waitingBytes > unreadSignsMax) {
-        throw new ConnectionFault(H2_CODE.enhanceYourCalm, "answers to frames are not read");
-      }
+      const rest = this.#reader.push(bytes, mustWait);
+      if (this.writer.waitingBytes <= unreadSignsMax) return rest;
+      this.end(H2_CODE.enhanceYourCalm, "answers to frames are not read");
     } catch (error) {
       if (!(error instanceof ConnectionFault)) throw error;
       this.end(error.code, error.message);
     }
+    return undefined;
+  }
+
+  #received(chunk: Buffer): void {
+    this.heardMs = performance.now();
+    if (!this.isEnding) this.arrived(chunk);
   }
 
   #frame(type: number, flags: number, id: number, payload: Buffer): void {

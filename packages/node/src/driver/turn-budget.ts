@@ -10,6 +10,8 @@ const readsMax = 10_000;
  * memory needs no turn of its own: without a bound, callers that ask in a loop, or a thousand at once,
  * would keep heartbeats and timers from running until the node has lost its leadership.
  *
+ * A port bounds the time for taking up requests in the same way.
+ *
  * To know that a turn is over costs a callback. So that a lone cheap read does not pay for one, it is
  * asked for once in some milliseconds only.
  */

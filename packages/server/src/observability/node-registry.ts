@@ -7,7 +7,8 @@ import {
   type MetricType,
   Registry,
 } from "prom-client";
-import { HISTOGRAMS, METRICS, type MetricRow } from "./metric-table.js";
+import type { MetricRow } from "./metric-row.js";
+import { HISTOGRAMS, METRICS } from "./metric-table.js";
 import type { NodeReading } from "./observed-node.js";
 
 export const METRIC_PREFIX = "d_engine_";

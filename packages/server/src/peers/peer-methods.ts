@@ -17,3 +17,9 @@ export const PEER_PATHS = {
   installSnapshot: pathOf(snapshot.installSnapshot),
   streamSnapshot: pathOf(snapshot.streamSnapshot),
 } as const;
+
+const peerPaths: ReadonlySet<string> = new Set(Object.values(PEER_PATHS));
+
+export function isPeerPath(path: string): boolean {
+  return peerPaths.has(path);
+}

@@ -20,6 +20,7 @@ import { Attempts } from "../auth/attempts.js";
 import { Callers } from "../auth/callers.js";
 import { TOKEN_LIFETIME_MS } from "../auth/log-in.js";
 import { userAccounts } from "../auth/user-accounts.js";
+import { isPeerPath } from "../peers/peer-methods.js";
 import { peerServices } from "../peers/peer-services.js";
 import type { PeerTransport } from "../peers/peer-transport.js";
 import type { SnapshotSource } from "../peers/snapshot-source.js";
@@ -243,7 +244,7 @@ function portServer(
     const server = new LibraryPort(limits, guard);
     return { server, calls: (services, setup) => server.serve(services, setup) };
   }
-  const server = new Http2Port({ ...limits, gate, metrics, isOpenEnded });
+  const server = new Http2Port({ ...limits, gate, metrics, isOpenEnded, isOfMember: isPeerPath });
   return {
     server,
     calls: (services, setup) => {

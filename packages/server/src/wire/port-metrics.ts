@@ -16,6 +16,8 @@ export interface PortMetrics {
   stillReaders?: number;
   /** Bytes of answers that wait for their readers now. */
   unreadBytes?: () => number;
+  /** How often a connection waited for another turn of the event loop before more of its requests were read. */
+  requestWaits?: number;
   /** Watches turned away at `watchesPerConnectionMax`. */
   watchesRefused: number;
 }

@@ -9,6 +9,7 @@ import type { Http1Port } from "../http1/http1-port.js";
 import type { PortMetrics } from "../port-metrics.js";
 import type { PortServer } from "../port-server.js";
 import { firstBytes } from "./first-bytes.js";
+import { RequestTurns } from "./request-turns.js";
 import type { CallPlace, ServedCalls } from "./served-calls.js";
 import { ServerConnection } from "./server-connection.js";
 import { type Bounds, Upkeep } from "./upkeep.js";
@@ -20,6 +21,7 @@ export interface Http2PortSetup extends Bounds {
   readonly callsPerConnectionMax: number;
   readonly headerBytesMax: number;
   readonly isOpenEnded: (path: string) => boolean;
+  readonly isOfMember: (path: string) => boolean;
 }
 
 /**
@@ -39,6 +41,7 @@ export class Http2Port implements PortServer {
   readonly #silent = new Set<Socket>();
   readonly #connections = new Map<string, ServerConnection>();
   readonly #upkeep: Upkeep;
+  readonly #turns: RequestTurns;
   /** Times that a look must not be much longer than. */
   readonly #boundsMs: readonly number[];
   /** Accepted by a port with TLS, from the first byte on. */
@@ -55,6 +58,7 @@ export class Http2Port implements PortServer {
     const { slowReaderMs, slowRequestMs, keepaliveTimeoutMs, connectionIdleMs } = setup;
     this.#boundsMs = [slowReaderMs, slowRequestMs, keepaliveTimeoutMs, connectionIdleMs];
     this.#upkeep = new Upkeep(setup, setup.metrics);
+    this.#turns = new RequestTurns(nodeClock, setup.metrics);
   }
 
   /** Called before any connection is there. `http1` takes those that speak that, if anybody does. */
@@ -162,6 +166,7 @@ export class Http2Port implements PortServer {
     const connection = new ServerConnection(socket, {
       ...bounds,
       streamsMax: callsPerConnectionMax,
+      turns: this.#turns,
       lingering: () => place.lingering,
       opened: (stream, headers) => {
         const listener = this.#calls?.open(stream, headers, place);

@@ -11,6 +11,7 @@ import {
 } from "@d-engine/client";
 import { Preface } from "./preface.js";
 import { RequestHeaders } from "./request-headers.js";
+import type { RequestTurns } from "./request-turns.js";
 import { Resets } from "./resets.js";
 
 export interface ServerConnectionOptions {
@@ -19,6 +20,10 @@ export interface ServerConnectionOptions {
   readonly headerBytesMax: number;
   /** Whether a request to this path goes on, so that it may take as long as it likes. */
   readonly isOpenEnded: (path: string) => boolean;
+  /** Says when requests may be read. Without it they are read as they come. */
+  readonly turns?: RequestTurns;
+  /** Whether a request to this path is one between members. Their connections never wait for a turn. */
+  readonly isOfMember?: (path: string) => boolean;
   /** Takes up a request. */
   readonly opened: (stream: Http2Stream, headers: RequestHeaders) => StreamListener | undefined;
   /** A large message may be arriving, which wants receipts. */
@@ -47,6 +52,7 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
   #lastStream = 0;
   #newestStream = 0;
   #isDraining = false;
+  #turns: RequestTurns | undefined;
 
   constructor(socket: Socket, options: ServerConnectionOptions) {
     super(socket, {
@@ -55,6 +61,7 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
       isRepeated: (name, value) => repeated.has(`${name}: ${value}`),
     });
     this.#options = options;
+    this.#turns = options.turns;
     // What is wrong with a connection shows in its end.
     socket.on("error", () => undefined);
   }
@@ -93,9 +100,28 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
     this.#endIfDrained();
   }
 
-  protected framesIn(chunk: Buffer): Buffer | undefined {
+  protected arrived(chunk: Buffer): void {
     if (chunk.length > muchBytes) this.#options.receivesMuch();
-    if (this.#preface.isComplete) return chunk;
+    const frames = this.#preface.isComplete ? chunk : this.#behindPreface(chunk);
+    if (frames === undefined) return;
+    const turns = this.#turns;
+    const rest = turns?.isBusy === true ? frames : this.readFrames(frames, turns?.isSpent);
+    if (rest === undefined) return;
+    this.socket.pause();
+    this.#readLater(rest, turns!);
+  }
+
+  #readLater(frames: Buffer, turns: RequestTurns): void {
+    turns.wait(() => {
+      // The other end is not silent while it waits for this one.
+      this.heardMs = performance.now();
+      const rest = this.readFrames(frames, turns.isSpent);
+      if (rest === undefined) this.socket.resume();
+      else this.#readLater(rest, turns);
+    });
+  }
+
+  #behindPreface(chunk: Buffer): Buffer | undefined {
     const rest = this.#preface.take(chunk);
     if (rest === "other") {
       this.socket.write(Preface.answerToOthers);
@@ -120,7 +146,8 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
     // The other end was told that nothing is done with it.
     if (this.#isDraining) return;
     this.#lastStream = id;
-    const { streamsMax, isOpenEnded, opened, lingering } = this.#options;
+    const { streamsMax, isOpenEnded, isOfMember, opened, lingering } = this.#options;
+    if (isOfMember?.(headers.path) === true) this.#turns = undefined;
     if (this.streams.size >= streamsMax && this.hasAgreed) {
       throw new ConnectionFault(H2_CODE.enhanceYourCalm, `more than ${streamsMax} calls at a time`);
     }
