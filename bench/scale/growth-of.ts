@@ -2,7 +2,7 @@ import type { ScaleRow } from "./scale-rows.js";
 import type { Cost } from "./scale-store.js";
 
 /** What one kind of call costs in stores of several sizes, smallest first. */
-export interface RowCosts extends Pick<ScaleRow, "name" | "grows"> {
+export interface RowCosts extends Pick<ScaleRow, "name" | "grows" | "isTimed"> {
   readonly sizes: readonly number[];
   readonly costs: readonly Cost[];
 }
@@ -25,7 +25,8 @@ export function growthOf(row: RowCosts): RowGrowth {
   // One step more among a few is no growth.
   const stepGrowth = worstGrowth(row, ({ steps }) => steps + stepAllowance);
   const max = GROWTH_MAX[row.grows];
-  return { ...row, cpuGrowth, stepGrowth, isFine: cpuGrowth <= max && stepGrowth <= max };
+  const isFine = stepGrowth <= max && (row.isTimed === false || cpuGrowth <= max);
+  return { ...row, cpuGrowth, stepGrowth, isFine };
 }
 
 const stepAllowance = 20;

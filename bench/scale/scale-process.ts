@@ -1,6 +1,7 @@
 /** The process of one store of which costs are measured. */
-import { answerRequests } from "../asked-process.js";
-import { SCALE_ROWS } from "./scale-rows.js";
+import { fileURLToPath } from "node:url";
+import { AskedProcess, answerRequests } from "../asked-process.js";
+import { SCALE_ROWS, type ScaleRow } from "./scale-rows.js";
 import { type Cost, costOf, ScaleStore } from "./scale-store.js";
 
 export type ScaleRequest =
@@ -12,16 +13,27 @@ let store: ScaleStore | undefined;
 
 answerRequests<ScaleRequest, Cost | undefined>(async (request) => {
   if (request.kind === "open") {
-    store = await ScaleStore.open(request.dataDir, request.keys);
+    const program = fileURLToPath(new URL("./remote-process.js", import.meta.url));
+    const remote = new AskedProcess("the remote callers", program, process.execArgv);
+    store = await ScaleStore.open(request.dataDir, request.keys, remote);
     // The snapshot that so many writes make due would be charged to the first rows.
     await store.engine.admin.saveSnapshot();
     return undefined;
   }
   if (store === undefined) throw new Error("asked before it was opened");
   if (request.kind === "measure") {
-    const { calls, prepare } = SCALE_ROWS[request.row]!;
-    return await costOf(calls, await prepare(store));
+    const row = SCALE_ROWS[request.row]!;
+    const cost = await measure(store, row);
+    if (cost.hadSnapshot !== true) return cost;
+    // One was due, as after every few seconds of writing. The next is far away once it is saved.
+    await store.engine.admin.saveSnapshot();
+    return await measure(store, row);
   }
   await store.close();
   return undefined;
 });
+
+async function measure(measured: ScaleStore, { calls, prepare }: ScaleRow): Promise<Cost> {
+  await measured.beAlone();
+  return await costOf(calls, await prepare(measured));
+}

@@ -1,21 +1,37 @@
 import { workDone, workSince } from "@d-engine/core";
 import { EmbeddedEngine, type EngineClient } from "d-engine";
+import { freeAddresses } from "../systems/free-addresses.js";
+import type { Remote, RemoteRequest } from "./remote-callers.js";
+
+/** The watches that a measured node has room for. */
+export const WATCHES_MAX = 40;
+
+type WithoutAddress<Request> = Request extends unknown ? Omit<Request, "address"> : never;
 
 /** A node whose store has a number of keys below `keys/`, and room for others beside them. */
 export class ScaleStore {
   readonly keys: number;
   readonly engine: EmbeddedEngine;
   readonly client: EngineClient;
+  readonly #dataDir: string;
+  readonly #remote: Remote;
+  #newestId = 1;
+  #learner: number | undefined;
 
-  private constructor(engine: EmbeddedEngine, keys: number) {
+  private constructor(engine: EmbeddedEngine, dataDir: string, keys: number, remote: Remote) {
+    this.#dataDir = dataDir;
+    this.#remote = remote;
     this.engine = engine;
     this.client = engine.client();
     this.keys = keys;
   }
 
-  static async open(dataDir: string, keys: number): Promise<ScaleStore> {
+  static async open(dataDir: string, keys: number, remote: Remote): Promise<ScaleStore> {
+    const [listen] = (await freeAddresses(1)) as [string];
     const engine = await EmbeddedEngine.start({
       dataDir,
+      listen,
+      watchesMax: WATCHES_MAX,
       requestTimeoutMs: 60_000,
       // As few snapshots as possible: their time is charged to whatever is measured.
       snapshotEntries: 2 ** 40,
@@ -23,7 +39,7 @@ export class ScaleStore {
       logBytesMax: 2 ** 50,
     });
     await engine.waitReady({ timeoutMs: 60_000 });
-    const store = new ScaleStore(engine, keys);
+    const store = new ScaleStore(engine, dataDir, keys, remote);
     await store.fill("keys", keys);
     return store;
   }
@@ -40,7 +56,27 @@ export class ScaleStore {
     }
   }
 
+  /** Has somebody call the node over the network. */
+  async remote(request: WithoutAddress<RemoteRequest>): Promise<void> {
+    await this.#remote.ask({ ...request, address: this.engine.address! });
+  }
+
+  /** Resolves when a new learner has all keys. */
+  async addLearner(): Promise<void> {
+    this.#newestId += 1;
+    this.#learner = this.#newestId;
+    await this.remote({ kind: "join", nodeId: this.#learner, dataDir: `${this.#dataDir}-learner` });
+  }
+
+  /** Leaves the node without remote callers and learners. */
+  async beAlone(): Promise<void> {
+    if (this.#learner !== undefined) await this.engine.admin.removeMember(this.#learner);
+    this.#learner = undefined;
+    await this.remote({ kind: "leave" });
+  }
+
   async close(): Promise<void> {
+    await this.beAlone();
     await this.engine.close();
   }
 }
@@ -56,6 +92,8 @@ export interface Cost {
   readonly cpuMicros: number;
   /** Keys, events and entries looked at, and KiB copied. */
   readonly steps: number;
+  /** Whether the node worked on a snapshot meanwhile, which is no part of the calls. */
+  readonly hadSnapshot?: boolean;
 }
 
 /** Of one call, in the mean of `calls` of them, one after the other. */
@@ -64,8 +102,9 @@ export async function costOf(calls: number, call: () => Promise<unknown>): Promi
   const before = process.cpuUsage();
   for (let at = 0; at < calls; at++) await call();
   const { user, system } = process.cpuUsage(before);
-  // A node makes a snapshot when one is due, whoever calls meanwhile.
-  const ofCalls = workSince(work).filter(([kind]) => kind !== "making a snapshot");
+  const done = workSince(work);
+  const ofCalls = done.filter(([kind]) => kind !== "making a snapshot");
   const steps = ofCalls.reduce((sum, [, count]) => sum + count, 0);
-  return { cpuMicros: (user + system) / calls, steps: steps / calls };
+  const hadSnapshot = ofCalls.length < done.length;
+  return { cpuMicros: (user + system) / calls, steps: steps / calls, hadSnapshot };
 }

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { GROWTH_MAX, growthOf } from "./growth-of.js";
+import { RemoteCallers } from "./remote-callers.js";
 import { SCALE_ROWS } from "./scale-rows.js";
 import { costOf, ScaleStore } from "./scale-store.js";
 
@@ -16,7 +17,9 @@ describe("cost follows the answer, not the size of the store", () => {
   const stores: ScaleStore[] = [];
 
   beforeAll(async () => {
-    for (const keys of sizes) stores.push(await ScaleStore.open(join(folder, `${keys}`), keys));
+    for (const keys of sizes) {
+      stores.push(await ScaleStore.open(join(folder, `${keys}`), keys, new RemoteCallers()));
+    }
   });
 
   afterAll(async () => {
@@ -27,6 +30,7 @@ describe("cost follows the answer, not the size of the store", () => {
   it.each(SCALE_ROWS)("$name", async ({ name, grows, prepare }) => {
     const costs = [];
     for (const store of stores) {
+      await store.beAlone();
       const call = await prepare(store);
       const tried = [await costOf(1, call)];
       while (grows === "not" && tried.length < tries) tried.push(await costOf(1, call));
@@ -44,5 +48,21 @@ describe("growthOf", () => {
     const costs = [100, 100, 400].map((cpuMicros) => ({ cpuMicros, steps: 1_000 }));
     const row = { name: "a call", grows: "not", sizes: [10, 100, 10_000], costs } as const;
     expect(growthOf(row)).toMatchObject({ cpuGrowth: 2, stepGrowth: 1, isFine: false });
+  });
+
+  it("judges a row that hands objects to its caller by steps alone", () => {
+    const row = { name: "a call", grows: "with the keys", sizes: [10, 100] } as const;
+    const fine = (steps: number, isTimed: boolean) => {
+      const costs = [
+        { cpuMicros: 100, steps: 1_000 },
+        { cpuMicros: 2_000, steps },
+      ];
+      return growthOf({ ...row, costs, isTimed }).isFine;
+    };
+    expect([fine(10_000, true), fine(10_000, false), fine(20_000, false)]).toEqual([
+      false,
+      true,
+      false,
+    ]);
   });
 });

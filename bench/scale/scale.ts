@@ -48,7 +48,8 @@ export async function scale(args: readonly string[]): Promise<number> {
 
 function startStore(keys: number): StoreProcess {
   const program = fileURLToPath(new URL("./scale-process.js", import.meta.url));
-  return new AskedProcess(`the store of ${keys} keys`, program, ["--max-old-space-size=8192"]);
+  const flags = ["--max-old-space-size=8192", "--expose-gc"];
+  return new AskedProcess(`the store of ${keys} keys`, program, flags);
 }
 
 async function measureRows(
@@ -57,11 +58,14 @@ async function measureRows(
   repetitions: number,
 ): Promise<readonly RowGrowth[]> {
   const rows: RowGrowth[] = [];
-  for (const [row, { name, grows }] of SCALE_ROWS.entries()) {
+  for (const [
+    row,
+    { name, grows, isTimed, repetitionsMax = repetitions },
+  ] of SCALE_ROWS.entries()) {
     console.error(name);
     const costs = stores.map((): Cost[] => []);
     // The first repetition warms up and does not count.
-    for (let repetition = 0; repetition <= repetitions; repetition++) {
+    for (let repetition = 0; repetition <= Math.min(repetitions, repetitionsMax); repetition++) {
       for (const [at, store] of stores.entries()) {
         const cost = await store.ask({ kind: "measure", row });
         if (repetition > 0 && cost !== undefined) costs[at]!.push(cost);
@@ -71,15 +75,16 @@ async function measureRows(
       cpuMicros: median(each.map(({ cpuMicros }) => cpuMicros)),
       steps: median(each.map(({ steps }) => steps)),
     }));
-    rows.push(growthOf({ name, grows, sizes, costs: medians }));
+    rows.push(growthOf({ name, grows, isTimed, sizes, costs: medians }));
   }
   return rows;
 }
 
-function lineOf({ name, costs, cpuGrowth, stepGrowth, isFine }: RowGrowth): string[] {
+function lineOf({ name, costs, cpuGrowth, stepGrowth, isFine, isTimed }: RowGrowth): string[] {
   const grown = `${cpuGrowth.toFixed(2)}x, steps ${stepGrowth.toFixed(2)}x`;
   const figures = costs.map(({ cpuMicros }) => cpuMicros.toFixed(0));
-  return [name, ...figures, grown, isFine ? "" : "TOO MUCH"];
+  const remark = isTimed === false ? "judged by steps" : "";
+  return [name, ...figures, grown, isFine ? remark : "TOO MUCH"];
 }
 
 function counted(keys: number): string {
