@@ -235,10 +235,35 @@ const operations: readonly Target[] = [
   },
 ];
 
+const nextHost = {
+  scenario: "shared",
+  subject: "the next host",
+  figure: "ms",
+  over: "p99",
+} as const;
+
+const sharedDirectory: readonly Target[] = [
+  {
+    id: "shared-write",
+    row: "from kill -9 of a host to a guest's next write, 99 of 100, ms",
+    ...nextHost,
+    what: "until a write is served again",
+    bound: { below: 300 },
+  },
+  {
+    id: "shared-leader",
+    row: "the same, to the first work of the next leader",
+    ...nextHost,
+    what: "until the next leader works",
+    bound: { below: 1_000 },
+  },
+];
+
 /** The numbers to reach, on two processors, with keys of 8 bytes and values of 256. */
 export const TARGETS: readonly Target[] = [
   ...singleNode,
   ...threeNodes,
   ...fewCallers,
   ...operations,
+  ...sharedDirectory,
 ];

@@ -7,7 +7,7 @@ import type { Scenario, ScenarioContext } from "./scenario.js";
 const NETWORK = "over loopback TCP";
 const keys = 10_000;
 /** So many hosts are killed for each repetition. */
-const killsShare = 4;
+const killsShare = 20;
 
 /** What it costs to be a guest of another process, and how long nobody hosts when that is killed. */
 export const shared: Scenario = {
