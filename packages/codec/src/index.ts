@@ -9,6 +9,11 @@ export {
   encodeAppendEntriesResponse,
 } from "./append-entries-response.js";
 export { authChangeKinds, authRights } from "./auth-change.js";
+export {
+  encodeReadSuccess,
+  encodeWriteSuccess,
+  type WriteSuccess,
+} from "./client-success-encoder.js";
 export { CodecError, UnknownChangeError } from "./codec-error.js";
 export { decodeConfigurationRecord, encodeConfigurationRecord } from "./configuration-record.js";
 export { decodeEntry, decodePayload, readEntry } from "./entry-decoder.js";

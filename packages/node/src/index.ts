@@ -95,6 +95,7 @@ export type { HttpCall, ServeHttp } from "./streams/http-call.js";
 export type { StreamLimits } from "./streams/limits.js";
 export { STREAM_DEFAULTS } from "./streams/limits.js";
 export { afterRequest } from "./streams/one-request.js";
+export { Cancellation } from "./streams/operations/cancellation.js";
 export { ofCluster } from "./streams/own-cluster.js";
 export type {
   Answer,

@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import { PassThrough } from "node:stream";
 import { setImmediate as turn } from "node:timers/promises";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { FRAME } from "./frame-types.js";
 import { FrameWriter } from "./frame-writer.js";
 
@@ -37,4 +37,24 @@ it("says nothing behind the end, which would break off what is on its way", asyn
   await turn();
   expect(errors).toEqual([]);
   expect(socket.read()).toHaveLength(17);
+});
+
+it("lets a frame that is in no hurry leave with the next one, or by itself if none comes", async () => {
+  const socket = new PassThrough();
+  const written: number[] = [];
+  socket.on("data", (chunk: Buffer) => written.push(chunk.length));
+  const writer = new FrameWriter(socket as unknown as Socket);
+  vi.useFakeTimers({ toFake: ["setTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const turns = () => turn().then(() => turn());
+  writer.frameAlong(FRAME.ping, 1, 0, Buffer.alloc(8));
+  await turns();
+  expect(written).toEqual([]);
+  writer.reset(3, 8);
+  await turns();
+  expect(written).toEqual([17 + 13]);
+  writer.frameAlong(FRAME.ping, 1, 0, Buffer.alloc(8));
+  vi.runAllTimers();
+  await turns();
+  expect(written).toEqual([17 + 13, 17]);
 });

@@ -1,4 +1,6 @@
 import type { Socket } from "node:net";
+import type { Timer } from "@d-engine/core";
+import { quietTimer } from "../internal/quiet-timer.js";
 import {
   FLAG,
   FRAME,
@@ -9,28 +11,27 @@ import {
 
 /** Longer pieces are handed over as they are; below that a copy is cheaper than another piece. */
 const pieceCopiedBytesMax = 2_048;
-const slabBytes = 64 * 1024;
+/** A connection's first slab, and its largest: each is twice as large as the one before. */
+const slabBytesMin = pieceCopiedBytesMax;
+const slabBytesMax = 32 * 1024;
 /** With more than this waiting for the socket, answers wait in their streams, where they are counted. */
 const socketBytesMax = 256 * 1024;
-
-/**
- * Small frames of all connections stand here one after the other. Never written to twice. `#reserve` may put
- * another one in its place, so nothing is written through a slab that was looked up before.
- */
-let slab = Buffer.allocUnsafeSlow(slabBytes);
-let slabUsed = 0;
+/** How long a frame that is in no hurry waits for others to leave with. */
+const alongMs = 10;
 
 /** Collects the frames of one turn of the event loop, and writes them at once. */
 export class FrameWriter {
   readonly #socket: Socket;
   #chunks: Uint8Array[] = [];
+  /** Small frames stand here one after the other. Never written to twice; `#reserve` may put another in its place. */
+  #slab = Buffer.alloc(0);
   /** The part of the slab that this turn's newest frames fill, not yet among the chunks. */
   #from = 0;
   #to = 0;
-  #openSlab = slab;
   #bytes = 0;
   #taken: (() => void)[] = [];
   #isScheduled = false;
+  #along: Timer | undefined;
 
   constructor(socket: Socket) {
     this.#socket = socket;
@@ -49,6 +50,7 @@ export class FrameWriter {
   /** Begins a frame, whose payload follows. */
   begin(type: number, flags: number, stream: number, payloadBytes: number): void {
     const at = this.#reserve(FRAME_HEADER_BYTES);
+    const slab = this.#slab;
     slab[at] = payloadBytes >>> 16;
     slab[at + 1] = payloadBytes >>> 8;
     slab[at + 2] = payloadBytes;
@@ -61,7 +63,7 @@ export class FrameWriter {
   bytes(part: Uint8Array): void {
     if (part.length <= pieceCopiedBytesMax) {
       const at = this.#reserve(part.length);
-      slab.set(part, at);
+      this.#slab.set(part, at);
       return;
     }
     this.#closePart();
@@ -74,7 +76,7 @@ export class FrameWriter {
     this.begin(type, flags, stream, 4 * values.length);
     for (const value of values) {
       const at = this.#reserve(4);
-      slab.writeUInt32BE(value, at);
+      this.#slab.writeUInt32BE(value, at);
     }
   }
 
@@ -84,11 +86,24 @@ export class FrameWriter {
     this.bytes(payload);
   }
 
+  /** A frame that is not worth a write of its own: it leaves with the next one that is, or a moment later. */
+  frameAlong(type: number, flags: number, stream: number, payload: Uint8Array): void {
+    const wasScheduled = this.#isScheduled;
+    this.#isScheduled = true;
+    this.frame(type, flags, stream, payload);
+    this.#isScheduled = wasScheduled;
+    this.#along ??= quietTimer(alongMs, () => {
+      this.#along = undefined;
+      this.flush();
+    });
+  }
+
   /** A block of headers, in as many frames as it takes. */
   headers(stream: number, block: Uint8Array, isLast: boolean): void {
+    const isSmall = block.length <= FRAME_PAYLOAD_BYTES;
     let at = 0;
     do {
-      const part = block.subarray(at, at + FRAME_PAYLOAD_BYTES);
+      const part = isSmall ? block : block.subarray(at, at + FRAME_PAYLOAD_BYTES);
       const isWhole = at + part.length === block.length;
       const flags = (isWhole ? FLAG.endHeaders : 0) | (at === 0 && isLast ? FLAG.endStream : 0);
       this.frame(at === 0 ? FRAME.headers : FRAME.continuation, flags, stream, part);
@@ -126,25 +141,21 @@ export class FrameWriter {
 
   #reserve(bytes: number): number {
     if (!this.#isScheduled) this.#schedule();
-    if (slabUsed + bytes > slabBytes) {
-      slab = Buffer.allocUnsafeSlow(slabBytes);
-      slabUsed = 0;
-    }
-    // Another connection, or a new slab, has come in between.
-    if (this.#openSlab !== slab || this.#to !== slabUsed) {
+    if (this.#to + bytes > this.#slab.length) {
       this.#closePart();
-      this.#openSlab = slab;
-      this.#from = slabUsed;
+      const doubled = Math.max(slabBytesMin, 2 * this.#slab.length);
+      this.#slab = Buffer.allocUnsafeSlow(Math.min(doubled, slabBytesMax));
+      this.#from = 0;
+      this.#to = 0;
     }
-    const at = slabUsed;
-    slabUsed += bytes;
-    this.#to = slabUsed;
+    const at = this.#to;
+    this.#to += bytes;
     this.#bytes += bytes;
     return at;
   }
 
   #closePart(): void {
-    if (this.#to > this.#from) this.#chunks.push(this.#openSlab.subarray(this.#from, this.#to));
+    if (this.#to > this.#from) this.#chunks.push(this.#slab.subarray(this.#from, this.#to));
     this.#from = this.#to;
   }
 

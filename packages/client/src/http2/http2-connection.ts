@@ -53,13 +53,17 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   readonly writer: FrameWriter;
   readonly streams = new Map<number, Http2Stream>();
   protected readonly sending: Sending;
-  readonly #reader = new FrameReader((...frame) => this.#frame(...frame));
+  readonly #reader = new FrameReader((type, flags, id, payload) =>
+    this.#frame(type, flags, id, payload),
+  );
   readonly #block: OpenBlock;
   readonly #decoder: HpackDecoder<Headers>;
   readonly #encoder: HeaderEncoder;
   #receiveWindow = WINDOW_BYTES;
   /** Received since the other end was last told that it may send more. */
   #credit = 0;
+  /** Frames of data that had left when the other end pinged last. */
+  #framesAtPing = 0;
   #hasTheirSettings = false;
   #hasAcknowledged = false;
   #hangingUp: Timer | undefined;
@@ -126,6 +130,10 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
 
   wantsToSend(stream: Http2Stream): void {
     this.sending.add(stream);
+  }
+
+  takesAtOnce(stream: Http2Stream, bytes: number): boolean {
+    return this.sending.takesAtOnce(stream, bytes);
   }
 
   hasRead(stream: Http2Stream, bytes: number): void {
@@ -334,7 +342,11 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     if (payload.length !== 8) throw sizeFault("PING");
     if ((flags & FLAG.ack) !== 0) return;
     this.pings += 1;
-    this.writer.frame(FRAME.ping, FLAG.ack, 0, payload);
+    // Go's client pings after every answer to size its windows. Answering at once would cost a write for each call.
+    const followsData = this.sending.frames !== this.#framesAtPing;
+    this.#framesAtPing = this.sending.frames;
+    if (followsData) this.writer.frameAlong(FRAME.ping, FLAG.ack, 0, payload);
+    else this.writer.frame(FRAME.ping, FLAG.ack, 0, payload);
   }
 
   #windowUpdate(id: number, payload: Buffer): void {

@@ -38,6 +38,8 @@ export interface StreamOwner {
   sendHeaders(stream: Http2Stream, fields: HeaderFields, isLast: boolean): void;
   /** Lets the stream send what it has, as far as there is room. */
   wantsToSend(stream: Http2Stream): void;
+  /** Whether the stream may send so many bytes now, in one frame. They count as sent then. */
+  takesAtOnce(stream: Http2Stream, bytes: number): boolean;
   /** So much of what the stream has received was read. */
   hasRead(stream: Http2Stream, bytes: number): void;
   /** Everything is sent. */
@@ -113,7 +115,10 @@ export class Http2Stream {
   send(pieces: readonly Uint8Array[], taken?: () => void, isLast = false): void {
     if (this.isOver || this.#isEnding) return;
     this.#isEnding = isLast;
-    if (this.#queue.length === 0) this.movedMs = performance.now();
+    if (this.#queue.length === 0) {
+      if (this.#sendAtOnce(pieces, taken)) return;
+      this.movedMs = performance.now();
+    }
     const last = pieces.length - 1;
     for (const [at, bytes] of pieces.entries()) {
       this.unsentBytes += bytes.length;
@@ -206,6 +211,19 @@ export class Http2Stream {
     this.movedMs = nowMs;
     if (isLast) this.#saidAll();
     return bytes;
+  }
+
+  /** Nearly all messages are small and find room, so they need not stand in the queue. */
+  #sendAtOnce(pieces: readonly Uint8Array[], taken: (() => void) | undefined): boolean {
+    let bytes = 0;
+    for (const piece of pieces) bytes += piece.length;
+    if (!this.#owner.takesAtOnce(this, bytes)) return false;
+    const { writer } = this.#owner;
+    writer.begin(FRAME.data, this.#isEnding ? FLAG.endStream : 0, this.id, bytes);
+    for (const piece of pieces) writer.bytes(piece);
+    if (taken !== undefined) writer.whenTaken(taken);
+    if (this.#isEnding) this.#saidAll();
+    return true;
   }
 
   #saidAll(): void {

@@ -23,6 +23,14 @@ export class Sending {
     this.goOn();
   }
 
+  /** Takes the room for one frame of so many bytes, if there is that much and no other stream waits for any. */
+  takesAtOnce(stream: Http2Stream, bytes: number): boolean {
+    if (bytes > this.#roomOf(stream)) return false;
+    if (this.#waiting.size > 0 || this.#writer.isFull) return false;
+    this.#count(stream, bytes);
+    return true;
+  }
+
   remove(stream: Http2Stream): void {
     this.#waiting.delete(stream);
   }
@@ -53,13 +61,20 @@ export class Sending {
       if (this.#window <= 0 || this.#writer.isFull) return;
       this.#waiting.delete(stream);
       if (stream.sendWindow <= 0 || !stream.hasData) continue;
-      const bytesMax = Math.min(FRAME_PAYLOAD_BYTES, this.#window, stream.sendWindow);
-      const bytes = stream.sendFrame(bytesMax, nowMs);
-      this.#window -= bytes;
-      stream.sendWindow -= bytes;
-      this.frames += 1;
+      this.#count(stream, stream.sendFrame(this.#roomOf(stream), nowMs));
       if (stream.hasData) this.#waiting.add(stream);
     }
+  }
+
+  /** What the next frame of the stream may have. */
+  #roomOf(stream: Http2Stream): number {
+    return Math.min(FRAME_PAYLOAD_BYTES, this.#window, stream.sendWindow);
+  }
+
+  #count(stream: Http2Stream, bytes: number): void {
+    this.#window -= bytes;
+    stream.sendWindow -= bytes;
+    this.frames += 1;
   }
 }
 

@@ -3,15 +3,6 @@ import { ENGINE_ERRORS, EngineError, isEngineError } from "@d-engine/core";
 import { client, create, toBinary, error as wire } from "@d-engine/proto";
 import type { Answer } from "../streams/served-call.js";
 
-/** An answered `ClientResponse`: error 0 and a result, which is never left out. */
-export function successAnswer(result: client.ClientResponse["successResult"]): Answer {
-  const response = create(client.ClientResponseSchema, {
-    error: wire.ErrorCode.SUCCESS,
-    successResult: result,
-  });
-  return { body: toBinary(client.ClientResponseSchema, response) };
-}
-
 /**
  * The `ClientResponse` for an error. Rethrows what must travel as a gRPC status: bugs, codes that
  * the contract has no number for, and writes of unknown outcome whose code would read as

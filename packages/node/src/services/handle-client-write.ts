@@ -1,10 +1,9 @@
-import { encodeCommandResult, Slab } from "@d-engine/codec";
+import { encodeCommandResult, encodeWriteSuccess, Slab } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
-import { client, create } from "@d-engine/proto";
 import type { LocalNode } from "../kv-node/local-node.js";
 import { commandOfWriteRequest } from "../streams/decode-request.js";
 import type { ServeUnary } from "../streams/served-call.js";
-import { errorAnswer, successAnswer } from "./client-response.js";
+import { errorAnswer } from "./client-response.js";
 
 /**
  * Executes one write. The command's bytes are taken as they are; the leader's state machine
@@ -12,7 +11,8 @@ import { errorAnswer, successAnswer } from "./client-response.js";
  */
 export function handleClientWrite(node: LocalNode): ServeUnary {
   const commands = new Slab();
-  return async (request, context) => {
+  const answers = new Slab();
+  return async (request, call) => {
     try {
       const command = commandOfWriteRequest(request);
       if (command.length === 0) {
@@ -24,14 +24,11 @@ export function handleClientWrite(node: LocalNode): ServeUnary {
       // A copy: the entry lives as long as the log, and a view would keep the buffer that the
       // connection was read into alive with it.
       const owned = commands.copy(command);
-      const { succeeded, revision, existed, detail } = await node.write(owned, context);
-      const value = create(client.WriteResultSchema, {
-        succeeded,
-        revision: BigInt(revision),
-        existed,
-        ...(detail === undefined ? {} : { detail: encodeCommandResult(detail) }),
-      });
-      return successAnswer({ case: "writeResult", value });
+      const { caller, timeoutMs } = call;
+      const options = { caller, timeoutMs, signal: call.cancellation ?? call.signal };
+      const { succeeded, revision, existed, detail: result } = await node.write(owned, options);
+      const detail = result === undefined ? undefined : encodeCommandResult(result);
+      return { body: encodeWriteSuccess(answers, { succeeded, revision, existed, detail }) };
     } catch (error) {
       return errorAnswer(error, "write");
     }

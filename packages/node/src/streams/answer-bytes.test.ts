@@ -1,7 +1,7 @@
+import { encodeReadSuccess, Slab } from "@d-engine/codec";
 import { client, create, toBinary } from "@d-engine/proto";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { successAnswer } from "../services/client-response.js";
 import { AnswerBytes } from "./answer-bytes.js";
 
 /** Keys and values by their sizes; small ones cost more than themselves. */
@@ -21,9 +21,8 @@ it("accepts no answer that its reader, with the same bound, refuses", () => {
       for (const { key, value } of pairs) max += key.length + value.length + 24;
       const size = new AnswerBytes(max, "");
       for (const { key, value } of pairs) size.add(key, value);
-      const results = pairs.map((pair) => create(client.ClientResultSchema, pair));
-      const value = create(client.ReadResultsSchema, { results });
-      expect(successAnswer({ case: "readData", value }).body.length).toBeLessThanOrEqual(max);
+      const [keys, values] = [pairs.map(({ key }) => key), pairs.map(({ value }) => value)];
+      expect(encodeReadSuccess(new Slab(), keys, values).length).toBeLessThanOrEqual(max);
       const scanned = pairs.map((pair) => create(client.KvEntrySchema, pair));
       const scan = create(client.ScanResponseSchema, { entries: scanned, revision: 2n ** 53n });
       expect(toBinary(client.ScanResponseSchema, scan).length).toBeLessThanOrEqual(max);

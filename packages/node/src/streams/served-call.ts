@@ -1,5 +1,5 @@
 import type { CallHeaders, CallStatus, ReceivedHeaders } from "@d-engine/client";
-import { isEngineError, type LeaderHint } from "@d-engine/core";
+import { type CancelSignal, isEngineError, type LeaderHint } from "@d-engine/core";
 import type { DescService } from "@d-engine/proto";
 import type { Caller } from "../kv-node/caller.js";
 
@@ -20,6 +20,8 @@ export interface ServedRequest {
 export interface UnaryRequest extends ServedRequest {
   /** Aborts when the caller cancels, hangs up, or its deadline passes. */
   readonly signal: AbortSignal;
+  /** The same at a fraction of the cost, where the carrier has it: making an `AbortSignal` takes as long as a read. */
+  readonly cancellation?: CancelSignal;
   /** Milliseconds until the caller's deadline; `undefined` when it set none. */
   readonly timeoutMs: number | undefined;
 }

@@ -117,7 +117,7 @@ export class GrpcExchange implements StreamListener {
     for (const piece of pieces) length += piece.length;
     const prefix = Buffer.alloc(MESSAGE_PREFIX_BYTES);
     prefix.writeUInt32BE(length, 1);
-    this.#stream.send([prefix, ...pieces], taken);
+    this.#stream.send(pieces.length === 1 ? [prefix, pieces[0]!] : [prefix, ...pieces], taken);
   }
 
   /** Ends the call well, behind what was sent. */
@@ -164,6 +164,7 @@ const none: CallHeaders = {};
 
 /** The same list where there is nothing to add, as its encoded form is remembered. */
 function withMore(fields: HeaderFields, more: CallHeaders): HeaderFields {
+  if (more === none) return fields;
   const added = Object.entries(more);
   return added.length === 0 ? fields : [...fields, ...added];
 }
@@ -179,6 +180,7 @@ const unitMs: Readonly<Record<string, number>> = {
 
 /** Whole milliseconds, at least one. */
 function timeoutOf(header: string): number | undefined {
+  if (header === "") return undefined;
   const [, amount, unit = ""] = /^(\d{1,8})([HMSmun])$/.exec(header) ?? [];
   return amount === undefined ? undefined : Math.max(1, Math.floor(Number(amount) * unitMs[unit]!));
 }

@@ -9,6 +9,7 @@ import { EngineError } from "@d-engine/core";
 import {
   type BugListener,
   type Caller,
+  Cancellation,
   CarriedCall,
   endOf,
   isAnswer,
@@ -21,7 +22,7 @@ import {
   type UnaryRequest,
 } from "@d-engine/node";
 import type { Callers } from "../../auth/callers.js";
-import type { AnswerRoom } from "../answer-room.js";
+import type { AnsweredCall, AnswerRoom } from "../answer-room.js";
 import { type ExchangeListener, GrpcExchange } from "./grpc-exchange.js";
 import type { RequestHeaders } from "./request-headers.js";
 
@@ -109,7 +110,7 @@ function refusalOf({ isTooLarge, method, contentType }: RequestHeaders): StatusE
 type Open = (listener: ExchangeListener) => GrpcExchange;
 
 /** A call with one request and one answer. */
-class UnaryCall implements UnaryRequest, ExchangeListener {
+class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
   readonly exchange: GrpcExchange;
   readonly caller: Caller;
   readonly #serve: ServeUnary;
@@ -118,6 +119,7 @@ class UnaryCall implements UnaryRequest, ExchangeListener {
   readonly #place: CallPlace;
   #request: Buffer | undefined;
   #abort: AbortController | undefined;
+  #cancellation: Cancellation | undefined;
   #isBroken = false;
   #isAtWork = false;
   #onOver: (() => void) | undefined;
@@ -161,6 +163,26 @@ class UnaryCall implements UnaryRequest, ExchangeListener {
     return this.#abort.signal;
   }
 
+  get cancellation(): Cancellation {
+    if (this.#cancellation === undefined) {
+      this.#cancellation = new Cancellation();
+      if (this.#isBroken) this.#cancellation.cancel(callerGone());
+    }
+    return this.#cancellation;
+  }
+
+  get connection(): string {
+    return this.#place.name;
+  }
+
+  onOver(over: () => void): void {
+    this.#onOver = over;
+  }
+
+  cutOff(): void {
+    this.exchange.cutOff();
+  }
+
   readonly greet = (headers?: CallHeaders): void => this.exchange.begin(headers);
 
   received(message: Buffer): void {
@@ -182,6 +204,7 @@ class UnaryCall implements UnaryRequest, ExchangeListener {
     this.#isBroken = true;
     if (this.#isAtWork) this.#place.lingering += 1;
     this.#abort?.abort(callerGone());
+    this.#cancellation?.cancel(callerGone());
     this.#onOver?.();
   }
 
@@ -190,8 +213,8 @@ class UnaryCall implements UnaryRequest, ExchangeListener {
     try {
       const { body, leader } = await this.#serve(request, this);
       if (this.#isBroken) return;
-      this.#setup.room.take(this.#reader, body.length);
-      this.exchange.send([body], () => this.#onOver?.());
+      this.#setup.room.take(this, body.length);
+      this.exchange.send([body], this.#onOver);
       this.exchange.end(leader === undefined ? undefined : leaderTrailers(leader));
     } catch (error) {
       this.exchange.fail(this.#endOf(error, this.path));
@@ -199,16 +222,6 @@ class UnaryCall implements UnaryRequest, ExchangeListener {
       this.#isAtWork = false;
       if (this.#isBroken) this.#place.lingering -= 1;
     }
-  }
-
-  get #reader() {
-    return {
-      connection: this.#place.name,
-      onOver: (over: () => void): void => {
-        this.#onOver = over;
-      },
-      cutOff: () => this.exchange.cutOff(),
-    };
   }
 }
 

@@ -1,0 +1,45 @@
+import { client, create, toBinary } from "@d-engine/proto";
+import fc from "fast-check";
+import { expect, it } from "vitest";
+import { encodeReadSuccess, encodeWriteSuccess } from "./client-success-encoder.js";
+import { Slab } from "./slab.js";
+
+const bytes = fc.uint8Array({ maxLength: 300, size: "max" });
+const fewBytes = fc.oneof(bytes, fc.constant(new Uint8Array(0)));
+const slab = new Slab();
+
+function generated(successResult: client.ClientResponse["successResult"]): Uint8Array {
+  const response = create(client.ClientResponseSchema, { successResult });
+  return toBinary(client.ClientResponseSchema, response);
+}
+
+it("encodes the answer to a write as the generated code does", () => {
+  const success = fc.record({
+    succeeded: fc.boolean(),
+    revision: fc.oneof(fc.nat(1), fc.maxSafeNat()),
+    existed: fc.boolean(),
+    detail: fc.option(fewBytes, { nil: undefined }),
+  });
+  fc.assert(
+    fc.property(success, (told) => {
+      const { revision, detail = new Uint8Array(0), ...flags } = told;
+      const fields = { ...flags, detail, revision: BigInt(revision) };
+      const value = create(client.WriteResultSchema, fields);
+      expect(encodeWriteSuccess(slab, told)).toEqual(generated({ case: "writeResult", value }));
+    }),
+  );
+});
+
+it("encodes the answer to a read as the generated code does, without the keys that are absent", () => {
+  const found = fc.array(fc.tuple(fewBytes, fc.option(fewBytes, { nil: undefined })));
+  fc.assert(
+    fc.property(found, (pairs) => {
+      const results = pairs.flatMap(([key, value]) =>
+        value === undefined ? [] : [{ key, value }],
+      );
+      const value = create(client.ReadResultsSchema, { results });
+      const [keys, values] = [pairs.map(([key]) => key), pairs.map(([, held]) => held)];
+      expect(encodeReadSuccess(slab, keys, values)).toEqual(generated({ case: "readData", value }));
+    }),
+  );
+});
