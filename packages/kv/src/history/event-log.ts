@@ -152,7 +152,8 @@ export class EventLog {
     let events = 0;
     let bytes = 0;
     for (const chunk of this.#chunks) {
-      const skipped = chunk.lowerBound(revision);
+      // Behind the first event that counts, all do.
+      const skipped = events > 0 ? 0 : chunk.lowerBound(revision);
       if (skipped === chunk.length) continue;
       events += chunk.length - skipped;
       bytes += chunk.bytes;
