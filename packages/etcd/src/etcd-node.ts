@@ -44,6 +44,7 @@ export class EtcdNode {
   readonly setup: EtcdSetup;
   readonly headers: Headers;
   readonly commands = new Slab();
+  readonly #answers = new Slab();
   #beginning: Promise<unknown> | undefined;
 
   constructor(setup: EtcdSetup) {
@@ -69,7 +70,7 @@ export class EtcdNode {
 
   answer(answer: KvAnswer): Uint8Array {
     const told = etcdAnswer(answer, this.node.store.leaseNames);
-    return encodeKvAnswer(told, this.header(answer.revision));
+    return encodeKvAnswer(told, this.header(answer.revision), this.#answers);
   }
 
   /** An answer that is a header alone. */

@@ -1,46 +1,56 @@
-import type { SelectiveRangeQuery } from "@d-engine/codec";
+import type { KvQueryResult, SelectiveRangeQuery } from "@d-engine/codec";
 import { isEngineError } from "@d-engine/core";
 import { decodeRequest, type ServeUnary, StatusError } from "@d-engine/node";
-import { type RangeRequest, RangeRequestSchema } from "@d-engine/proto/etcd";
+import { RangeRequestSchema } from "@d-engine/proto/etcd";
 import { refusal } from "../errors.js";
-import type { Bounds, EtcdNode } from "../etcd-node.js";
+import type { EtcdNode } from "../etcd-node.js";
 import { encodePairs, PART_PAIRS } from "../wire/encoded-pairs.js";
-import type { RangeAnswer } from "../wire/kv-answers.js";
+import { type PlainRange, plainRangeOf } from "./plain-range.js";
 import { checkRange } from "./range-query.js";
-import { type RangeFound, readingOf } from "./read-range.js";
+import { type RangeFound, type RangeReading, readingOf } from "./read-range.js";
 
 /** Reads keys. What takes long goes on in later turns, over the state as it was. */
 export function serveRange(etcd: EtcdNode): ServeUnary {
-  return async (bytes, call) => {
-    const request = decodeRequest(RangeRequestSchema, bytes);
-    checkRange(request);
+  const { node } = etcd;
+  return async (bytes, { caller, timeoutMs }) => {
+    const { query, serializable, answer }: AskedRange = plainRangeOf(bytes) ?? decoded(bytes);
     const begun = etcd.begun();
     if (begun !== undefined) await begun;
-    const { entries, ...answer } = await answerOf(etcd, request, call);
-    if (entries.length <= PART_PAIRS) return { body: etcd.answer({ ...answer, entries }) };
-    const encoding = encodePairs(0x12, entries, etcd.node.store.leaseNames);
-    return { body: etcd.answer({ ...answer, entries: await etcd.inTurns(encoding) }) };
+    const consistency = serializable ? "eventual" : "linearizable";
+    let result: KvQueryResult;
+    try {
+      result = await node.query(query, {
+        caller,
+        timeoutMs,
+        consistency,
+        bytesMax: answerBytesMax,
+      });
+    } catch (error) {
+      const isToCome =
+        isEngineError(error, "INVALID_REQUEST") && query.revision > node.store.revision;
+      throw isToCome ? refusal("futureRevision") : error;
+    }
+    if (result.kind !== "range") throw new TypeError(`a range was answered by ${result.kind}`);
+    if (isCut(result, query)) throw tooLarge();
+    // Of a past revision the header tells the present one.
+    const revision = query.revision === 0 ? result.revision : node.store.revision;
+    const { entries: found, count, more } = answer?.(result) ?? result;
+    const entries =
+      found.length <= PART_PAIRS
+        ? found
+        : await etcd.inTurns(encodePairs(0x12, found, node.store.leaseNames));
+    return { body: etcd.answer({ kind: "range", revision, entries, count, more }) };
   };
 }
 
-async function answerOf(
-  { node }: EtcdNode,
-  request: RangeRequest,
-  { caller, timeoutMs }: Bounds,
-): Promise<RangeAnswer & RangeFound> {
+/** Without `answer`, what the query finds is the answer. */
+type AskedRange = PlainRange & Partial<Pick<RangeReading, "answer">>;
+
+function decoded(bytes: Uint8Array): AskedRange {
+  const request = decodeRequest(RangeRequestSchema, bytes);
+  checkRange(request);
   const { query, answer } = readingOf(request);
-  const consistency = request.serializable ? "eventual" : "linearizable";
-  const options = { caller, timeoutMs, consistency, bytesMax: answerBytesMax } as const;
-  const result = await node.query(query, options).catch((error: unknown) => {
-    const isToCome =
-      isEngineError(error, "INVALID_REQUEST") && query.revision > node.store.revision;
-    throw isToCome ? refusal("futureRevision") : error;
-  });
-  if (result.kind !== "range") throw new TypeError(`a range was answered by ${result.kind}`);
-  if (isCut(result, query)) throw tooLarge();
-  // Of a past revision the header tells the present one.
-  const revision = query.revision === 0 ? result.revision : node.store.revision;
-  return { kind: "range", revision, ...answer(result) };
+  return { query, answer, serializable: request.serializable };
 }
 
 /** Whether an answer lacks keys for its size, and not for the limit of the query. */

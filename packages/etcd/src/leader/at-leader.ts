@@ -37,7 +37,7 @@ export function atLeader(
     for (;;) {
       const leftMs = endMs - clock.nowMs();
       if (leftMs < 1) throw refusal("noLeader");
-      const rest = boundedCall(call, leftMs);
+      const rest = new BoundedCall(call, leftMs);
       try {
         if (etcd.node.driver.leads) return await serve(request, rest);
         const address = leaderAddress(etcd);
@@ -96,12 +96,26 @@ function leaderAddress({ node }: EtcdNode): string | undefined {
 }
 
 /** The same call with less time. Its signal is made only if it is asked for. */
-function boundedCall(call: UnaryRequest, timeoutMs: number): UnaryRequest {
-  const { path, caller, authority, headers, greet } = call;
-  return {
-    ...{ path, caller, authority, headers, greet, timeoutMs },
-    get signal() {
-      return call.signal;
-    },
-  };
+class BoundedCall implements UnaryRequest {
+  readonly path: string;
+  readonly caller: UnaryRequest["caller"];
+  readonly authority: string;
+  readonly headers: UnaryRequest["headers"];
+  readonly greet: UnaryRequest["greet"];
+  readonly timeoutMs: number;
+  readonly #call: UnaryRequest;
+
+  constructor(call: UnaryRequest, timeoutMs: number) {
+    this.#call = call;
+    this.path = call.path;
+    this.caller = call.caller;
+    this.authority = call.authority;
+    this.headers = call.headers;
+    this.greet = call.greet;
+    this.timeoutMs = timeoutMs;
+  }
+
+  get signal(): AbortSignal {
+    return this.#call.signal;
+  }
 }

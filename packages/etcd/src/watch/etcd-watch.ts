@@ -1,11 +1,18 @@
+import type { Slab } from "@d-engine/codec";
 import type { KvEvent, LeaseNames } from "@d-engine/kv";
 import { type LocalWatch, type Outgoing, PumpedWatch, type WatchMessage } from "@d-engine/node";
 import type { Asked } from "./progress-round.js";
-import { encodeEvent, encodeEvents, encodeInFragments } from "./watch-answers.js";
+import type { RecentEvents } from "./recent-events.js";
+import { encodeEvents, encodeInFragments } from "./watch-answers.js";
+import type { WatchPace } from "./watch-pace.js";
 import type { EtcdWatchSpec } from "./watch-request.js";
 
 /** What a watch needs of its stream. */
 export interface WatchHost {
+  readonly events: RecentEvents;
+  readonly pace: WatchPace;
+  /** Of this stream alone, so that answers which wait for a slow reader keep no memory of others. */
+  readonly answers: Slab;
   header(revision: number): Uint8Array;
   leaseNames(): LeaseNames;
   /** Calls back in a turn of its own. */
@@ -47,6 +54,13 @@ export class EtcdWatch extends PumpedWatch implements Asked {
     this.watch.requestProgress();
   }
 
+  override take(bytesMax: number): WatchMessage | undefined {
+    const { pace } = this.#host;
+    const message = pace.holdsBack(this.watch) ? undefined : this.watch.take(bytesMax);
+    if (message !== undefined) pace.told(this.watch);
+    return message;
+  }
+
   encode(message: WatchMessage, later: (outgoing: Outgoing) => void): Outgoing | undefined {
     const { revision } = message;
     this.toldRevision = revision;
@@ -75,7 +89,8 @@ export class EtcdWatch extends PumpedWatch implements Asked {
 
   #encoded(events: readonly KvEvent[]): Uint8Array[] {
     const leases = this.#host.leaseNames();
-    return events.map((event) => encodeEvent(event, this.#spec.prevKv === true, leases));
+    const withPrevious = this.#spec.prevKv === true;
+    return events.map((event) => this.#host.events.encode(event, withPrevious, leases));
   }
 
   #outgoing(message: WatchMessage, events: readonly Uint8Array[]): Outgoing {
@@ -84,8 +99,11 @@ export class EtcdWatch extends PumpedWatch implements Asked {
     const header = this.#host.header(message.revision);
     // Clients put fragments together, and drop what they have when anything else comes in between.
     return this.#spec.isSplit
-      ? { kind: "together", messages: encodeInFragments(header, this.id, events) }
-      : { kind: "one", bytes: encodeEvents(header, this.id, events) };
+      ? {
+          kind: "together",
+          messages: encodeInFragments(this.#host.answers, header, this.id, events),
+        }
+      : { kind: "one", bytes: encodeEvents(this.#host.answers, header, this.id, events) };
   }
 }
 

@@ -1,4 +1,4 @@
-import { type KvPair, stringToKey, Writer } from "@d-engine/codec";
+import { type KvPair, type Slab, stringToKey, Writer } from "@d-engine/codec";
 import { type KvEvent, type KvRecord, type LeaseNames, pairOf } from "@d-engine/kv";
 import { create, type MessageInitShape, toBinary } from "@d-engine/proto";
 import { WatchResponseSchema } from "@d-engine/proto/etcd";
@@ -47,6 +47,7 @@ export function encodeEvent(event: KvEvent, withPrevious: boolean, leases: Lease
  * others of the same revision follow in the next answer.
  */
 export function encodeEvents(
+  slab: Slab,
   header: Uint8Array,
   watchId: number,
   events: readonly Uint8Array[],
@@ -54,7 +55,7 @@ export function encodeEvents(
 ): Uint8Array {
   let size = nestedSize(header.length) + numberSize(watchId) + flagSize(isFragment);
   for (const event of events) size += event.length;
-  const writer = new Writer(new Uint8Array(size));
+  const writer = new Writer(slab.take(size));
   beginNested(writer, 0x0a, header.length);
   writer.raw(header);
   writeNumber(writer, 0x10, watchId);
@@ -65,6 +66,7 @@ export function encodeEvents(
 
 /** The same in answers of at most 2 MiB, or of one event. The header has some bytes more. */
 export function encodeInFragments(
+  slab: Slab,
   header: Uint8Array,
   watchId: number,
   events: readonly Uint8Array[],
@@ -74,13 +76,13 @@ export function encodeInFragments(
   let bytes = 0;
   for (const [at, event] of events.entries()) {
     if (at > from && bytes + event.length > fragmentBytesMax) {
-      answers.push(encodeEvents(header, watchId, events.slice(from, at), true));
+      answers.push(encodeEvents(slab, header, watchId, events.slice(from, at), true));
       from = at;
       bytes = 0;
     }
     bytes += event.length;
   }
-  answers.push(encodeEvents(header, watchId, events.slice(from)));
+  answers.push(encodeEvents(slab, header, watchId, events.slice(from)));
   return answers;
 }
 

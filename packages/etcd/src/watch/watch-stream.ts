@@ -1,3 +1,4 @@
+import { Slab } from "@d-engine/codec";
 import { isEngineError } from "@d-engine/core";
 import type { LeaseNames } from "@d-engine/kv";
 import {
@@ -17,18 +18,24 @@ import { answered, refusal } from "../errors.js";
 import type { EtcdNode } from "../etcd-node.js";
 import { EtcdWatch, type WatchHost } from "./etcd-watch.js";
 import { ProgressRound } from "./progress-round.js";
+import { RecentEvents } from "./recent-events.js";
 import { encodeControl } from "./watch-answers.js";
+import { WatchPace } from "./watch-pace.js";
 import { type EtcdWatchSpec, isEmptyRange, specOf } from "./watch-request.js";
 
 /** Many watches over one stream, on every role. */
 export function serveWatch(etcd: EtcdNode, setup: WatchSetup): ServeStream {
-  return (call) => new EtcdWatches(etcd, setup, call);
+  const events = new RecentEvents();
+  return (call) => new EtcdWatches(etcd, setup, call, events);
 }
 
 /** Of watches that were never there. */
 const noId = -1;
 
 class EtcdWatches implements ServedStream, WatchHost {
+  readonly events: RecentEvents;
+  readonly pace: WatchPace;
+  readonly answers = new Slab();
   readonly #etcd: EtcdNode;
   readonly #setup: WatchSetup;
   readonly #call: ServedCall;
@@ -43,7 +50,9 @@ class EtcdWatches implements ServedStream, WatchHost {
   #isLetIn = false;
   #isClosed = false;
 
-  constructor(etcd: EtcdNode, setup: WatchSetup, call: ServedCall) {
+  constructor(etcd: EtcdNode, setup: WatchSetup, call: ServedCall, events: RecentEvents) {
+    this.events = events;
+    this.pace = new WatchPace(setup.clock);
     this.#etcd = etcd;
     this.#setup = setup;
     this.#call = call;
@@ -73,6 +82,7 @@ class EtcdWatches implements ServedStream, WatchHost {
   closed(): void {
     this.#isClosed = true;
     this.#pump.stop();
+    this.pace.close();
     for (const watch of [...this.#watches.values()]) this.#forget(watch);
   }
 

@@ -44,6 +44,23 @@ describe("the Watch service of etcd", () => {
     expect(await news()).toMatchObject([{ header: { revision: "4" } }]);
   });
 
+  it("lets the events of a busy stream gather, and tells each of them once (W1, W2, W3)", async () => {
+    const watches = 150;
+    for (let at = 0; at < watches; at++) create({ key: a });
+    await news();
+    for (let at = 0; at < 5; at++) {
+      await put(a);
+      await bed.running.clock.advance(2);
+    }
+    await bed.running.clock.advance(50);
+    const revisionsOf = (id: number) =>
+      told
+        .filter(({ watchId }) => watchId === BigInt(id))
+        .flatMap(({ events }) => events.map(({ kv }) => Number(kv?.modRevision)));
+    for (let id = 0; id < watches; id++) expect(revisionsOf(id)).toEqual([3, 4, 5, 6, 7]);
+    expect(told.length).toBeLessThanOrEqual(3 * watches);
+  });
+
   it("tells the progress of all watches only when it is asked", async () => {
     progress();
     expect(await news()).toEqual([]);

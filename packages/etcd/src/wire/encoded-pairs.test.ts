@@ -1,3 +1,4 @@
+import { Slab } from "@d-engine/codec";
 import { expect, it } from "vitest";
 import { encodePairs, PART_PAIRS } from "./encoded-pairs.js";
 import { etcdAnswer } from "./etcd-pair.js";
@@ -20,6 +21,8 @@ it("encodes many pairs in parts, to the same bytes", () => {
   let turns = 0;
   for (; part.done !== true; part = parts.next()) turns++;
   expect(turns).toBe(2);
-  const encoded = encodeKvAnswer({ ...answer, entries: part.value }, header);
-  expect(Buffer.compare(encoded, encodeKvAnswer(etcdAnswer(answer, leases), header))).toBe(0);
+  const encoded = encodeKvAnswer({ ...answer, entries: part.value }, header, new Slab());
+  expect(
+    Buffer.compare(encoded, encodeKvAnswer(etcdAnswer(answer, leases), header, new Slab())),
+  ).toBe(0);
 });

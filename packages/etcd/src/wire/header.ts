@@ -7,6 +7,8 @@ export class Headers {
   /** As etcd tells it: a number. */
   readonly clusterId: bigint;
   readonly #who: Uint8Array;
+  /** Reads and watches ask for the same one again and again. */
+  #newest: { revision: number; term: number; bytes: Uint8Array } | undefined;
 
   constructor({ clusterId, nodeId }: Pick<NodeIdentity, "clusterId" | "nodeId">) {
     this.clusterId = clusterNumber(clusterId);
@@ -17,13 +19,17 @@ export class Headers {
     this.#who = writer.finish();
   }
 
+  /** The bytes are shared, and must not be changed. */
   encode(revision: number, term: number): Uint8Array {
+    const newest = this.#newest;
+    if (newest?.revision === revision && newest.term === term) return newest.bytes;
     const size = this.#who.length + numberSize(revision) + numberSize(term);
     const writer = new Writer(new Uint8Array(size));
     writer.raw(this.#who);
     writeNumber(writer, 0x18, revision);
     writeNumber(writer, 0x20, term);
-    return writer.finish();
+    this.#newest = { revision, term, bytes: writer.finish() };
+    return this.#newest.bytes;
   }
 }
 

@@ -1,4 +1,4 @@
-import { Writer } from "@d-engine/codec";
+import { type Slab, Writer } from "@d-engine/codec";
 import { assertNever } from "@d-engine/core";
 import type { EncodedPairs } from "./encoded-pairs.js";
 import type { EtcdPair } from "./etcd-pair.js";
@@ -54,8 +54,8 @@ export interface TxnAnswer extends Answer {
 }
 
 /** An answer with the header that the caller gives, an encoded `ResponseHeader`. */
-export function encodeKvAnswer(answer: KvAnswer, header: Uint8Array): Uint8Array {
-  const writer = new Writer(new Uint8Array(nestedSize(header.length) + bodySize(answer)));
+export function encodeKvAnswer(answer: KvAnswer, header: Uint8Array, slab: Slab): Uint8Array {
+  const writer = new Writer(slab.take(nestedSize(header.length) + bodySize(answer)));
   beginNested(writer, headerTag, header.length);
   writer.raw(header);
   writeBody(writer, answer);

@@ -39,6 +39,11 @@ export abstract class PumpedWatch {
   isQueued = false;
   isEncoding = false;
 
+  /** As `LocalWatch.take`. Whoever holds something back calls `onReadable` of the watch when that is over. */
+  take(bytesMax: number): WatchMessage | undefined {
+    return this.watch.take(bytesMax);
+  }
+
   /** Whether the stream still has this watch. */
   abstract get isWanted(): boolean;
   /** What is to be sent; `undefined`: `later` is called with it, in a turn of its own. */
@@ -200,7 +205,7 @@ export class WatchPump {
   }
 
   #next(pumped: PumpedWatch): Outgoing | undefined {
-    const message = pumped.watch.take(messageBytesMax);
+    const message = pumped.take(messageBytesMax);
     if (message === undefined) return undefined;
     const outgoing = pumped.encode(message, (encoded) => {
       pumped.outgoing = encoded;

@@ -1,0 +1,60 @@
+import { create, fromBinary, toBinary } from "@d-engine/proto";
+import { RangeRequestSchema } from "@d-engine/proto/etcd";
+import fc from "fast-check";
+import { expect, it } from "vitest";
+import { plainRangeOf } from "./plain-range.js";
+import { checkRange } from "./range-query.js";
+import { readingOf } from "./read-range.js";
+
+const fewBytes = fc.uint8Array({ maxLength: 2, max: 1 });
+const plainFields = {
+  key: fc.uint8Array({ minLength: 1 }),
+  rangeEnd: fewBytes,
+  limit: fc.bigInt(0n, 2n ** 53n - 1n),
+  revision: fc.bigInt(0n, 3n),
+  serializable: fc.boolean(),
+  keysOnly: fc.boolean(),
+  countOnly: fc.boolean(),
+};
+const anyFields = {
+  ...plainFields,
+  key: fewBytes,
+  limit: fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n),
+  sortOrder: fc.nat(3),
+  sortTarget: fc.nat(5),
+  maxCreateRevision: fc.bigInt(0n, 1n),
+};
+
+const encoded = (fields: object) =>
+  toBinary(RangeRequestSchema, create(RangeRequestSchema, fields));
+
+/** What the generated code makes of a request; it throws for one that is refused. */
+function inFull(bytes: Uint8Array) {
+  const request = fromBinary(RangeRequestSchema, bytes);
+  checkRange(request);
+  return { query: readingOf(request).query, serializable: request.serializable };
+}
+
+it("reads a plain range as the generated code does", () => {
+  fc.assert(
+    fc.property(fc.record(plainFields).map(encoded), (bytes) => {
+      expect(plainRangeOf(bytes)).toEqual(inFull(bytes));
+    }),
+  );
+});
+
+it("leaves everything that it would read otherwise to the generated code", () => {
+  const part = fc.oneof(fc.record(anyFields, { requiredKeys: [] }).map(encoded), fc.uint8Array());
+  // Fields that come twice, and messages that end too early.
+  const request = fc.tuple(fc.array(part, { maxLength: 2 }), fc.nat(1)).map(([parts, cut]) => {
+    const whole = new Uint8Array(Buffer.concat(parts));
+    return whole.subarray(0, Math.max(0, whole.length - cut));
+  });
+  fc.assert(
+    fc.property(request, (bytes) => {
+      const plain = plainRangeOf(bytes);
+      if (plain !== undefined) expect(plain).toEqual(inFull(bytes));
+    }),
+    { numRuns: 2_000 },
+  );
+});

@@ -1,0 +1,31 @@
+import type { KvEvent } from "@d-engine/kv";
+import { describe, expect, it } from "vitest";
+import { RecentEvents } from "./recent-events.js";
+import { encodeEvent } from "./watch-answers.js";
+
+const leases = { hasNoAliases: true, aliasOf: BigInt, idOf: () => 0 };
+
+function overwrite(revision: number, bytes = 1): KvEvent {
+  const value = { memory: new ArrayBuffer(bytes), from: 0, to: bytes };
+  const record = { ...value, createRevision: 1, modRevision: revision, version: 2, lease: 0 };
+  const previous = { ...record, modRevision: 1, version: 1 };
+  return { revision, key: "k", record, previous, deletedRevision: 0 };
+}
+
+describe("events that many watches are told", () => {
+  it("are encoded once, and show the previous value only to those that ask for it (W7)", () => {
+    const [events, event] = [new RecentEvents(), overwrite(2)];
+    const first = events.encode(event, true, leases);
+    expect(first).toEqual(encodeEvent(event, true, leases));
+    expect(events.encode(event, true, leases)).toBe(first);
+    expect(events.encode(event, false, leases)).toEqual(encodeEvent(event, false, leases));
+  });
+
+  it("are not remembered if they are large, or when 256 others have come", () => {
+    const [events, large, small] = [new RecentEvents(), overwrite(2, 4_096), overwrite(3)];
+    expect(events.encode(large, true, leases)).not.toBe(events.encode(large, true, leases));
+    const first = events.encode(small, true, leases);
+    for (let at = 0; at < 256; at++) events.encode(overwrite(4 + at), true, leases);
+    expect(events.encode(small, true, leases)).not.toBe(first);
+  });
+});

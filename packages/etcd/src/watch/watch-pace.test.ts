@@ -1,0 +1,43 @@
+import { describe, expect, it } from "vitest";
+import { VirtualClock } from "../../../node/src/driver/testing/virtual-clock.js";
+import { WatchPace } from "./watch-pace.js";
+
+function streamAfter(answers: number) {
+  const clock = new VirtualClock();
+  const pace = new WatchPace(clock);
+  const wokenMs: number[] = [];
+  const beganMs = clock.nowMs();
+  const busy = { onReadable: () => wokenMs.push(clock.nowMs() - beganMs) };
+  for (let told = 0; told < answers; told++) pace.told(busy);
+  return { clock, pace, busy, wokenMs };
+}
+
+describe("the pace of a stream of watches", () => {
+  it("holds nothing back while there are few answers", async () => {
+    const { clock, pace, busy } = streamAfter(99);
+    expect(pace.holdsBack(busy)).toBe(false);
+    await clock.advance(20);
+    pace.told(busy);
+    expect(pace.holdsBack(busy)).toBe(false);
+  });
+
+  it("holds a busy watch back until the span is over, and wakes it then (W3)", async () => {
+    const { clock, pace, busy, wokenMs } = streamAfter(100);
+    await clock.advance(5);
+    expect([pace.holdsBack(busy), pace.holdsBack(busy)]).toEqual([true, true]);
+    await clock.advance(100);
+    expect(wokenMs).toEqual([20]);
+    expect(pace.holdsBack(busy)).toBe(false);
+  });
+
+  it("never holds back a watch that has been quiet", () => {
+    expect(streamAfter(100).pace.holdsBack({ onReadable: undefined })).toBe(false);
+  });
+
+  it("leaves no timer behind", () => {
+    const { clock, pace, busy } = streamAfter(100);
+    pace.holdsBack(busy);
+    pace.close();
+    expect(clock.pending).toBe(0);
+  });
+});
