@@ -12,7 +12,7 @@ const failuresMax = 10;
 export interface ComparisonOptions {
   /** Which of the loads that a subject can take are put on it; all without it. */
   readonly takes?: (subject: SubjectName, load: Load) => boolean;
-  /** Whether the node that is asked tells its wake-ups, reads and writes for each operation. */
+  /** Whether the node that is asked tells its wake-ups, reads and writes for each operation, and the nodes their CPU time. */
   readonly isCounted?: boolean;
 }
 
@@ -118,11 +118,14 @@ class Comparison {
       try {
         await subject.load(load, rampShare * durationMs);
         const [before, countsBefore] = [cpuMicros(system.pids), this.#counts(system)];
+        const nodesBefore = this.#nodeCpuMicros(system);
         const { operations, ...figures } = await subject.load(load, durationMs);
+        const ofNodes = this.#nodeCpuMicros(system) - nodesBefore;
         const [after, countsAfter] = [cpuMicros(system.pids), this.#counts(system)];
         const counts = countsPer(operations, countsBefore, countsAfter);
         if (before === undefined || after === undefined) return { ...figures, ...counts };
-        return { ...figures, cpuMicros: (after - before) / operations, ...counts };
+        const nodes = Number.isNaN(ofNodes) ? {} : { nodeCpuMicros: ofNodes / operations };
+        return { ...figures, cpuMicros: (after - before) / operations, ...nodes, ...counts };
       } catch (error) {
         // On a busy machine the leader may move: such a load measured an election.
         this.#failures += 1;
@@ -130,6 +133,11 @@ class Comparison {
         this.#context.progress(`once more: ${error instanceof Error ? error.message : error}`);
       }
     }
+  }
+
+  /** Not a number where that is not counted, or not known. */
+  #nodeCpuMicros({ nodePids }: System): number {
+    return (this.#isCounted && nodePids ? cpuMicros(nodePids) : undefined) ?? Number.NaN;
   }
 
   #counts({ asked }: System): KernelCounts | undefined {

@@ -20,6 +20,8 @@ export const FIGURES = {
   maxMs: { title: "max ms", better: "less", text: millis, isPlotted: true },
   /** Of one operation, all processes and threads that take part. */
   cpuMicros: { title: "CPU µs", better: "less", text: millis },
+  /** The same of the nodes alone, where their callers are other processes. */
+  nodeCpuMicros: { title: "of it nodes", better: "less", text: millis },
   cpuMs: { title: "CPU ms", better: "less", text: millis },
   /** The longest time that the event loop had no turn, and how much of it the thread worked. */
   blockMs: { title: "block ms", better: "less", text: millis },

@@ -102,6 +102,10 @@ export class EngineSystem implements System {
     return [...this.#all.map(({ pid }) => pid), ...(go === undefined ? [] : [go])];
   }
 
+  get nodePids(): readonly number[] {
+    return this.#members.map(({ pid }) => pid);
+  }
+
   /** The leader of the last load; its main thread is its event loop. */
   get asked(): CountedProcess | undefined {
     return this.#asked && { pid: this.#asked.pid, threads: "event loop" };

@@ -60,6 +60,10 @@ export class EtcdSystem implements System {
     return [...loads, ...this.#nodes.pids];
   }
 
+  get nodePids(): readonly number[] {
+    return this.#nodes.pids;
+  }
+
   /** Its leader, whose threads all do the same. */
   get asked(): CountedProcess {
     return { pid: this.#nodes.leader.pid, threads: "all" };

@@ -25,6 +25,8 @@ export interface System extends AsyncDisposable {
   readonly subjects: readonly Subject[];
   /** Of the nodes and of what puts load on them. */
   readonly pids: readonly number[];
+  /** Of the nodes alone, where there are any besides what puts load on them. */
+  readonly nodePids?: readonly number[];
   /** The node that was asked last, where there is one. */
   readonly asked?: CountedProcess | undefined;
 }
