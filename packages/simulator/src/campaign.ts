@@ -49,7 +49,7 @@ export async function runSeed(seed: number, focus: Focus = "all"): Promise<SeedO
 export async function runCampaign(options: CampaignOptions): Promise<void> {
   const { jobs, next, onOutcome, focus } = options;
   if (jobs > 1) {
-    await Promise.all(Array.from({ length: jobs }, () => runWorker(options)));
+    await Promise.all(Array.from({ length: jobs }, () => runWorkers(options)));
     return;
   }
   for (let seed = next(); seed !== undefined; seed = next()) onOutcome(await runSeed(seed, focus));
@@ -60,6 +60,23 @@ export async function runCampaign(options: CampaignOptions): Promise<void> {
  * shows where they came from.
  */
 const workerFlags = ["--max-semi-space-size=64", "--stack-trace-limit=0"];
+
+/**
+ * A process keeps a few of the worlds that it has simulated. After some thousand seeds it has a gigabyte, and
+ * spends a third of its time on collecting garbage.
+ */
+const seedsOfWorkerMax = 500;
+
+/** Runs seeds in one process after the other, until there are no more. */
+async function runWorkers(options: CampaignOptions): Promise<void> {
+  let isTired: boolean;
+  do {
+    let seeds = 0;
+    const next = () => (seeds++ < seedsOfWorkerMax ? options.next() : undefined);
+    await runWorker({ ...options, next });
+    isTired = seeds > seedsOfWorkerMax;
+  } while (isTired && !options.signal.aborted);
+}
 
 /** Feeds one process of its own with seeds, one at a time. */
 function runWorker({
@@ -84,8 +101,10 @@ function runWorker({
       if (!signal.aborted) feed();
     });
     worker.on("error", reject);
-    signal.addEventListener("abort", () => worker.kill("SIGKILL"));
+    const kill = (): void => void worker.kill("SIGKILL");
+    signal.addEventListener("abort", kill);
     worker.on("exit", (code) => {
+      signal.removeEventListener("abort", kill);
       if (running === undefined || signal.aborted) resolve();
       else reject(new Error(`the process of seed ${running} ended with code ${code}`));
     });
