@@ -1,6 +1,7 @@
 import type { AppendEntries, LogIndex, NodeId, Term } from "@d-engine/core";
 import { type EntryDraft, finishEntry, readEntryDraft } from "./entry-decoder.js";
 import { entrySize, writeEntryFields } from "./entry-encoder.js";
+import { plainEntry } from "./plain-entry.js";
 import { Reader } from "./reader.js";
 import type { Slab } from "./slab.js";
 import { delimitedSize, uintFieldSize } from "./wire-type.js";
@@ -82,7 +83,9 @@ export function decodeAppendEntriesRequest(bytes: Uint8Array, slab?: Slab): Appe
         break;
       case entriesTag: {
         const outer = reader.enter(`${message}.entries`);
-        drafts.push(readEntryDraft(reader));
+        const plain = plainEntry(bytes, reader.position, reader.limit, slab);
+        if (plain !== undefined) reader.position = reader.limit;
+        drafts.push((plain as EntryDraft | undefined) ?? readEntryDraft(reader));
         reader.leave(outer);
         break;
       }

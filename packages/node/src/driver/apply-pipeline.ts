@@ -2,7 +2,7 @@ import {
   APPLY_AGAIN,
   type Clock,
   type Entry,
-  invariant,
+  InvariantViolation,
   type LogIndex,
   type StateMachine,
 } from "@d-engine/core";
@@ -157,10 +157,10 @@ export function applyPart<Result>(
   entry: Entry,
 ): Result | typeof APPLY_AGAIN | undefined {
   const { index, payload } = entry;
-  invariant(
-    index === stateMachine.lastApplied + 1,
-    () => `entry ${index} after ${stateMachine.lastApplied} in the state machine`,
-  );
+  const { lastApplied } = stateMachine;
+  if (index !== lastApplied + 1) {
+    throw new InvariantViolation(`entry ${index} after ${lastApplied} in the state machine`);
+  }
   if (payload.kind === "command") return stateMachine.apply(index, payload.command);
   const changed = configuration.follow(entry);
   stateMachine.skip(index);

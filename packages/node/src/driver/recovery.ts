@@ -95,7 +95,8 @@ async function replay<Result>(
   await forEachChunk(setup, base, commitIndex, async (entries) => {
     const startMs = clock.nowMs();
     let turnMs = startMs;
-    for (const [at, entry] of entries.entries()) {
+    for (let at = 0; at < entries.length; at++) {
+      const entry = entries[at]!;
       bytes += entryBytes(entry);
       if (entry.index > stateMachine.lastApplied) {
         while (applyPart(stateMachine, configuration, entry) === APPLY_AGAIN) await turn();

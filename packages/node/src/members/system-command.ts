@@ -42,8 +42,7 @@ const firstTagBytes: readonly number[] = [0xa2, 0xe2, 0xea, 0xf2, 0xfa];
 
 /** Whether the bytes of a log command are the system's own, told by their first two bytes. */
 export function isSystemCommand(command: Uint8Array): boolean {
-  const [first, second] = command;
-  return second === secondTagByte && first !== undefined && firstTagBytes.includes(first);
+  return command[1] === secondTagByte && firstTagBytes.includes(command[0]!);
 }
 
 /** No protobuf message begins with this byte. */

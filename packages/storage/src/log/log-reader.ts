@@ -1,10 +1,10 @@
-import { decodeEntry, Slab } from "@d-engine/codec";
+import { decodeEntry, plainEntry, Slab } from "@d-engine/codec";
 import {
   countWork,
   EngineError,
   type Entry,
   entryBytes,
-  invariant,
+  InvariantViolation,
   type LogIndex,
 } from "@d-engine/core";
 import { getUint32 } from "../format/little-endian.js";
@@ -95,22 +95,18 @@ export class LogReader {
       await new Promise<void>((resolve) => this.#context.clock.defer(resolve));
     }
     const entries: Entry[] = [];
-    let bytes = 0;
+    let room = bytesMax;
     for (const slice of slices) {
       const batch = await this.#batch(slice);
       const before = entries.length;
-      for (const entry of this.#entriesOf(slice, batch)) {
-        bytes += entryBytes(entry);
-        if (bytes > bytesMax && entries.length > 0) break;
-        entries.push(entry);
-      }
+      room = this.#take(slice, batch, entries, room);
       countWork("reading the log", entries.length - before);
-      if (bytes > bytesMax) return entries;
+      if (room < 0) return entries;
     }
     if (entries.at(-1)!.index + 1 < durableTo) return entries;
     for (const entry of pending) {
-      bytes += entryBytes(entry);
-      if (bytes > bytesMax) return entries;
+      room -= entryBytes(entry);
+      if (room < 0) return entries;
       entries.push(entry);
     }
     return entries;
@@ -186,30 +182,35 @@ export class LogReader {
     return this.#reader;
   }
 
-  *#entriesOf(slice: RunSlice, batch: Uint8Array): Iterable<Entry> {
+  /**
+   * Adds the entries of `slice` while they fit into `room` bytes, and one in any case if there is none yet.
+   * Returns the room that is left, which is negative when no more may follow.
+   */
+  #take(slice: RunSlice, batch: Uint8Array, entries: Entry[], room: number): number {
     const { segment, place, from, to } = slice;
     const mark = this.#mark;
     const run = place.batchOffset + place.runOffset;
     const isMarked = mark.segment === segment && mark.run === run && mark.index <= from;
-    if (!isMarked) {
-      mark.segment = segment;
-      mark.run = run;
-      mark.index = place.first;
-      mark.at = place.runOffset + RUN_HEAD_BYTES;
-    }
-    let at = mark.at;
-    for (let index = mark.index as LogIndex; index < to; index++) {
-      const length = getUint32(batch, at);
-      at += ENTRY_LENGTH_BYTES;
-      if (index >= from) {
-        mark.index = index;
-        mark.at = at - ENTRY_LENGTH_BYTES;
-        const entry = decodeEntry(batch.subarray(at, at + length), this.#slab);
-        invariant(entry.index === index, () => `${segment.path}: ${entry.index} read as ${index}`);
-        yield entry;
+    let index = isMarked ? mark.index : place.first;
+    let at = isMarked ? mark.at : place.runOffset + RUN_HEAD_BYTES;
+    for (; index < from; index++) at += ENTRY_LENGTH_BYTES + getUint32(batch, at);
+    let left = room;
+    for (; index < to; index++) {
+      const start = at + ENTRY_LENGTH_BYTES;
+      const end = start + getUint32(batch, at);
+      const entry =
+        plainEntry(batch, start, end, this.#slab) ??
+        decodeEntry(batch.subarray(start, end), this.#slab);
+      if (entry.index !== index) {
+        throw new InvariantViolation(`${segment.path}: ${entry.index} read as ${index}`);
       }
-      at += length;
+      left -= entryBytes(entry);
+      if (left < 0 && entries.length > 0) break;
+      entries.push(entry);
+      at = end;
     }
+    Object.assign(mark, { segment, run, index, at });
+    return left;
   }
 }
 

@@ -67,7 +67,14 @@ export class SegmentReader {
 /** Large enough that reading costs less than checking what was read. */
 export const READ_BUFFER_BYTES = 4 * 1024 * 1024;
 
-/** A buffer for reading files of up to `fileBytes` bytes. */
+/** Enough for the batches that a busy node writes. A larger one gets a buffer of its size. */
+const readBufferBytesMin = 1024 * 1024;
+
+/**
+ * A buffer for reading files of up to `fileBytes` bytes. It is a small part of the file, because touching new
+ * memory takes several times as long as reading into memory that was used before.
+ */
 export function readBuffer(fileBytes: number): Uint8Array {
-  return new Uint8Array(Math.min(READ_BUFFER_BYTES, Math.max(fileBytes, SECTOR_BYTES)));
+  const part = Math.min(READ_BUFFER_BYTES, Math.max(readBufferBytesMin, Math.ceil(fileBytes / 16)));
+  return new Uint8Array(Math.min(part, Math.max(fileBytes, SECTOR_BYTES)));
 }

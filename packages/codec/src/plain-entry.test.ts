@@ -1,0 +1,59 @@
+import type { Entry } from "@d-engine/core";
+import fc from "fast-check";
+import { describe, expect, it } from "vitest";
+import { decodeEntry } from "./entry-decoder.js";
+import { encodeEntry } from "./entry-encoder.js";
+import { plainEntry } from "./plain-entry.js";
+import { Slab } from "./slab.js";
+
+const commandEntries = fc
+  .tuple(
+    fc.integer({ min: 1, max: 2 ** 49 - 1 }),
+    fc.integer({ min: 1, max: 2 ** 49 - 1 }),
+    fc.uint8Array({ maxLength: 300, size: "max" }),
+  )
+  .map(
+    ([index, term, command]) => ({ index, term, payload: { kind: "command", command } }) as Entry,
+  );
+
+describe("plainEntry", () => {
+  it("reads what the encoder makes of a command, between other bytes", () => {
+    fc.assert(
+      fc.property(commandEntries, (entry) => {
+        const bytes = Uint8Array.of(0x08, ...encodeEntry(entry), 0x12);
+        expect(plainEntry(bytes, 1, bytes.length - 1)).toEqual(entry);
+      }),
+    );
+  });
+
+  it("accepts damaged or cut bytes only where decodeEntry finds the same in them", () => {
+    const damage = fc.tuple(fc.nat(24), fc.nat(255), fc.nat(3));
+    fc.assert(
+      fc.property(commandEntries, damage, (entry, [at, byte, cut]) => {
+        const bytes = encodeEntry(entry);
+        bytes[at % bytes.length] = byte;
+        const to = bytes.length - cut;
+        const plain = plainEntry(bytes, 0, to);
+        if (plain !== undefined) expect(plain).toEqual(decodeEntry(bytes.subarray(0, to)));
+      }),
+      { numRuns: 5_000 },
+    );
+  });
+
+  it.each([
+    { name: "an index past 2^53", hex: "088080808080808010 1001 1a02 1200" },
+    { name: "a noop", hex: "0801 1001 1a02 0a00" },
+    { name: "a field behind the payload", hex: "0801 1001 1a02 1200 2001" },
+    { name: "an end within a varint", hex: "0801 1081" },
+  ])("leaves $name to the decoder", ({ hex }) => {
+    const bytes = Buffer.from(hex.replaceAll(" ", ""), "hex");
+    expect(plainEntry(bytes, 0, bytes.length)).toBeUndefined();
+  });
+
+  it("copies the command into a slab, so that it does not keep the bytes it was read from", () => {
+    const bytes = Uint8Array.of(0x08, 1, 0x10, 1, 0x1a, 3, 0x12, 1, 7);
+    const entry = plainEntry(bytes, 0, bytes.length, new Slab());
+    bytes.fill(0);
+    expect(entry?.payload).toEqual({ kind: "command", command: Uint8Array.of(7) });
+  });
+});
