@@ -6,13 +6,14 @@ import {
   mkdtempSync,
   readdirSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { SharedEngine } from "../src/index.js";
+import { EmbeddedEngine, SharedEngine } from "../src/index.js";
 import { anotherUser, ended, SharedProcesses } from "./shared-processes.js";
 
 const user = anotherUser();
@@ -61,6 +62,23 @@ describe("processes that share a directory", () => {
       expect(processes.errors).toEqual([]);
     },
   );
+
+  it.each([
+    { settings: {}, mebibytes: 16 },
+    { settings: { segmentBytes: 4 * 2 ** 20 }, mebibytes: 4 },
+    { settings: { requestBytesMax: 32 * 2 ** 20 }, mebibytes: 64 },
+  ])("have log files of $mebibytes MiB with $settings", async ({ settings, mebibytes }) => {
+    await using _engine = await SharedEngine.start(directory, settings);
+    const first = readdirSync(join(directory, "log")).find((name) => name.endsWith("1.log"))!;
+    expect(statSync(join(directory, "log", first)).size).toBe(mebibytes * 2 ** 20);
+  });
+
+  it("go on with a log that has larger files, and hand it back", async () => {
+    for (const [at, Engine] of [EmbeddedEngine, SharedEngine, EmbeddedEngine].entries()) {
+      await using engine = await Engine.start(directory);
+      expect(await engine.client().put("key", "value")).toMatchObject({ revision: at + 1 });
+    }
+  });
 
   it("are sixteen at once, and one of them hosts", async () => {
     for (let at = 0; at < 16; at++) processes.start("read", "stay");
