@@ -25,6 +25,7 @@ const roundsPerTimeout = 4;
 /** Begins a new round: one heartbeat to every peer, whose answers confirm this leadership. */
 export function beginRound(node: RaftState, leader: LeaderRole): void {
   leader.nextHeartbeatMs = node.nowMs + roundIntervalMs(node, leader);
+  leader.askedAllMs = node.nowMs;
   leader.rounds.begin(node.nowMs);
   for (const [peer, progress] of leader.progress) sendHeartbeat(node, leader, peer, progress);
 }
@@ -48,7 +49,7 @@ function roundIntervalMs({ log, options }: RaftState, { progress, rounds }: Lead
  * An empty append, which no disk delays (rule R6). It stands right before the next entry to send,
  * so that a lost request, or a probe that found nothing, shows in its answer.
  */
-function sendHeartbeat(
+export function sendHeartbeat(
   node: RaftState,
   leader: LeaderRole,
   peer: NodeId,

@@ -38,6 +38,10 @@ export interface LeaderRole {
   readonly departing: Map<NodeId, Departure>;
   readonly rounds: Rounds;
   readonly reads: ReadQueue;
+  /** When the newest round began that went to all peers. */
+  askedAllMs: number;
+  /** The newest round that went to a majority alone (`reads/read-rounds.ts`); 0 before the first. */
+  narrowRound: number;
   /** The noop of this leadership; before it commits nothing is read or committed by count. */
   readonly noopIndex: LogIndex;
   nextHeartbeatMs: number;

@@ -1,4 +1,5 @@
 import { quorumValue } from "./quorum/voter-sets.js";
+import { awaitsNarrowRound } from "./reads/read-rounds.js";
 import type { LeaderRole } from "./role.js";
 import type { RaftState } from "./state.js";
 
@@ -16,7 +17,7 @@ export function tickDueMs(node: RaftState): number {
   if (role.kind !== "leader") {
     return node.mayCampaign ? role.electionDeadlineMs : Number.POSITIVE_INFINITY;
   }
-  if (owesMembers(node, role)) return nowMs;
+  if (owesMembers(node, role) || awaitsNarrowRound(role)) return nowMs;
   if (role.progress.size === 0) return Number.POSITIVE_INFINITY;
   const quorumUntilMs = heardByQuorumMs(node, role) + node.options.electionTimeoutMs;
   return Math.min(role.nextHeartbeatMs, quorumUntilMs, role.transfer?.deadlineMs ?? quorumUntilMs);

@@ -150,6 +150,8 @@ export function becomeLeader(node: RaftState): void {
     departing: new Map(),
     rounds: new Rounds(),
     reads: new ReadQueue(),
+    askedAllMs: node.nowMs,
+    narrowRound: 0,
     noopIndex,
     nextHeartbeatMs: node.nowMs + node.options.heartbeatIntervalMs,
     uncommittedBytes: uncommittedBytesOf(node),

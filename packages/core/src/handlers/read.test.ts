@@ -51,8 +51,8 @@ describe("onRead at the leader", () => {
     expect(leader.read().send).toEqual([]);
     const first = acknowledge(leader, 2, 2);
     expect(first.replies.map((reply) => reply.requestId)).toEqual([1]);
-    expect(first.send).toMatchObject([{ message: { round: 3 } }, { message: { round: 3 } }]);
-    const second = acknowledge(leader, 3, 3);
+    expect(first.send).toMatchObject([{ to: 2, message: { round: 3 } }]);
+    const second = acknowledge(leader, 2, 3);
     expect(second.replies.map((reply) => reply.requestId)).toEqual([2, 3]);
   });
 

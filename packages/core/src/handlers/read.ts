@@ -2,6 +2,7 @@ import type { NodeId, RequestId } from "../ids.js";
 import type { ReadIndex, ReadIndexResponse } from "../message.js";
 import { quorumValue } from "../quorum/voter-sets.js";
 import type { ReadOrigin } from "../reads/read-queue.js";
+import { beginFollowingRound } from "../reads/read-rounds.js";
 import { beginRound, spreadCommitTo } from "../replication.js";
 import type { LeaderRole } from "../role.js";
 import type { RaftState } from "../state.js";
@@ -87,6 +88,7 @@ export function unparkReads(node: RaftState, leader: LeaderRole): void {
 
 /** Answers the reads whose round a majority of each half has answered, then begins the next. */
 export function confirmReads(node: RaftState, leader: LeaderRole): void {
+  if (leader.reads.newestRound === 0) return;
   const confirmed = quorumValue(node.voters, (id) =>
     id === node.id ? Number.POSITIVE_INFINITY : (leader.progress.get(id)?.ackedRound ?? 0),
   );
@@ -94,7 +96,7 @@ export function confirmReads(node: RaftState, leader: LeaderRole): void {
   const served = leader.reads.takeConfirmed(round);
   for (const read of served) answer(node, leader, read.origin, read.index);
   if (served.length > 0 && leader.reads.newestRound > leader.rounds.current) {
-    beginRound(node, leader);
+    beginFollowingRound(node, leader, round);
     confirmReads(node, leader);
   }
 }

@@ -2,6 +2,7 @@ import type { RoleChangeCause } from "../effects.js";
 import { assertNever } from "../invariant.js";
 import { promoteLearners, tendMembership } from "../membership/lead-membership.js";
 import { allVoters } from "../quorum/voter-sets.js";
+import { awaitsNarrowRound } from "../reads/read-rounds.js";
 import { beginRound, spreadCommit } from "../replication.js";
 import type { LeaderRole } from "../role.js";
 import type { RaftState } from "../state.js";
@@ -39,7 +40,7 @@ function lead(node: RaftState, leader: LeaderRole): void {
     becomeFollower(node, node.term, undefined, quorumLost(node, leader));
     return;
   }
-  if (node.nowMs >= leader.nextHeartbeatMs) beginRound(node, leader);
+  if (node.nowMs >= leader.nextHeartbeatMs || awaitsNarrowRound(leader)) beginRound(node, leader);
   else spreadCommit(node, leader);
   tendMembership(node, leader);
   promoteLearners(node, leader);
