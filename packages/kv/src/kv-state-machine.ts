@@ -1,10 +1,4 @@
-import type {
-  ExpireCommand,
-  KeySpan,
-  KvQuery,
-  KvQueryResult,
-  LeaseDeadline,
-} from "@d-engine/codec";
+import type { ExpireCommand, KvQuery, KvQueryResult, LeaseDeadline } from "@d-engine/codec";
 import {
   APPLY_AGAIN,
   EngineError,
@@ -38,7 +32,7 @@ import { PlainPut } from "./plain-put.js";
 import { spanRange } from "./prefix-range.js";
 import { answerQuery, recordsAt } from "./query/answer-query.js";
 import { QUERY_PART_KEYS } from "./query/select-in-parts.js";
-import { leaseListInParts, rangeInParts } from "./query-in-parts.js";
+import { leaseListInParts, type RangeSource, rangeInParts } from "./query-in-parts.js";
 import type { RecordSource } from "./records/ordered-index.js";
 import { recordValue } from "./records/record.js";
 import type { RoomReading } from "./room/store-room.js";
@@ -295,11 +289,11 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     if (query.kind !== "range" || query.rangeEnd === undefined || query.countOnly) {
       return this.query(query, bytesMax, nowMs);
     }
-    const source = {
+    const source: RangeSource = {
       revision: this.revision,
       view: () => this.view().state,
       past: (revision: number) => recordsAt(this.readSource, revision),
-      count: (span: KeySpan) => this.#store.records.count(spanRange(span)),
+      count: (span) => this.#store.records.count(spanRange(span)),
       answer: (part: KvQuery, left: number) => this.query(part, left, nowMs),
     };
     return rangeInParts(source, query, bytesMax);
@@ -345,6 +339,11 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   /** As `view`, in the records of a snapshot: those of `KV_NAMESPACE`. */
   snapshot(): StateSnapshot {
     return new KvSnapshot(this.view());
+  }
+
+  /** One for each key, and at least one for each revision that is remembered. */
+  get snapshotRecords(): number {
+    return this.keys + this.revision + 1 - this.oldestEventRevision;
   }
 
   /** Views and snapshots that were taken before it is finished stay what they are. */

@@ -51,6 +51,11 @@ export interface StateMachine<Result = unknown> {
    * millisecond. Without it and `restore`, the log of the node is never purged.
    */
   snapshot?(): StateSnapshot;
+  /**
+   * About how many records a snapshot would have now; asked often, so it must cost next to nothing. Optional:
+   * with it, no snapshot is made that would take as long to load as the log that it replaces.
+   */
+  readonly snapshotRecords?: number | undefined;
   /** Begins a replacement of the whole state, which goes on serving until `finish`. */
   restore?(): StateRestoration;
 }

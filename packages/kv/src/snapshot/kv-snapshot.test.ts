@@ -29,3 +29,15 @@ it("reads each event about once, however many pieces its revision takes (I12)", 
   restoration.finish(machine.lastApplied);
   expect(copy.stateHash()).toBe(machine.stateHash());
 });
+
+it("has each value once, whether a key still holds it or only the history", () => {
+  const value = (at: number): string => `value ${at} `.padEnd(40, ".");
+  const machine = machineWith(
+    ...Array.from({ length: 30 }, (_, at) => put(`k${at % 7}`, value(at))),
+  );
+  const records = machine.snapshot().next(1_000_000);
+  const text = Buffer.concat(records.map((record) => record.value)).toString("latin1");
+  for (let at = 0; at < 30; at++) expect(text.split(value(at))).toHaveLength(2);
+  expect(machine.snapshotRecords).toBe(7 + 30);
+  expect(records.length - machine.snapshotRecords).toBeLessThan(5);
+});

@@ -9,6 +9,7 @@ import type { StoreState } from "../store-state.js";
 import { storedEventSize, writeStoredEvent } from "./event-codec.js";
 import { eventKeyBytes, writeEventKey } from "./event-key.js";
 import { KV_NAMESPACE } from "./namespaces.js";
+import { RevisionMarks } from "./revision-marks.js";
 import {
   encodeStoreEnd,
   encodeStoreState,
@@ -27,6 +28,8 @@ export class KvSnapshot implements StateSnapshot {
   #view: KvView | undefined;
   #step: "state" | "records" | "events" | "leases" | "end" | "done" = "state";
   #lastKey = "";
+  /** Revisions that wrote a record which is still there. Most events are of others, and need no look-up. */
+  readonly #present: RevisionMarks;
   /** The event that comes next. */
   #revision = 0;
   #place = 0;
@@ -36,6 +39,7 @@ export class KvSnapshot implements StateSnapshot {
   constructor(view: KvView) {
     this.#view = view;
     this.lastApplied = view.lastApplied;
+    this.#present = new RevisionMarks(view.revision + 1 - view.state.history.oldestEventRevision);
   }
 
   next(bytesMax: number): readonly SnapshotRecord[] {
@@ -67,11 +71,13 @@ export class KvSnapshot implements StateSnapshot {
   }
 
   #addRecords(view: KvView, batch: RecordBatch): void {
+    const { oldestEventRevision } = view.state.history;
     let isLast = true;
     view.walk((key, record) => {
       isLast = !batch.isFull;
       if (!isLast) return false;
       batch.addRecord(key, record);
+      if (record.modRevision >= oldestEventRevision) this.#present.mark(record.modRevision);
       this.#lastKey = key;
       return true;
     }, this.#lastKey);
@@ -85,7 +91,10 @@ export class KvSnapshot implements StateSnapshot {
       if (!isLast) return false;
       if (event.revision !== this.#revision) this.#place = 0;
       this.#revision = event.revision;
-      batch.addEvent(event, this.#place++, state);
+      const { key, revision } = event;
+      const kept =
+        this.#present.mayHave(revision) && state.records.get(key)?.modRevision === revision;
+      batch.addEvent(event, this.#place++, kept, state.history.oldestEventRevision);
       return true;
     };
     state.history.visit(this.#revision, revision + 1, add, this.#place);
@@ -143,11 +152,10 @@ class RecordBatch {
     this.add(keyBytes, writer.finish());
   }
 
-  /** Values that the snapshot has elsewhere are not written again. */
-  addEvent(event: KvEvent, place: number, { records, history }: StoreState): void {
+  /** Values that the snapshot has elsewhere are not written again. `kept`: the key still has the event's. */
+  addEvent(event: KvEvent, place: number, kept: boolean, oldestEventRevision: number): void {
     const { key, record, previous, revision } = event;
-    const kept = record !== undefined && records.get(key)?.modRevision === revision;
-    const isSaid = previous !== undefined && previous.modRevision >= history.oldestEventRevision;
+    const isSaid = previous !== undefined && previous.modRevision >= oldestEventRevision;
     const stored = {
       key,
       record: kept ? undefined : record,

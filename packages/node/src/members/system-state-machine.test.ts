@@ -55,6 +55,11 @@ describe("isSystemCommand", () => {
 });
 
 describe("SystemStateMachine", () => {
+  it("says how many records a snapshot of the inner machine would have", () => {
+    const inner = Object.assign(new Counting(), { snapshotRecords: 7 });
+    expect(new SystemStateMachine(inner).snapshotRecords).toBe(7);
+  });
+
   it("keeps the first instance of a node, and hides the command from the store (R13)", () => {
     const inner = new Counting();
     const machine = new SystemStateMachine(inner);

@@ -56,6 +56,10 @@ export class SystemStateMachine<Result> implements StateMachine<Result> {
     return this.inner.lastApplied;
   }
 
+  get snapshotRecords(): number | undefined {
+    return this.inner.snapshotRecords;
+  }
+
   /** Whether a command of a client was ever applied, or a snapshot taken over, which may hold some. */
   get hasData(): boolean {
     return this.#hasData;

@@ -40,12 +40,15 @@ export class ReplayCost implements Applied {
     return this.applyMs + this.entries * readEntryMs + this.bytes * readByteMs;
   }
 
-  /** How many times what brings about a snapshot there is; from 1 on one is due. */
-  excess({ snapshotLogBytes, snapshotEntries }: ReplayBounds): number {
+  /**
+   * How many times what brings about a snapshot there is; from 1 on one is due. Of the time only what it would
+   * save counts: a start has to load the `addedRecords` that it has more than the one before.
+   */
+  excess({ snapshotLogBytes, snapshotEntries }: ReplayBounds, addedRecords: number): number {
     return Math.max(
       this.bytes / snapshotLogBytes,
       this.entries / snapshotEntries,
-      this.replayMs / replayMsMax,
+      (this.replayMs - Math.max(0, addedRecords) * loadRecordMs) / replayMsMax,
     );
   }
 }
@@ -56,5 +59,7 @@ const NOTHING: Applied = { bytes: 0, entries: 0, applyMs: 0 };
 /** Half of what a start may take: the log goes on growing while the snapshot is written. */
 const replayMsMax = 1_500;
 const readEntryMs = 0.001;
+/** A million keys are loaded in four to five seconds. */
+const loadRecordMs = 0.004;
 /** A gibibyte in a second. */
 const readByteMs = 1_000 / 2 ** 30;

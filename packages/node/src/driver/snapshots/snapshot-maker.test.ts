@@ -83,6 +83,20 @@ describe("SnapshotMaker", () => {
     expect(leader.storage.snapshots.newest).toBeDefined();
   });
 
+  it.each([
+    { name: "makes none that would take", records: 100_000, made: 0 },
+    { name: "makes one unless it would take", records: 0, made: 1 },
+  ])("$name as long to load as the log that it replaces", async ({ records, made }) => {
+    const clock = new VirtualClock();
+    const store = new SlowStore(clock);
+    const leader = await startLeader({ clock, store, options: keepLog });
+    Object.defineProperty(store, "snapshotRecords", { get: () => store.revision * records });
+    store.applyMs = 400;
+    await fill(leader, 8);
+    await clock.advance(1_000);
+    expect(Math.min(1, leader.node.driver.metrics().snapshotsMade)).toBe(made);
+  });
+
   it("makes one when applying has taken long, however short the log is", async () => {
     const clock = new VirtualClock();
     const store = new SlowStore(clock);

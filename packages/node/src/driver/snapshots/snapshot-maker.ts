@@ -70,6 +70,8 @@ export class SnapshotMaker {
   readonly #backOff: BackOff;
   /** Applied since the newest snapshot. */
   #since: ReplayCost;
+  /** Records of the newest snapshot, or of the state that this node has started with. */
+  #coveredRecords: number;
   /** Who waits for a snapshot that is not frozen yet. */
   #callers: Deferred<SnapshotLabel> | undefined;
   #running: Promise<void> | undefined;
@@ -82,6 +84,7 @@ export class SnapshotMaker {
     this.#setup = setup;
     this.#backOff = new BackOff(setup.clock);
     this.#since = new ReplayCost(replayed);
+    this.#coveredRecords = this.#records;
   }
 
   get running(): boolean {
@@ -98,7 +101,7 @@ export class SnapshotMaker {
 
   /** Begins a snapshot if a replay would be long enough. */
   check(): void {
-    if (this.#since.excess(this.#setup.options) >= 1) this.begin();
+    if (this.#excess() >= 1) this.begin();
   }
 
   /** Begins one unless one is under way or has just failed. */
@@ -124,6 +127,7 @@ export class SnapshotMaker {
   installed(): void {
     this.#epoch += 1;
     this.#since = new ReplayCost();
+    this.#coveredRecords = this.#records;
   }
 
   /** Gives up what is under way; resolves when nothing is touched any more. */
@@ -132,6 +136,14 @@ export class SnapshotMaker {
     this.#callers?.reject(closing());
     this.#callers = undefined;
     await this.#running;
+  }
+
+  get #records(): number {
+    return this.#setup.stateMachine.snapshotRecords ?? 0;
+  }
+
+  #excess(): number {
+    return this.#since.excess(this.#setup.options, this.#records - this.#coveredRecords);
   }
 
   #start(): void {
@@ -168,9 +180,13 @@ export class SnapshotMaker {
     const frozen = this.#freeze();
     const epoch = this.#epoch;
     const taken = new ReplayCost(this.#since);
+    const records = this.#records;
     try {
       const label = await this.#write(frozen, epoch);
-      if (epoch === this.#epoch) this.#since.covered(taken);
+      if (epoch === this.#epoch) {
+        this.#since.covered(taken);
+        this.#coveredRecords = records;
+      }
       counters.snapshotsMade += 1;
       counters.snapshotBytesMade += label.bytes;
       const tookMs = Math.round(clock.nowMs() - startedMs);
@@ -218,10 +234,10 @@ export class SnapshotMaker {
 
   /** The pace is set by the disk and by what others need of the event loop. */
   async #writeRecords(writer: SnapshotWriter, state: StateSnapshot, epoch: number): Promise<void> {
-    const { clock, stateMachine, options } = this.#setup;
+    const { clock, stateMachine } = this.#setup;
     // The log grows meanwhile, and a start would have to replay it: as many times as it has outgrown
     // what brings about a snapshot, this one is late.
-    const urgency = () => this.#since.excess(options);
+    const urgency = () => this.#excess();
     const share = new FairShare(clock, () => stateMachine.lastApplied, urgency);
     for (;;) {
       this.#checkWanted(epoch);
