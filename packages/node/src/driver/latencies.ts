@@ -28,6 +28,9 @@ export interface WaitTimer {
 export class Latencies {
   readonly write = new LatencyHistogram();
   readonly read = new LatencyHistogram();
+  /** Running averages over about the last eight batches. */
+  recentSyncMs = 0;
+  recentCommitMs = 0;
   readonly #sync = new LatencyHistogram();
   readonly #commit = new LatencyHistogram();
   readonly #apply = new LatencyHistogram();
@@ -63,6 +66,7 @@ export class Latencies {
       if (oldest.batch > batch) break;
       const tookMs = nowMs - oldest.sinceMs;
       this.#sync.observe(tookMs);
+      this.recentSyncMs = averaged(this.recentSyncMs, tookMs);
       if (tookMs > longestMs) longestMs = tookMs;
       this.#batches.shift();
     }
@@ -76,6 +80,10 @@ export class Latencies {
 
   /** `count` more entries are committed, up to the entry `last`. */
   committed(last: number, count: number, nowMs: number): void {
+    const oldest = this.#uncommitted.peek();
+    if (oldest !== undefined && oldest.last <= last) {
+      this.recentCommitMs = averaged(this.recentCommitMs, nowMs - oldest.sinceMs);
+    }
     observeUpTo(this.#uncommitted, last, this.#commit, nowMs);
     this.#unapplied.push({ last, count, sinceMs: nowMs });
   }
@@ -94,6 +102,10 @@ interface EntryRun {
   readonly last: number;
   readonly count: number;
   readonly sinceMs: number;
+}
+
+function averaged(averageMs: number, tookMs: number): number {
+  return averageMs + (tookMs - averageMs) / 8;
 }
 
 function observeUpTo(

@@ -58,9 +58,10 @@ export class NodeEvents<Result> implements CoreLoopEvents<Result> {
   }
 
   stepped(): void {
-    const { leadership, snapshots, lifecycle } = this.#parts;
+    const { leadership, snapshots, requests, lifecycle } = this.#parts;
     leadership.stepped();
     snapshots.stepped();
+    requests.stepped();
     this.#endIfRemoved();
     this.endIfDone();
     lifecycle.reviewTick();
@@ -88,7 +89,7 @@ export class NodeEvents<Result> implements CoreLoopEvents<Result> {
     const { loop, lifecycle, condition, requests, snapshots, ticks, takingPart } = this.#parts;
     if (takingPart.refusal === undefined) loop.post({ kind: "tick" });
     if (lifecycle.state === "running") condition.tick(lateMs);
-    requests.expire();
+    requests.tick();
     snapshots.tick();
     if (lifecycle.state === "running") ticks.tick();
     this.endIfDone();

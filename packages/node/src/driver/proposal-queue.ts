@@ -81,6 +81,11 @@ export class ProposalQueue<Result> {
     return this.#queued.peekLast()?.commands.length ?? 0;
   }
 
+  /** Whether all that is queued is one batch with fewer commands than that. */
+  hasFewerThan(entries: number): boolean {
+    return this.#queued.length === 1 && this.openEntries < entries;
+  }
+
   /** Whether the core has been asked under this id and has not answered. */
   asked(requestId: RequestId): boolean {
     return this.#asked.has(requestId);

@@ -33,6 +33,7 @@ import { type Admission, Intake, type IntakeSetup } from "./intake.js";
 import type { Latencies, WaitTimer } from "./latencies.js";
 import { MembershipChanges } from "./membership-changes.js";
 import type { DriverMetrics } from "./metrics.js";
+import { isWorthGathering } from "./proposal-pace.js";
 import { type ProposalOutcomes, ProposalQueue } from "./proposal-queue.js";
 import { type LocalLevel, Reads, type Serve } from "./reads.js";
 import { Transfers } from "./transfers.js";
@@ -51,7 +52,7 @@ export interface RequestsSetup<Result> extends IntakeSetup {
   readonly applying: () => boolean;
   readonly leaderHint: () => LeaderHint | undefined;
   readonly clocks: ClockWatch;
-  /** As of `Reads`. */
+  /** Somebody waits for a turn or a tick, without the core. */
   readonly joined: () => void;
 }
 
@@ -64,7 +65,8 @@ export interface ProposalOptions extends DeadlineOptions {
  * The callers of a node: checks what comes in, gathers it for the core, and ends every call, by a
  * result, a refusal, its deadline or the end of the node. Every call ends exactly once (C2, L2).
  *
- * What arrives within one turn of the event loop goes to the core together.
+ * What arrives within one turn of the event loop goes to the core together. The writes of a busy cluster
+ * gather for longer (`isWorthGathering`), until the next tick at most.
  */
 export class Requests<Result> {
   readonly #setup: RequestsSetup<Result>;
@@ -75,9 +77,14 @@ export class Requests<Result> {
   readonly #changes = new MembershipChanges();
   #lastRequestId = 0;
   #flushScheduled = false;
+  /** The queued writes wait for a commit, and not for the end of a turn. */
+  #isGathering = false;
   readonly #flushTurn = (): void => {
     this.#flushScheduled = false;
-    this.flush();
+    if (!this.#mayGather()) return this.flush();
+    this.#isGathering = true;
+    this.#setup.joined();
+    this.#askForReads();
   };
 
   constructor(setup: RequestsSetup<Result>) {
@@ -135,6 +142,7 @@ export class Requests<Result> {
   transfer(target: NodeId): Promise<void> {
     const refusal = this.#setup.notServing();
     if (refusal !== undefined) return Promise.reject(refusal);
+    if (this.#isGathering) this.flush();
     return this.#transfers.start(this.issueId(), target, this.#setup.post);
   }
 
@@ -192,6 +200,7 @@ export class Requests<Result> {
   /** Hands over to the core what has gathered. */
   flush(): void {
     const { post, clock } = this.#setup;
+    this.#isGathering = false;
     // After a stall of the event loop: what nobody waits for any more is better not proposed.
     this.#proposals.expireQueued(clock.nowMs());
     while (this.#proposals.hasQueued) {
@@ -199,11 +208,12 @@ export class Requests<Result> {
       const commands = this.#proposals.take(requestId);
       if (commands !== undefined) post({ kind: "propose", requestId, commands });
     }
-    if (this.#reads.wantsIndex) {
-      const requestId = this.issueId();
-      this.#reads.ask(requestId);
-      post({ kind: "read", requestId });
-    }
+    this.#askForReads();
+  }
+
+  /** The core has made a step, which may have committed what the queued writes wait for. */
+  stepped(): void {
+    if (this.#isGathering && !this.#mayGather()) this.#scheduleFlush();
   }
 
   reply(reply: Reply): void {
@@ -252,8 +262,9 @@ export class Requests<Result> {
     if (refusesWrites) this.#proposals.failQueued(diskFull());
   }
 
-  /** Ends the calls whose time is over. */
-  expire(): void {
+  /** Ends the calls whose time is over, and the gathering of writes. */
+  tick(): void {
+    if (this.#isGathering) this.flush();
     const nowMs = this.#setup.clock.nowMs();
     this.#proposals.expire(nowMs);
     this.#reads.expire(nowMs);
@@ -322,7 +333,19 @@ export class Requests<Result> {
   #flushSoon(): void {
     const { options, writing } = this.#setup;
     if (this.#proposals.openEntries >= options.eagerEntries && !writing()) this.flush();
-    else this.#scheduleFlush();
+    else if (!this.#isGathering || !this.#mayGather()) this.#scheduleFlush();
+  }
+
+  #mayGather(): boolean {
+    const { node, latencies, options } = this.#setup;
+    return this.#proposals.hasFewerThan(options.eagerEntries) && isWorthGathering(node, latencies);
+  }
+
+  #askForReads(): void {
+    if (!this.#reads.wantsIndex) return;
+    const requestId = this.issueId();
+    this.#reads.ask(requestId);
+    this.#setup.post({ kind: "read", requestId });
   }
 
   #scheduleReads(): void {

@@ -1,0 +1,75 @@
+import { describe, expect, it } from "vitest";
+import { put } from "./testing/commands.js";
+import { follow, told } from "./testing/outcome.js";
+import { startCluster } from "./testing/start-kv-node.js";
+
+/** Three nodes whose disks take 4 ms for a write, and whose messages take `delayMs`, after some writes. */
+async function busyCluster(delayMs: number) {
+  const { clock, network, nodes, leader } = await startCluster();
+  const { node } = leader()!;
+  network.disturb = (message) => [{ message, delayMs }];
+  for (const { storage } of nodes) storage.automatic = false;
+  const sync = (): void => {
+    for (const { storage } of nodes) storage.sync();
+  };
+  const write = (count: number) =>
+    Array.from({ length: count }, (_, at) => follow(node.write(put(`k${at}`, "v"))));
+  for (let round = 0; round < 20; round++) {
+    const [first] = write(1);
+    while (first!().kind === "pending") {
+      await clock.advance(4);
+      sync();
+    }
+  }
+  // Right behind a tick, so that none comes within the next few milliseconds.
+  const tick = { hasCome: false };
+  const unsubscribe = node.driver.ticks.subscribe(() => (tick.hasCome = true));
+  while (!tick.hasCome) await clock.advance(1);
+  unsubscribe();
+  const before = node.status().lastLogIndex;
+  return { clock, node, sync, write, logged: () => node.status().lastLogIndex - before };
+}
+
+describe("writes that come while others are not committed", () => {
+  it("gather until those are, and are proposed together", async () => {
+    const { clock, node, sync, write, logged } = await busyCluster(1);
+    const all = write(8);
+    await clock.advance(1);
+    const batches = node.driver.metrics().batchesWritten;
+    for (let turn = 0; turn < 3; turn++) {
+      all.push(...write(1));
+      await clock.advance(1);
+    }
+    expect(logged()).toBe(8);
+    sync();
+    await clock.advance(2);
+    expect(logged()).toBe(11);
+    expect(node.driver.metrics().batchesWritten).toBe(batches + 1);
+    await clock.advance(2);
+    sync();
+    await clock.advance(2);
+    expect(new Set(all.map((one) => told(one())))).toEqual(new Set(["resolved"]));
+  });
+
+  it("wait no longer than until the next tick (L2)", async () => {
+    const { clock, write, logged } = await busyCluster(1);
+    write(8);
+    await clock.advance(1);
+    write(1);
+    await clock.advance(11);
+    expect(logged()).toBe(9);
+  });
+
+  it.each([
+    { name: "with few callers", delayMs: 1, first: 7, next: 1 },
+    { name: "when the members are far apart", delayMs: 10, first: 8, next: 1 },
+    { name: "when they are many themselves", delayMs: 1, first: 8, next: 256 },
+  ])("are proposed at once $name", async ({ delayMs, first, next }) => {
+    const { clock, write, logged } = await busyCluster(delayMs);
+    write(first);
+    await clock.advance(1);
+    write(next);
+    await clock.advance(1);
+    expect(logged()).toBe(first + next);
+  });
+});
