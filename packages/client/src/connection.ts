@@ -78,7 +78,7 @@ export class Connection {
       open: (listener) => {
         this.#sessionToken = options.credentials?.token;
         const headers = headersOf(this.#sessionToken);
-        return this.#channel.open({ path: sessionPath, headers }, listener);
+        return this.#channel.open({ path: sessionPath, headers, isGathered: true }, listener);
       },
       bytesReceived: () => this.#channel.bytesReceived,
       clock: ports.clock,

@@ -129,7 +129,7 @@ export { HpackDecoder } from "./http2/hpack-decoder.js";
 export { Http2Calls, type Http2CallsOptions } from "./http2/http2-calls.js";
 export { Http2Connection } from "./http2/http2-connection.js";
 export { Http2Stream, type StreamListener } from "./http2/http2-stream.js";
-export { type BadMessage, MESSAGE_PREFIX_BYTES, MessageReader } from "./http2/message-reader.js";
+export { type BadMessage, MessageReader } from "./http2/message-reader.js";
 export type { HeaderField } from "./http2/static-table.js";
 export { systemClock } from "./internal/system-clock.js";
 export type { KeySelection } from "./key-selection.js";

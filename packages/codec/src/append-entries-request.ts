@@ -35,9 +35,10 @@ export function appendEntriesRequestSize(request: AppendEntries): number {
   return size;
 }
 
-/** Throws `CodecError` for numbers out of range, and what `writeEntry` throws. */
-export function encodeAppendEntriesRequest(request: AppendEntries): Uint8Array {
-  const writer = new Writer(new Uint8Array(appendEntriesRequestSize(request)));
+/** Into `slab`, if there is one. Throws `CodecError` for numbers out of range, and what `writeEntry` throws. */
+export function encodeAppendEntriesRequest(request: AppendEntries, slab?: Slab): Uint8Array {
+  const size = appendEntriesRequestSize(request);
+  const writer = new Writer(slab?.take(size) ?? new Uint8Array(size));
   writer.uint64Field(termTag, request.term, `${message}.term`);
   writer.nodeIdField(leaderIdTag, request.leaderId, `${message}.leader_id`);
   writer.uint64Field(prevIndexTag, request.prev.index, `${message}.prev_log_index`);

@@ -1,6 +1,7 @@
 import type { AppendEntriesResponse, AppendResult, LogIndex, NodeId, Term } from "@d-engine/core";
 import { assertNever } from "@d-engine/core";
 import { Reader } from "./reader.js";
+import type { Slab } from "./slab.js";
 import { Writer } from "./writer.js";
 
 /**
@@ -28,12 +29,13 @@ const noRoomTag = 816;
 /** All fields at their longest, with room to spare; nothing in an answer is unbounded. */
 const responseBytesMax = 96;
 
-/** Throws `CodecError` for numbers out of range. */
+/** Into `slab`, if there is one. Throws `CodecError` for numbers out of range. */
 export function encodeAppendEntriesResponse(
   nodeId: NodeId,
   response: AppendEntriesResponse,
+  slab?: Slab,
 ): Uint8Array {
-  const writer = new Writer(new Uint8Array(responseBytesMax));
+  const writer = new Writer(slab?.take(responseBytesMax) ?? new Uint8Array(responseBytesMax));
   writer.nodeIdField(nodeIdTag, nodeId, `${message}.node_id`);
   writer.uint64Field(termTag, response.term, `${message}.term`);
   writeResult(writer, response);

@@ -33,6 +33,11 @@ export interface CallStart {
   readonly headers?: CallHeaders | undefined;
   /** Milliseconds from now after which it ends with `DEADLINE_EXCEEDED`. @defaultValue no end */
   readonly timeoutMs?: number | undefined;
+  /**
+   * The caller gathers what belongs together into one message, so messages need not wait for the end of the turn.
+   * @defaultValue false
+   */
+  readonly isGathered?: boolean;
   /** The other side has taken the call up, and says who it is. */
   readonly greeted?: ((headers: ReceivedHeaders) => void) | undefined;
 }

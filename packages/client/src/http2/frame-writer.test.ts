@@ -58,3 +58,24 @@ it("lets a frame that is in no hurry leave with the next one, or by itself if no
   await turns();
   expect(written).toEqual([17 + 13, 17]);
 });
+
+it("writes frames that are in a hurry before the turn has ended, behind those that wait", async () => {
+  const socket = new PassThrough();
+  const write = vi.spyOn(socket, "write");
+  const written = () => write.mock.calls.map(([chunk]) => Buffer.from(chunk).toString("hex"));
+  const writer = new FrameWriter(socket as unknown as Socket);
+  const reset = "000004030000000003" + "00000008";
+  const message = "000007000000000001" + "0000000002" + "0102";
+  writer.reset(3, 8);
+  writer.flushAfter(() => writer.message(0, 1, [Buffer.of(1), Buffer.of(2)], 2));
+  expect(written()).toEqual([reset + message]);
+  for (let count = 0; count < 2; count++) {
+    writer.flushSoon();
+    writer.reset(3, 8);
+  }
+  await new Promise((resolve) => process.nextTick(resolve));
+  expect(written()).toEqual([reset + message, reset + reset]);
+  writer.reset(3, 8);
+  await turn();
+  expect(written()).toHaveLength(3);
+});

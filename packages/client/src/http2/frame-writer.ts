@@ -8,6 +8,7 @@ import {
   FRAME_PAYLOAD_BYTES,
   type H2Code,
 } from "./frame-types.js";
+import { MESSAGE_PREFIX_BYTES } from "./message-reader.js";
 
 /** Longer pieces are handed over as they are; below that a copy is cheaper than another piece. */
 const pieceCopiedBytesMax = 2_048;
@@ -31,7 +32,9 @@ export class FrameWriter {
   #bytes = 0;
   #taken: (() => void)[] = [];
   #isScheduled = false;
+  #isHurried = false;
   #along: Timer | undefined;
+  readonly #flush = (): void => this.flush();
 
   constructor(socket: Socket) {
     this.#socket = socket;
@@ -57,6 +60,30 @@ export class FrameWriter {
     slab[at + 3] = type;
     slab[at + 4] = flags;
     slab.writeUInt32BE(stream, at + 5);
+  }
+
+  /** A frame with one whole message of gRPC, which has `bytes` in these pieces and must not change any more. */
+  message(flags: number, stream: number, pieces: readonly Uint8Array[], bytes: number): void {
+    this.begin(FRAME.data, flags, stream, MESSAGE_PREFIX_BYTES + bytes);
+    const at = this.#reserve(MESSAGE_PREFIX_BYTES);
+    this.#slab[at] = 0;
+    this.#slab.writeUInt32BE(bytes, at + 1);
+    for (const piece of pieces) this.bytes(piece);
+  }
+
+  /** What was written, and what follows until then, leaves when the callback that is running has ended. */
+  flushSoon(): void {
+    if (this.#isHurried) return;
+    this.#isHurried = true;
+    this.#isScheduled = true;
+    process.nextTick(this.#flush);
+  }
+
+  /** Calls `write`, and has its frames leave at once, behind those that wait. */
+  flushAfter(write: () => void): void {
+    this.#isScheduled = true;
+    write();
+    this.flush();
   }
 
   /** Part of a payload, which must not change any more. */
@@ -122,6 +149,7 @@ export class FrameWriter {
 
   flush(): void {
     this.#isScheduled = false;
+    this.#isHurried = false;
     this.#closePart();
     const chunks = this.#chunks;
     if (chunks.length === 0) return;
@@ -161,7 +189,7 @@ export class FrameWriter {
 
   #schedule(): void {
     this.#isScheduled = true;
-    setImmediate(() => this.flush());
+    setImmediate(this.#flush);
   }
 }
 

@@ -25,6 +25,8 @@ export class HpackDecoder<Headers extends HeaderList = HeaderList> {
   #tableBytes = 0;
   #tableLimit = tableBytesMax;
   readonly #blocks = new Map<string, Headers>();
+  /** The block before, if it was one of those: to compare it costs less than to look it up. */
+  #last: { readonly key: string; readonly headers: Headers } | undefined;
   #bytes: Buffer = Buffer.alloc(0);
   #at = 0;
 
@@ -38,9 +40,15 @@ export class HpackDecoder<Headers extends HeaderList = HeaderList> {
 
   /** @throws ConnectionFault for a block that cannot be decoded: the table is lost, and so is the connection */
   decode(block: Buffer): Headers {
+    const last = this.#last;
+    if (last !== undefined && isText(block, last.key)) return last.headers;
     const key = block.length <= blockBytesMax ? block.toString("latin1") : undefined;
     const known = key === undefined ? undefined : this.#blocks.get(key);
-    if (known !== undefined) return known;
+    if (key !== undefined && known !== undefined) {
+      this.#last = { key, headers: known };
+      return known;
+    }
+    this.#last = undefined;
     this.#bytes = block;
     this.#at = 0;
     const fields: HeaderField[] = [];
@@ -135,6 +143,12 @@ export class HpackDecoder<Headers extends HeaderList = HeaderList> {
     if (byte === undefined) throw broken("no more bytes where some must be");
     return byte;
   }
+}
+
+function isText(block: Buffer, text: string): boolean {
+  if (block.length !== text.length) return false;
+  for (let at = 0; at < text.length; at++) if (block[at] !== text.charCodeAt(at)) return false;
+  return true;
 }
 
 function sizeOf({ name, value }: HeaderField): number {

@@ -2,6 +2,7 @@ import { FLAG, FRAME, H2_CODE, type H2Code } from "./frame-types.js";
 import type { FrameWriter } from "./frame-writer.js";
 import type { HeaderFields } from "./header-encoder.js";
 import type { HeaderList } from "./header-list.js";
+import { MESSAGE_PREFIX_BYTES } from "./message-reader.js";
 
 /**
  * How a stream ended that was not complete.
@@ -104,23 +105,32 @@ export class Http2Stream {
     this.mustComplete = begun.mustComplete;
   }
 
+  /** Of its connection. */
+  get writer(): FrameWriter {
+    return this.#owner.writer;
+  }
+
   sendHeaders(fields: HeaderFields): void {
     if (!this.isOver) this.#owner.sendHeaders(this, fields, false);
   }
 
   /**
-   * Sends these pieces in order; `taken` is called when the last has left. They must not change. `isLast`: this
-   * end says no more behind them.
+   * Sends one message that lies in these pieces; `taken` is called when the last has left. They must not change.
+   * `isLast`: this end says no more behind it.
    */
   send(pieces: readonly Uint8Array[], taken?: () => void, isLast = false): void {
     if (this.isOver || this.#isEnding) return;
     this.#isEnding = isLast;
+    let length = 0;
+    for (const piece of pieces) length += piece.length;
     if (this.#queue.length === 0) {
-      if (this.#sendAtOnce(pieces, taken)) return;
+      if (this.#sendAtOnce(pieces, length, taken)) return;
       this.movedMs = performance.now();
     }
-    const last = pieces.length - 1;
-    for (const [at, bytes] of pieces.entries()) {
+    const prefix = Buffer.alloc(MESSAGE_PREFIX_BYTES);
+    prefix.writeUInt32BE(length, 1);
+    const last = pieces.length;
+    for (const [at, bytes] of [prefix, ...pieces].entries()) {
       this.unsentBytes += bytes.length;
       this.#queue.push({ bytes, taken: at === last ? taken : undefined });
     }
@@ -214,13 +224,14 @@ export class Http2Stream {
   }
 
   /** Nearly all messages are small and find room, so they need not stand in the queue. */
-  #sendAtOnce(pieces: readonly Uint8Array[], taken: (() => void) | undefined): boolean {
-    let bytes = 0;
-    for (const piece of pieces) bytes += piece.length;
-    if (!this.#owner.takesAtOnce(this, bytes)) return false;
+  #sendAtOnce(
+    pieces: readonly Uint8Array[],
+    bytes: number,
+    taken: (() => void) | undefined,
+  ): boolean {
+    if (!this.#owner.takesAtOnce(this, MESSAGE_PREFIX_BYTES + bytes)) return false;
     const { writer } = this.#owner;
-    writer.begin(FRAME.data, this.#isEnding ? FLAG.endStream : 0, this.id, bytes);
-    for (const piece of pieces) writer.bytes(piece);
+    writer.message(this.#isEnding ? FLAG.endStream : 0, this.id, pieces, bytes);
     if (taken !== undefined) writer.whenTaken(taken);
     if (this.#isEnding) this.#saidAll();
     return true;

@@ -80,3 +80,9 @@ it("tells nothing behind a message that is too large, packed or not", async () =
     expect(told).toEqual(["a", "tooLarge"]);
   }
 });
+
+it("refuses a message that is too large also when it arrives whole and alone", () => {
+  const { told, listener } = listen();
+  new MessageReader(listener, 100, "").push(grpcFrame(Buffer.alloc(101)), true);
+  expect(told).toEqual(["tooLarge"]);
+});

@@ -64,8 +64,16 @@ export class MessageReader {
   /** Takes the next part of a body. `isLast`: nothing more comes. */
   push(part: Buffer, isLast: boolean): void {
     if (this.#isDone) return;
-    if (part.length > 0) this.#pieces.push(part);
-    this.#have += part.length;
+    if (this.#isOneMessage(part)) {
+      const message = Buffer.allocUnsafe(part.length - MESSAGE_PREFIX_BYTES);
+      message.set(
+        new Uint8Array(part.buffer, part.byteOffset + MESSAGE_PREFIX_BYTES, message.length),
+      );
+      this.#hand(message);
+    } else if (part.length > 0) {
+      this.#pieces.push(part);
+      this.#have += part.length;
+    }
     while (!this.#isDone && this.#have >= (this.#size < 0 ? MESSAGE_PREFIX_BYTES : this.#size)) {
       if (this.#size < 0) this.#begin();
       else this.#complete();
@@ -74,6 +82,13 @@ export class MessageReader {
     if (this.#have > 0 || this.#size >= 0)
       this.#fail("incomplete", "the call ends within a message");
     else this.#hand(undefined);
+  }
+
+  /** Whether `part` is a whole message that is not packed, and nothing else. Nearly all are. */
+  #isOneMessage(part: Buffer): boolean {
+    const size = part.length - MESSAGE_PREFIX_BYTES;
+    if (this.#have > 0 || this.#size >= 0 || size < 0 || size > this.#bytesMax) return false;
+    return part[0] === 0 && part.readUInt32BE(1) === size;
   }
 
   #begin(): void {

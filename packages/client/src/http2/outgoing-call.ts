@@ -7,7 +7,7 @@ import { H2_CODE } from "./frame-types.js";
 import type { HeaderFields } from "./header-encoder.js";
 import type { HeaderList } from "./header-list.js";
 import type { BrokenStream, Http2Stream, StreamListener } from "./http2-stream.js";
-import { type BadMessage, MESSAGE_PREFIX_BYTES, MessageReader } from "./message-reader.js";
+import { type BadMessage, MessageReader } from "./message-reader.js";
 
 /** What calls need of the way to a node. */
 export interface CallWay {
@@ -99,7 +99,10 @@ export class OutgoingCall implements StreamListener {
     // Before there is a connection, it has to be kept in any case.
     if (this.#saidBytes > keptBytesMax && this.#stream !== undefined) this.#said = undefined;
     this.#said?.push(said);
-    if (this.#stream !== undefined) this.#write(this.#stream, said);
+    const stream = this.#stream;
+    if (stream === undefined) return;
+    if (this.#start.isGathered === true) stream.writer.flushAfter(() => this.#write(stream, said));
+    else this.#write(stream, said);
   }
 
   endInput(): void {
@@ -183,9 +186,7 @@ export class OutgoingCall implements StreamListener {
     const { message, isLast, taken } = said;
     // Told once, also if the call has to begin again.
     said.taken = undefined;
-    const prefix = Buffer.alloc(MESSAGE_PREFIX_BYTES);
-    prefix.writeUInt32BE(message.length, 1);
-    stream.send([prefix, message], taken, isLast);
+    stream.send([message], taken, isLast);
   }
 
   #flow(): void {

@@ -211,8 +211,10 @@ export class CoreLoop<Result> {
     const { reachable, clock, counters, events } = this.#setup;
     // Before anything is sent: a new member must be known to the transport.
     if (effects.configuration !== undefined) reachable.update(effects.configuration);
-    if (effects.batch > this.#written) this.#write(effects, proposed);
+    if (effects.append.length > 0) this.#logged(effects.append);
+    // Messages first: the way over the followers' disks is longer than that over our own.
     for (const envelope of effects.send) this.#send(envelope);
+    if (effects.batch > this.#written) this.#write(effects, proposed);
     if (effects.sendAfterPersist.length > 0) {
       this.#held.hold(effects.batch, effects.sendAfterPersist);
       this.#held.release(this.#persisted, this.#send);
@@ -234,17 +236,19 @@ export class CoreLoop<Result> {
     }
   }
 
+  #logged(entries: readonly Entry[]): void {
+    const { node, time, takingPart, onLogged } = this.#setup;
+    time.received(entries, node.isLeader);
+    takingPart.logged(entries);
+    onLogged?.(entries);
+  }
+
   #write(effects: Effects, proposed: boolean): void {
-    const { log, node, time, counters, clock, takingPart, onLogged } = this.#setup;
+    const { log, node, counters, clock } = this.#setup;
     counters.batchesWritten += 1;
     counters.entriesAppended += effects.append.length;
     this.#written = effects.batch;
     const { batch, hardState, resetLog: reset, append: entries } = effects;
-    if (entries.length > 0) {
-      time.received(entries, node.isLeader);
-      takingPart.logged(entries);
-      onLogged?.(entries);
-    }
     const nowMs = clock.nowMs();
     this.latencies.written(batch, nowMs);
     const last = entries.at(-1);

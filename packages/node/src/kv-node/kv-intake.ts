@@ -135,7 +135,7 @@ const compareAndSwapTag = 0x1a;
  * stamp nor a command of the store's own. A tag, and a length that takes up the rest.
  */
 function isContractAlone(command: Uint8Array): boolean {
-  const [tag] = command;
+  const tag = command[0];
   if (tag === undefined || tag < insertTag || tag > compareAndSwapTag || (tag & 7) !== 2) {
     return false;
   }

@@ -49,6 +49,11 @@ export interface ServedCall extends ServedRequest {
    * change, and other calls may send them at the same time: see `sendPieces`.
    */
   sendPieces?(pieces: readonly Uint8Array[], taken?: () => void): void;
+  /**
+   * Says that messages need not wait for others until the end of the turn, where the carrier would let them:
+   * whoever serves the call gathers them itself, and the caller waits for each.
+   */
+  hurry?(): void;
   /** While paused nothing more is received; what comes meanwhile stays with the caller. */
   setPaused(paused: boolean): void;
   /** Ends the call behind what was sent: well, or as an error thrown by `ServeUnary`. Idempotent. */

@@ -224,6 +224,7 @@ export class PeerConnection {
     });
     const start = {
       path: PEER_PATHS.streamAppendEntries,
+      isGathered: true,
       headers: headers(),
       greeted: (answer: ReceivedHeaders) => this.#greeted(stream, answer),
     };

@@ -1,5 +1,5 @@
 import type { ReceivedHeaders } from "@d-engine/client";
-import { decodeAppendEntriesResponse, encodeAppendEntriesRequest } from "@d-engine/codec";
+import { decodeAppendEntriesResponse, encodeAppendEntriesRequest, Slab } from "@d-engine/codec";
 import {
   type AppendEntries,
   type AppendEntriesResponse,
@@ -82,6 +82,7 @@ export class PeerLink {
   readonly #connection: PeerConnection;
   readonly #pulse: Pulse;
   readonly #snapshots: SnapshotCalls;
+  readonly #requests = new Slab();
 
   constructor(peer: NodeId, address: string, options: PeerLinkOptions) {
     const { dial, admission, listener, electionTimeoutMs, setTimer } = options;
@@ -139,7 +140,7 @@ export class PeerLink {
     switch (message.kind) {
       case "appendEntries":
         if (message.entries.length === 0 && this.#connection.isHeldUp) this.#pulse.beat(message);
-        return this.#connection.append(encodeAppendEntriesRequest(message));
+        return this.#connection.append(encodeAppendEntriesRequest(message, this.#requests));
       case "installSnapshot":
         return this.#snapshots.install(message);
       case "readIndex":

@@ -123,6 +123,7 @@ function streamAppendEntries(transport: PeerTransport): ServeStream {
     const slab = new Slab();
     const decode = (bytes: Uint8Array): Addressed<AppendEntries> =>
       addressedAppend(decodeAppendEntriesRequest(bytes, slab));
+    call.hurry?.();
     transport.inbound.add(from, call);
     return {
       received: (bytes) => transport.deliver(from, read(bytes, decode, member, transport)),
@@ -138,6 +139,7 @@ function streamReadIndex(transport: PeerTransport): ServeStream {
     const member = greetMember(call, transport);
     const from = member.nodeId;
     const { kind, tag, encode } = readIndexAnswer;
+    call.hurry?.();
     return {
       received: (bytes) => {
         const request = read(bytes, decodeReadIndex, member, transport);

@@ -1,5 +1,5 @@
 import type { ReceivedHeaders } from "@d-engine/client";
-import { encodeAppendEntriesResponse } from "@d-engine/codec";
+import { encodeAppendEntriesResponse, Slab } from "@d-engine/codec";
 import {
   type AppendEntriesResponse,
   assertNever,
@@ -70,6 +70,7 @@ export class PeerTransport implements Transport {
   };
   /** Bytes of chunks that one peer's call may have in memory. */
   readonly installBytesMax: number;
+  readonly #answers = new Slab();
   readonly #options: PeerTransportOptions;
   readonly #links: PeerLinks<PeerLink>;
   readonly #away = new Set<NodeId>();
@@ -190,7 +191,10 @@ export class PeerTransport implements Transport {
   #answerAppend(to: NodeId, message: AppendEntriesResponse): boolean {
     const tag = String(message.round ?? "");
     if (this.pending.resolve(to, message.kind, tag, message)) return true;
-    return this.inbound.send(to, encodeAppendEntriesResponse(this.identity.nodeId, message));
+    return this.inbound.send(
+      to,
+      encodeAppendEntriesResponse(this.identity.nodeId, message, this.#answers),
+    );
   }
 
   /**

@@ -54,6 +54,7 @@ export class ReadIndexStream {
     this.#early = [];
     const start = {
       path: PEER_PATHS.streamReadIndex,
+      isGathered: true,
       headers: headers(),
       greeted: (answer: ReceivedHeaders) => {
         this.#early = undefined;

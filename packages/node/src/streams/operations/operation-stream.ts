@@ -69,6 +69,7 @@ class OperationStream implements ServedStream {
       clock,
       unsentBytesMax: limits.sessionUnsentBytesMax,
       write: (bytes, taken) => call.send(bytes, taken),
+      unanswered: () => this.#unanswered.size,
       answered: (id) => this.#answered(id),
       changed: () => {
         this.#reader.unread(this.#outbox.unreadBytes);
@@ -229,6 +230,7 @@ export function serveOperations(setup: OperationStreamSetup): ServeStream {
   return (call) => {
     const stream = new OperationStream(call, setup, answers);
     stream.greet();
+    call.hurry?.();
     return stream;
   };
 }

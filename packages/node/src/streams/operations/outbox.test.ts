@@ -10,17 +10,20 @@ let written: Uint8Array[];
 let taken: (() => void)[];
 let answered: number[];
 let behind: boolean[];
+let unanswered: number;
 let outbox: Outbox;
 
 beforeEach(() => {
   [written, taken, answered, behind] = [[], [], [], []];
+  unanswered = Number.POSITIVE_INFINITY;
   outbox = new Outbox({
-    clock: { defer: setImmediate },
+    clock: { defer: setImmediate, soon: queueMicrotask },
     unsentBytesMax,
     write: (bytes, done) => {
       written.push(bytes);
       taken.push(done);
     },
+    unanswered: () => unanswered,
     answered: (id) => answered.push(id),
     changed: () => undefined,
     behind: (isBehind) => behind.push(isBehind),
@@ -36,6 +39,17 @@ describe("an outbox", () => {
     expect(ids()).toEqual(answered);
     expect(answered).toHaveLength(1_000);
     expect(outbox.isEmpty).toBe(true);
+  });
+
+  it("does not wait for the end of the turn with the last result that is missing", async () => {
+    unanswered = 2;
+    outbox.add(write(1));
+    await Promise.resolve();
+    expect(written).toEqual([]);
+    outbox.add(write(2));
+    await Promise.resolve();
+    expect(written).toHaveLength(1);
+    expect(answered).toEqual([1, 2]);
   });
 
   it("hands over no more than its bound while the connection takes nothing", async () => {

@@ -7,11 +7,13 @@ import type { LongResult } from "./long-result.js";
 export const responseBytesMax = 1024 * 1024;
 
 export interface OutboxSetup {
-  readonly clock: Pick<Clock, "defer">;
+  readonly clock: Pick<Clock, "defer" | "soon">;
   /** Bytes handed to the connection and not taken by it; beyond, results wait here. */
   readonly unsentBytesMax: number;
   /** Hands one message over; calls back when the connection has taken it. */
   write(bytes: Uint8Array, taken: () => void): void;
+  /** How many operations are not answered in full, those whose results wait here among them. */
+  unanswered(): number;
   /** The operation is answered in full, in what was written last. */
   answered(id: number): void;
   /** Called when bytes of answers were taken in, sent or taken by the connection. */
@@ -23,7 +25,8 @@ export interface OutboxSetup {
 /**
  * The answers of one stream on their way out. What gathers within one turn of the event loop
  * leaves as one message, or as a few of at most `responseBytesMax`: a group commit ends thousands
- * of writes at once. Short results overtake the parts of long ones.
+ * of writes at once. The last result that the client waits for has nothing to wait for, and leaves before
+ * the turn has ended. Short results overtake the parts of long ones.
  *
  * Holds as many results as operations may be unanswered. Whoever adds answers to reads looks at
  * `unreadBytes` first.
@@ -63,7 +66,9 @@ export class Outbox {
     if (this.#closed) return;
     this.#short.push(result);
     if (isRead(result)) this.#waitingBytes += sessionResultSize(result);
-    this.#schedule();
+    const { clock, unanswered } = this.#setup;
+    if (clock.soon === undefined || this.#short.length !== unanswered()) this.#schedule();
+    else clock.soon(this.#flushTurn);
   }
 
   addLong(result: LongResult): void {

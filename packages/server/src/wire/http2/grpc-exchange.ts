@@ -5,7 +5,6 @@ import {
   H2_CODE,
   type HeaderFields,
   type Http2Stream,
-  MESSAGE_PREFIX_BYTES,
   MessageReader,
   type StreamListener,
 } from "@d-engine/client";
@@ -46,6 +45,7 @@ export class GrpcExchange implements StreamListener {
   readonly #reader: MessageReader;
   readonly #listener: ExchangeListener;
   #hasBegun = false;
+  #isHurried = false;
   #isPaused = false;
   /** What has come while nothing was to be received; `undefined` is the end. */
   readonly #held: (Buffer | undefined)[] = [];
@@ -112,12 +112,14 @@ export class GrpcExchange implements StreamListener {
   }
 
   send(pieces: readonly Uint8Array[], taken?: () => void): void {
+    if (this.#isHurried) this.#stream.writer.flushSoon();
     this.begin();
-    let length = 0;
-    for (const piece of pieces) length += piece.length;
-    const prefix = Buffer.alloc(MESSAGE_PREFIX_BYTES);
-    prefix.writeUInt32BE(length, 1);
-    this.#stream.send(pieces.length === 1 ? [prefix, pieces[0]!] : [prefix, ...pieces], taken);
+    this.#stream.send(pieces, taken);
+  }
+
+  /** From now on messages leave when the callback that sends them has ended. */
+  hurry(): void {
+    this.#isHurried = true;
   }
 
   /** Ends the call well, behind what was sent. */

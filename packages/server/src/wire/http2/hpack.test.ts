@@ -65,6 +65,16 @@ describe("headers that cannot be read", () => {
   });
 });
 
+it("the same bytes mean other headers once the table has changed", () => {
+  const decoder = decoderOf(4_096);
+  const remember = (path: string) => decoder.decode(Buffer.from(`\x44\x02${path}`, "latin1"));
+  const newest = () => decoder.decode(hex("be")).path;
+  remember("/a");
+  expect([newest(), newest(), newest()]).toEqual(["/a", "/a", "/a"]);
+  remember("/b");
+  expect(newest()).toBe("/b");
+});
+
 it("what a list counts for is bounded, and the next list is read", () => {
   const decoder = decoderOf(100);
   const field = "00 01 61 0a 30313233343536373839";

@@ -258,6 +258,10 @@ class StreamCall extends CarriedCall implements ExchangeListener {
     this.exchange.setPaused(paused);
   }
 
+  hurry(): void {
+    this.exchange.hurry();
+  }
+
   sendPieces(pieces: readonly Uint8Array[], taken?: () => void): void {
     if (!this.isOver) this.exchange.send(pieces, taken);
   }

@@ -1,7 +1,9 @@
+import { once } from "node:events";
 import { type AddressInfo, createServer, type Server } from "node:net";
+import { setImmediate as turn } from "node:timers/promises";
 import { FrameReader, type Http2Stream } from "@d-engine/client";
 import fc from "fast-check";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { callHeaders, FRAME, frame, PREFACE, RawSocket } from "../../../test/raw-socket.js";
 import { ServerConnection } from "./server-connection.js";
 
@@ -82,6 +84,8 @@ function number(value: number): Buffer {
   return bytes;
 }
 
+/** One that takes so many bytes with its prefix. */
+const message = (bytes: number): Buffer => Buffer.alloc(bytes - 5);
 const initialWindow = (bytes: number): Buffer => Buffer.concat([Buffer.of(0, 4), number(bytes)]);
 const dataOf = (frames: readonly Frame[], stream?: number): readonly number[] =>
   frames
@@ -167,6 +171,24 @@ it("who breaks off calls by the thousand loses the connection (scenario 78)", as
   expect(received.size).toBeLessThan(1_100);
 });
 
+it("lets the answer to a ping wait for the next write only if the ping follows data", async () => {
+  const { socket, frames } = await client();
+  socket.send(frame(FRAME.HEADERS, endHeaders | endStream, 1, callHeaders("/w")));
+  await expect.poll(() => streams.length).toBe(1);
+  streams[0]?.send([message(7)]);
+  await expect.poll(() => dataOf(frames)).toEqual([7]);
+  vi.useFakeTimers({ toFake: ["setTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const waitingAfterPing = async (): Promise<number> => {
+    socket.send(frame(FRAME.PING, 0, 0, Buffer.alloc(8)));
+    await once(connection.socket, "data");
+    await turn();
+    return connection.writer.waitingBytes;
+  };
+  expect(await waitingAfterPing()).toBe(17);
+  expect(await waitingAfterPing()).toBe(0);
+});
+
 describe("answers", () => {
   it("keep to the window of their stream, and hold up no other", async () => {
     const { socket, frames } = await client(initialWindow(10));
@@ -174,9 +196,9 @@ describe("answers", () => {
       socket.send(frame(FRAME.HEADERS, endHeaders | endStream, stream, callHeaders("/w")));
     }
     await expect.poll(() => streams.length).toBe(2);
-    streams[0]?.send([Buffer.alloc(25)]);
+    streams[0]?.send([message(25)]);
     streams[0]?.end([["grpc-status", "0"]]);
-    streams[1]?.send([Buffer.alloc(7)]);
+    streams[1]?.send([message(7)]);
     streams[1]?.end([["grpc-status", "0"]]);
     await expect.poll(() => received.size && dataOf(frames, 3)).toEqual([7]);
     expect(dataOf(frames, 1)).toEqual([10]);
@@ -206,7 +228,7 @@ describe("answers", () => {
       socket.send(frame(FRAME.HEADERS, endHeaders | endStream, stream, callHeaders("/w")));
     }
     await expect.poll(() => streams.length).toBe(2);
-    for (const stream of streams) stream.send([Buffer.alloc(50_000)]);
+    for (const stream of streams) stream.send([message(50_000)]);
     await expect.poll(() => dataOf(frames).reduce((sum, bytes) => sum + bytes, 0)).toBe(65_535);
     // Nothing waited yet when the first began.
     const order = frames.filter(({ type }) => type === FRAME.DATA).map(({ stream }) => stream);
