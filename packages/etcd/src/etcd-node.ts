@@ -55,7 +55,11 @@ export class EtcdNode {
 
   /** An encoded `ResponseHeader`. */
   header(revision: number = this.node.store.revision): Uint8Array {
-    return this.headers.encode(revision, this.node.driver.leader.current?.term ?? 0);
+    return this.headers.encode(revision, this.#term);
+  }
+
+  get #term(): number {
+    return this.node.driver.leader.current?.term ?? 0;
   }
 
   /** The same for messages of the generated code. */
@@ -64,7 +68,7 @@ export class EtcdNode {
       clusterId: this.headers.clusterId,
       memberId: BigInt(this.node.identity.nodeId),
       revision: BigInt(this.node.store.revision),
-      raftTerm: BigInt(this.node.driver.leader.current?.term ?? 0),
+      raftTerm: BigInt(this.#term),
     };
   }
 
@@ -75,7 +79,7 @@ export class EtcdNode {
 
   /** An answer that is a header alone. */
   done(revision: number): Uint8Array {
-    return this.answer({ kind: "put", revision, previous: [] });
+    return this.headers.alone(revision, this.#term, this.#answers);
   }
 
   /**
@@ -104,18 +108,17 @@ export class EtcdNode {
    * so that the store shows what the command has left and its newest events what it found. The node
    * owns the command from now on.
    */
-  async write<T>(
+  write<T>(
     command: Uint8Array,
     bounds: Bounds,
     finish: (outcome: WriteOutcome, store: ReadSource) => T,
   ): Promise<T> {
-    if (command.length > requestBytesMax) throw refusal("requestTooLarge");
-    const { store } = this.node;
-    if (store.revision === 0) await this.#beginHere();
-    return await this.node.writeWith(command, (outcome) => finish(outcome, store.readSource), {
-      caller: bounds.caller,
-      timeoutMs: bounds.timeoutMs,
-    });
+    if (command.length > requestBytesMax) return Promise.reject(refusal("requestTooLarge"));
+    const { node } = this;
+    const options = { caller: bounds.caller, timeoutMs: bounds.timeoutMs };
+    const applied = (outcome: WriteOutcome): T => finish(outcome, node.store.readSource);
+    if (node.store.revision > 0) return node.writeWith(command, applied, options);
+    return this.#beginHere().then(() => node.writeWith(command, applied, options));
   }
 
   /** Does the parts one by one, with other work of the node in between. */

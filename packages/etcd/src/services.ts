@@ -34,6 +34,7 @@ import { ownCalls } from "./own-calls.js";
 import { healthPages } from "./pages/health.js";
 import { metricsPage } from "./pages/metrics.js";
 import { jsonPage } from "./pages/page.js";
+import { promised } from "./promised.js";
 import { ETCD_VERSION, STORAGE_VERSION } from "./version.js";
 import { serveWatch } from "./watch/watch-stream.js";
 
@@ -149,15 +150,10 @@ function withErrors(
   unary: Readonly<Record<string, ServeUnary>>,
   toldOf: (error: unknown) => unknown,
 ): Record<string, ServeUnary> {
+  const fail = (error: unknown): Promise<never> => Promise.reject(toldOf(error));
   const serving = Object.entries(unary).map(([name, serve]): [string, ServeUnary] => [
     name,
-    async (request, call) => {
-      try {
-        return await serve(request, call);
-      } catch (error) {
-        throw toldOf(error);
-      }
-    },
+    (request, call) => promised(serve, request, call).catch(fail),
   ]);
   return Object.fromEntries(serving);
 }

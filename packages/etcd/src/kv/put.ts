@@ -1,6 +1,6 @@
 import { encodeKvWrite, type PutCommand, varintSize, Writer } from "@d-engine/codec";
-import { PlainPut, pairOf, type ReadSource } from "@d-engine/kv";
-import { decodeRequest, type ServeUnary } from "@d-engine/node";
+import { PlainPut, pairOf, type ReadSource, type WriteOutcome } from "@d-engine/kv";
+import { type Answer, decodeRequest, type ServeUnary } from "@d-engine/node";
 import { type PutRequest, PutRequestSchema } from "@d-engine/proto/etcd";
 import { refusal } from "../errors.js";
 import { type EtcdNode, unseen } from "../etcd-node.js";
@@ -13,24 +13,20 @@ import { checkReader } from "./spans.js";
  */
 export function servePut(etcd: EtcdNode): ServeUnary {
   const plain = new PlainPut();
-  return async (bytes, call) => {
+  const done = ({ revision }: WriteOutcome): Answer => ({ body: etcd.done(revision) });
+  return (bytes, call) => {
     const command = plainCommand(etcd, bytes);
-    if (plain.read(command) && plain.keyFrom < plain.keyTo) {
-      return { body: await etcd.write(command, call, ({ revision }) => etcd.done(revision)) };
-    }
+    if (plain.read(command) && plain.keyFrom < plain.keyTo) return etcd.write(command, call, done);
     const request = decodeRequest(PutRequestSchema, bytes);
     checkPut(request);
     const write = encodeKvWrite(etcd.commands, putCommandOf(request));
-    if (!request.prevKv) {
-      return { body: await etcd.write(write, call, ({ revision }) => etcd.done(revision)) };
-    }
+    if (!request.prevKv) return etcd.write(write, call, done);
     const span = [{ key: request.key, rangeEnd: undefined }];
     checkReader(etcd.node, call.caller, span);
-    const body = await etcd.write(write, call, ({ revision }, store) => {
+    return etcd.write(write, call, ({ revision }, store) => {
       checkStillReader(() => checkReader(etcd.node, call.caller, span));
-      return etcd.answer({ kind: "put", revision, previous: previousOf(store) });
+      return { body: etcd.answer({ kind: "put", revision, previous: previousOf(store) }) };
     });
-    return { body };
   };
 }
 

@@ -12,6 +12,7 @@ import {
 } from "@d-engine/node";
 import { refusal } from "../errors.js";
 import type { EtcdNode } from "../etcd-node.js";
+import { promised } from "../promised.js";
 import { leaderChange } from "./leader-change.js";
 import { type Effect, withOwnHeader } from "./own-header.js";
 
@@ -31,26 +32,35 @@ export function atLeader(
   effect: Effect = "revision",
 ): ServeAsync {
   const { clock } = etcd.setup.streams.watch;
-  return async (request, call) => {
-    if (isPassed(call)) return await serveOnly(serve, request, call);
-    const endMs = clock.nowMs() + (call.timeoutMs ?? etcd.node.driver.options.requestTimeoutMs);
+  const { driver } = etcd.node;
+  const findLeader = async (request: Uint8Array, call: UnaryRequest, endMs: number) => {
     for (;;) {
       const leftMs = endMs - clock.nowMs();
       if (leftMs < 1) throw refusal("noLeader");
       const rest = new BoundedCall(call, leftMs);
       try {
-        if (etcd.node.driver.leads) return await serve(request, rest);
+        if (driver.leads) return await serve(request, rest);
         const address = leaderAddress(etcd);
         if (address !== undefined) {
           const { body } = await etcd.setup.members.ask(address, request, rest);
           return { body: await withOwnHeader(etcd, body, effect, endMs) };
         }
-        if (!etcd.node.driver.serving) throw refusal("stopped");
+        if (!driver.serving) throw refusal("stopped");
       } catch (error) {
         if (!isUntouched(error)) throw error;
       }
       await leaderChange(etcd, leftMs);
     }
+  };
+  return (request, call) => {
+    if (isPassed(call)) return serveOnly(serve, request, call);
+    const endMs = clock.nowMs() + (call.timeoutMs ?? driver.options.requestTimeoutMs);
+    if (!driver.leads) return findLeader(request, call, endMs);
+    return promised(serve, request, call).catch(async (error: unknown) => {
+      if (!isUntouched(error)) throw error;
+      await leaderChange(etcd, Math.max(0, endMs - clock.nowMs()));
+      return await findLeader(request, call, endMs);
+    });
   };
 }
 

@@ -1,6 +1,13 @@
-import { varintSize, Writer } from "@d-engine/codec";
+import { type Slab, varintSize, Writer } from "@d-engine/codec";
 import type { NodeIdentity } from "@d-engine/core";
-import { bigSize, numberSize, writeBig, writeNumber } from "./key-values.js";
+import {
+  beginNested,
+  bigSize,
+  nestedSize,
+  numberSize,
+  writeBig,
+  writeNumber,
+} from "./key-values.js";
 
 /** Writes `ResponseHeader`, whose first half never changes. */
 export class Headers {
@@ -23,13 +30,29 @@ export class Headers {
   encode(revision: number, term: number): Uint8Array {
     const newest = this.#newest;
     if (newest?.revision === revision && newest.term === term) return newest.bytes;
-    const size = this.#who.length + numberSize(revision) + numberSize(term);
-    const writer = new Writer(new Uint8Array(size));
+    const writer = new Writer(new Uint8Array(this.#size(revision, term)));
+    this.#write(writer, revision, term);
+    this.#newest = { revision, term, bytes: writer.finish() };
+    return this.#newest.bytes;
+  }
+
+  /** An answer that has nothing but its header, as that of a put. */
+  alone(revision: number, term: number, slab: Slab): Uint8Array {
+    const size = this.#size(revision, term);
+    const writer = new Writer(slab.take(nestedSize(size)));
+    beginNested(writer, 0x0a, size);
+    this.#write(writer, revision, term);
+    return writer.finish();
+  }
+
+  #size(revision: number, term: number): number {
+    return this.#who.length + numberSize(revision) + numberSize(term);
+  }
+
+  #write(writer: Writer, revision: number, term: number): void {
     writer.raw(this.#who);
     writeNumber(writer, 0x18, revision);
     writeNumber(writer, 0x20, term);
-    this.#newest = { revision, term, bytes: writer.finish() };
-    return this.#newest.bytes;
   }
 }
 
