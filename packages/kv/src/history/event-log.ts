@@ -15,6 +15,10 @@ import { RevisionIndex } from "./revision-index.js";
 export class EventLog {
   readonly #chunks: EventChunk[] = [];
   #last: EventChunk | undefined;
+  #events = 0;
+  #bytes = 0;
+  /** What `sizeFrom` left out last. It is asked for every few writes, with the same revision. */
+  #leftOut: (EventsSize & { readonly revision: number }) | undefined;
   /** Of revisions with many events, for `find`. */
   readonly #indexes = new Map<number, RevisionIndex>();
 
@@ -31,7 +35,10 @@ export class EventLog {
       this.#last = last;
       this.#chunks.push(last);
     }
+    const before = last.bytes;
     last.add(revision, key, record, previous, deletedRevision);
+    this.#events += 1;
+    this.#bytes += last.bytes - before;
   }
 
   get first(): EventChunk | undefined {
@@ -40,7 +47,10 @@ export class EventLog {
 
   /** Forgets the first chunk. Views keep it. */
   dropFirst(): void {
-    this.#chunks.shift();
+    const first = this.#chunks.shift();
+    this.#events -= first?.length ?? 0;
+    this.#bytes -= first?.bytes ?? 0;
+    this.#leftOut = undefined;
     // They would keep it.
     this.#indexes.clear();
     if (this.#chunks.length === 0) this.#last = undefined;
@@ -60,7 +70,7 @@ export class EventLog {
 
   /** Of all events. */
   get bytes(): number {
-    return this.#chunks.reduce((sum, { bytes }) => sum + bytes, 0);
+    return this.#bytes;
   }
 
   get lastRevision(): number | undefined {
@@ -148,18 +158,13 @@ export class EventLog {
   }
 
   /** How many events there are from `revision` on, and their bytes. */
-  sizeFrom(revision: number): { readonly events: number; readonly bytes: number } {
-    let events = 0;
-    let bytes = 0;
-    for (const chunk of this.#chunks) {
-      // Behind the first event that counts, all do.
-      const skipped = events > 0 ? 0 : chunk.lowerBound(revision);
-      if (skipped === chunk.length) continue;
-      events += chunk.length - skipped;
-      bytes += chunk.bytes;
-      for (let i = 0; i < skipped; i++) bytes -= chunk.eventBytes(i);
+  sizeFrom(revision: number): EventsSize {
+    if (revision > (this.lastRevision ?? 0)) return { events: 0, bytes: 0 };
+    if (this.#leftOut?.revision !== revision) {
+      this.#leftOut = { revision, ...sizeBefore(this.#chunks, revision) };
     }
-    return { events, bytes };
+    const { events, bytes } = this.#leftOut;
+    return { events: this.#events - events, bytes: this.#bytes - bytes };
   }
 
   /**
@@ -177,6 +182,27 @@ export class EventLog {
     this.#indexes.set(events.revision, index);
     return index;
   }
+}
+
+interface EventsSize {
+  readonly events: number;
+  readonly bytes: number;
+}
+
+function sizeBefore(chunks: readonly EventChunk[], revision: number): EventsSize {
+  let events = 0;
+  let bytes = 0;
+  for (const chunk of chunks) {
+    const count = chunk.lowerBound(revision);
+    events += count;
+    if (count === chunk.length) {
+      bytes += chunk.bytes;
+      continue;
+    }
+    for (let i = 0; i < count; i++) bytes += chunk.eventBytes(i);
+    break;
+  }
+  return { events, bytes };
 }
 
 /** Called with keys that were put and the revisions of that; `false` ends the visit. */
