@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { put } from "./testing/commands.js";
+import { put, utf8 } from "./testing/commands.js";
 import { follow, told } from "./testing/outcome.js";
 import { startCluster } from "./testing/start-kv-node.js";
 
@@ -51,12 +51,14 @@ describe("writes that come while others are not committed", () => {
     expect(new Set(all.map((one) => told(one())))).toEqual(new Set(["resolved"]));
   });
 
-  it("wait no longer than until the next tick (L2)", async () => {
+  it("wait no longer than two ticks (L2)", async () => {
     const { clock, write, logged } = await busyCluster(1);
     write(8);
     await clock.advance(1);
     write(1);
     await clock.advance(11);
+    expect(logged()).toBe(8);
+    await clock.advance(10);
     expect(logged()).toBe(9);
   });
 
@@ -72,4 +74,21 @@ describe("writes that come while others are not committed", () => {
     await clock.advance(1);
     expect(logged()).toBe(first + next);
   });
+});
+
+it("asks for a round before the turn has ended, unless many readers waited for the last", async () => {
+  const { clock, leader } = await startCluster();
+  const { node } = leader()!;
+  const soon: (() => void)[] = [];
+  Object.assign(clock, { soon: (callback: () => void) => soon.push(callback) });
+  const isAskedSoon = async (readers: number): Promise<boolean> => {
+    const reads = Array.from({ length: readers }, () => follow(node.read([utf8("k")])));
+    const isSoon = soon.length > 0;
+    soon.pop()?.();
+    await clock.advanceUntil(() => reads.every((read) => read().kind === "resolved"));
+    return isSoon;
+  };
+  const asked = [];
+  for (const readers of [7, 8, 1, 1]) asked.push(await isAskedSoon(readers));
+  expect(asked).toEqual([true, true, false, true]);
 });

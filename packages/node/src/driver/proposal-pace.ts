@@ -1,8 +1,8 @@
 import type { RaftNode } from "@d-engine/core";
 import type { Latencies } from "./latencies.js";
 
-/** With fewer entries under way there are few callers, and each would feel the wait. */
-const busyEntries = 8;
+/** With fewer calls under way there are few callers, and each would feel the wait. */
+const busyCalls = 8;
 /** A commit that takes more than so many of the leader's own writes spends its time in the network. */
 const nearSyncs = 2;
 
@@ -18,6 +18,11 @@ export function isWorthGathering(
   node: Pick<RaftNode, "isLeader" | "lastIndex" | "commitIndex" | "configuration">,
   { recentCommitMs, recentSyncMs }: Pick<Latencies, "recentCommitMs" | "recentSyncMs">,
 ): boolean {
-  if (node.lastIndex - node.commitIndex < busyEntries || !node.isLeader) return false;
+  if (node.lastIndex - node.commitIndex < busyCalls || !node.isLeader) return false;
   return node.configuration.members.length > 1 && recentCommitMs < nearSyncs * recentSyncMs;
+}
+
+/** Whether so many reads wait that a round saved is worth more than the wait for the end of a turn. */
+export function isManyReaders(node: Pick<RaftNode, "configuration">, reads: number): boolean {
+  return reads >= busyCalls && node.configuration.members.length > 1;
 }

@@ -33,7 +33,7 @@ import { type Admission, Intake, type IntakeSetup } from "./intake.js";
 import type { Latencies, WaitTimer } from "./latencies.js";
 import { MembershipChanges } from "./membership-changes.js";
 import type { DriverMetrics } from "./metrics.js";
-import { isWorthGathering } from "./proposal-pace.js";
+import { isManyReaders, isWorthGathering } from "./proposal-pace.js";
 import { type ProposalOutcomes, ProposalQueue } from "./proposal-queue.js";
 import { type LocalLevel, Reads, type Serve } from "./reads.js";
 import { Transfers } from "./transfers.js";
@@ -66,7 +66,7 @@ export interface ProposalOptions extends DeadlineOptions {
  * result, a refusal, its deadline or the end of the node. Every call ends exactly once (C2, L2).
  *
  * What arrives within one turn of the event loop goes to the core together. The writes of a busy cluster
- * gather for longer (`isWorthGathering`), until the next tick at most.
+ * gather for longer (`isWorthGathering`), for two ticks at most.
  */
 export class Requests<Result> {
   readonly #setup: RequestsSetup<Result>;
@@ -79,6 +79,9 @@ export class Requests<Result> {
   #flushScheduled = false;
   /** The queued writes wait for a commit, and not for the end of a turn. */
   #isGathering = false;
+  #ticksGathered = 0;
+  /** Many waited for the last round, so it pays to ask for the next with all reads of the turn. */
+  #hasManyReaders = false;
   readonly #flushTurn = (): void => {
     this.#flushScheduled = false;
     if (!this.#mayGather()) return this.flush();
@@ -201,6 +204,7 @@ export class Requests<Result> {
   flush(): void {
     const { post, clock } = this.#setup;
     this.#isGathering = false;
+    this.#ticksGathered = 0;
     // After a stall of the event loop: what nobody waits for any more is better not proposed.
     this.#proposals.expireQueued(clock.nowMs());
     while (this.#proposals.hasQueued) {
@@ -264,7 +268,8 @@ export class Requests<Result> {
 
   /** Ends the calls whose time is over, and the gathering of writes. */
   tick(): void {
-    if (this.#isGathering) this.flush();
+    // The first tick may come at any moment of an ordinary commit.
+    if (this.#isGathering && ++this.#ticksGathered === 2) this.flush();
     const nowMs = this.#setup.clock.nowMs();
     this.#proposals.expire(nowMs);
     this.#reads.expire(nowMs);
@@ -343,6 +348,7 @@ export class Requests<Result> {
 
   #askForReads(): void {
     if (!this.#reads.wantsIndex) return;
+    this.#hasManyReaders = isManyReaders(this.#setup.node, this.#reads.gauge.count);
     const requestId = this.issueId();
     this.#reads.ask(requestId);
     this.#setup.post({ kind: "read", requestId });
@@ -358,7 +364,7 @@ export class Requests<Result> {
     const { clock, writing } = this.#setup;
     // An idle log begins as soon as all have called who were answered together: a turn of the event
     // loop is a part of what a lone caller waits for.
-    if (clock.soon === undefined || writing()) clock.defer(this.#flushTurn);
+    if (clock.soon === undefined || this.#hasManyReaders || writing()) clock.defer(this.#flushTurn);
     else clock.soon(this.#flushTurn);
   }
 
