@@ -86,3 +86,23 @@ it("refuses a message that is too large also when it arrives whole and alone", (
   new MessageReader(listener, 100, "").push(grpcFrame(Buffer.alloc(101)), true);
   expect(told).toEqual(["tooLarge"]);
 });
+
+it("lends messages from the same memory, but keeps those apart that wait behind a packed one", async () => {
+  const { told, over, listener } = listen();
+  const memories = new Set<ArrayBufferLike>();
+  const message = (bytes: Buffer): void => {
+    memories.add(bytes.buffer);
+    listener.message(bytes);
+  };
+  const reader = new MessageReader({ ...listener, message }, 20_000, "gzip");
+  reader.lend();
+  const [a, b] = ["a", "b"].map((letter) => grpcFrame(Buffer.alloc(10_000, letter)));
+  reader.push(a!, false);
+  reader.push(b!.subarray(0, 100), false);
+  reader.push(b!.subarray(100), false);
+  expect(memories.size).toBe(1);
+  for (const part of [grpcFrame(gzipSync("c"), 1), a!, b!]) reader.push(part, part === b);
+  await over;
+  const [as, bs] = ["a".repeat(10_000), "b".repeat(10_000)];
+  expect(told).toEqual([as, bs, "c", as, bs, "end"]);
+});

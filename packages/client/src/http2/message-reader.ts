@@ -17,13 +17,16 @@ export type BadMessage = "tooLarge" | "incomplete" | "unknownEncoding" | "garble
  * @internal
  */
 export interface MessageListener {
-  /** A message in a buffer of its own. */
+  /** A message in a buffer of its own, unless the reader lends them. */
   message(bytes: Buffer): void;
   /** The last message was told. */
   ended(): void;
   /** What arrived is no message, or one that is too large. Nothing is told afterwards. */
   failed(kind: BadMessage, message: string): void;
 }
+
+/** Larger messages get a buffer of their own even from a reader that lends. */
+const lentBytesMax = 256 * 1024;
 
 /** A message, or the end of the request, behind one that is still being unpacked. */
 interface Place {
@@ -48,6 +51,8 @@ export class MessageReader {
   #isPacked = false;
   readonly #places: Place[] = [];
   #isDone = false;
+  /** Where lent messages are put together; `undefined` unless the reader lends. */
+  #lent: Buffer | undefined;
 
   /** `encoding` is the header `grpc-encoding`. */
   constructor(listener: MessageListener, bytesMax: number, encoding: string) {
@@ -61,14 +66,18 @@ export class MessageReader {
     this.#encoding = encoding;
   }
 
+  /** From now on a message is good only until the listener returns, and its memory is used again. */
+  lend(): void {
+    this.#lent ??= Buffer.alloc(0);
+  }
+
   /** Takes the next part of a body. `isLast`: nothing more comes. */
   push(part: Buffer, isLast: boolean): void {
     if (this.#isDone) return;
     if (this.#isOneMessage(part)) {
-      const message = Buffer.allocUnsafe(part.length - MESSAGE_PREFIX_BYTES);
-      message.set(
-        new Uint8Array(part.buffer, part.byteOffset + MESSAGE_PREFIX_BYTES, message.length),
-      );
+      const size = part.length - MESSAGE_PREFIX_BYTES;
+      const message = this.#bufferFor(size);
+      message.set(new Uint8Array(part.buffer, part.byteOffset + MESSAGE_PREFIX_BYTES, size));
       this.#hand(message);
     } else if (part.length > 0) {
       this.#pieces.push(part);
@@ -94,7 +103,7 @@ export class MessageReader {
   #begin(): void {
     const first = this.#pieces[0]!;
     const isWhole = first.length - this.#at >= MESSAGE_PREFIX_BYTES;
-    const prefix = isWhole ? first : this.#take(MESSAGE_PREFIX_BYTES);
+    const prefix = isWhole ? first : this.#fill(Buffer.allocUnsafe(MESSAGE_PREFIX_BYTES));
     const at = isWhole ? this.#at : 0;
     if (isWhole) this.#skip(MESSAGE_PREFIX_BYTES);
     this.#isPacked = prefix[at] !== 0 && this.#encoding !== "identity";
@@ -105,15 +114,27 @@ export class MessageReader {
   }
 
   #complete(): void {
-    const message = this.#take(this.#size);
+    const size = this.#size;
+    const message = this.#fill(this.#isPacked ? Buffer.allocUnsafe(size) : this.#bufferFor(size));
     this.#size = -1;
     if (this.#isPacked) this.#unpack(message);
     else this.#hand(message);
   }
 
-  /** The next bytes, in a buffer of their own. */
-  #take(bytes: number): Buffer {
-    const taken = Buffer.allocUnsafe(bytes);
+  /** For a message that is not packed. One that has to wait behind a packed one cannot be lent. */
+  #bufferFor(bytes: number): Buffer {
+    if (this.#lent === undefined || bytes > lentBytesMax || this.#places.length > 0) {
+      return Buffer.allocUnsafe(bytes);
+    }
+    if (this.#lent.length < bytes) {
+      this.#lent = Buffer.allocUnsafeSlow(Math.min(2 * bytes, lentBytesMax));
+    }
+    return this.#lent.subarray(0, bytes);
+  }
+
+  /** With the next bytes. */
+  #fill(taken: Buffer): Buffer {
+    const bytes = taken.length;
     let length = 0;
     while (length < bytes) {
       const copied = this.#pieces[0]!.copy(taken, length, this.#at, this.#at + bytes - length);

@@ -54,6 +54,11 @@ export interface ServedCall extends ServedRequest {
    * whoever serves the call gathers them itself, and the caller waits for each.
    */
   hurry?(): void;
+  /**
+   * Says that nothing of a message is kept once `received` has returned. The carrier may then use the
+   * memory again: V8 collects the whole heap for every few megabytes of new buffers.
+   */
+  lend?(): void;
   /** While paused nothing more is received; what comes meanwhile stays with the caller. */
   setPaused(paused: boolean): void;
   /** Ends the call behind what was sent: well, or as an error thrown by `ServeUnary`. Idempotent. */

@@ -13,6 +13,7 @@ import {
 } from "@d-engine/core";
 import { identityHeaders, PeerAdmission, type PeerIdentity } from "@d-engine/node";
 import { beforeEach, describe, expect, it } from "vitest";
+import { AppendEncoder } from "./append-encoder.js";
 import { encodePreVoteResponse } from "./peer-codec.js";
 import { PeerLink } from "./peer-link.js";
 import { received } from "./testing/received-headers.js";
@@ -75,6 +76,7 @@ beforeEach(() => {
       dialed.push(kind);
       return channel;
     },
+    appends: new AppendEncoder(),
     admission: new PeerAdmission({
       identity: identityOf(nodeId(1)),
       directory: { lastApplied: lastLog.index, instanceOf: () => recorded },

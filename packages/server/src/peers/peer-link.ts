@@ -1,5 +1,5 @@
 import type { ReceivedHeaders } from "@d-engine/client";
-import { decodeAppendEntriesResponse, encodeAppendEntriesRequest, Slab } from "@d-engine/codec";
+import { decodeAppendEntriesResponse } from "@d-engine/codec";
 import {
   type AppendEntries,
   type AppendEntriesResponse,
@@ -15,6 +15,7 @@ import {
 } from "@d-engine/core";
 import type { PeerAdmission } from "@d-engine/node";
 import type { Dial } from "../wire/dial.js";
+import type { AppendEncoder } from "./append-encoder.js";
 import {
   decodePreVoteResponse,
   decodeReadIndexResponse,
@@ -61,6 +62,8 @@ export interface PeerLinkOptions {
   readonly dial: Dial;
   readonly admission: PeerAdmission;
   readonly listener: PeerLinkListener;
+  /** Shared by all links of a node. */
+  readonly appends: AppendEncoder;
   readonly nowMs: () => number;
   readonly random: () => number;
   /** The bound for unary calls and for silence; the node's election timeout fits. */
@@ -82,13 +85,14 @@ export class PeerLink {
   readonly #connection: PeerConnection;
   readonly #pulse: Pulse;
   readonly #snapshots: SnapshotCalls;
-  readonly #requests = new Slab();
+  readonly #appends: AppendEncoder;
 
   constructor(peer: NodeId, address: string, options: PeerLinkOptions) {
     const { dial, admission, listener, electionTimeoutMs, setTimer } = options;
     this.#peer = peer;
     this.#self = admission.identity.nodeId;
     this.#listener = listener;
+    this.#appends = options.appends;
     const way = {
       headers: () => admission.ownHeaders(peer),
       refuse: (headers: ReceivedHeaders): string | undefined => {
@@ -140,7 +144,7 @@ export class PeerLink {
     switch (message.kind) {
       case "appendEntries":
         if (message.entries.length === 0 && this.#connection.isHeldUp) this.#pulse.beat(message);
-        return this.#connection.append(encodeAppendEntriesRequest(message, this.#requests));
+        return this.#connection.append(this.#appends.encode(message));
       case "installSnapshot":
         return this.#snapshots.install(message);
       case "readIndex":

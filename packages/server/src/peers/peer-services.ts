@@ -124,6 +124,7 @@ function streamAppendEntries(transport: PeerTransport): ServeStream {
     const decode = (bytes: Uint8Array): Addressed<AppendEntries> =>
       addressedAppend(decodeAppendEntriesRequest(bytes, slab));
     call.hurry?.();
+    call.lend?.();
     transport.inbound.add(from, call);
     return {
       received: (bytes) => transport.deliver(from, read(bytes, decode, member, transport)),

@@ -14,6 +14,7 @@ import { isSameAddress, PeerAdmission, type PeerAdmissionOptions, PeerLinks } fr
 import { nodeClock } from "@d-engine/storage";
 import type { Dial } from "../wire/dial.js";
 import { INSTALL_BYTES_MAX } from "../wire/message-sizes.js";
+import { AppendEncoder } from "./append-encoder.js";
 import { InboundStreams } from "./inbound-streams.js";
 import { PeerLink, type PeerLinkListener, type PeerLinkOptions } from "./peer-link.js";
 import { readIdTag } from "./peer-tags.js";
@@ -98,7 +99,15 @@ export class PeerTransport implements Transport {
     const { snapshotCallTimeoutMs = snapshotCallTimeoutDefaultMs, setTimer = nodeClock.setTimer } =
       options;
     const listener = this.#linkListener();
-    const linkOptions = { ...options, admission, listener, snapshotCallTimeoutMs, setTimer };
+    const appends = new AppendEncoder();
+    const linkOptions = {
+      ...options,
+      admission,
+      listener,
+      appends,
+      snapshotCallTimeoutMs,
+      setTimer,
+    };
     this.#links = new PeerLinks({
       open: (peer, address) => new PeerLink(peer, address, linkOptions),
       lingerMs: 2 * options.electionTimeoutMs,

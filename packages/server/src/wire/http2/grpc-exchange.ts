@@ -46,6 +46,7 @@ export class GrpcExchange implements StreamListener {
   readonly #listener: ExchangeListener;
   #hasBegun = false;
   #isHurried = false;
+  #isLent = false;
   #isPaused = false;
   /** What has come while nothing was to be received; `undefined` is the end. */
   readonly #held: (Buffer | undefined)[] = [];
@@ -122,6 +123,12 @@ export class GrpcExchange implements StreamListener {
     this.#isHurried = true;
   }
 
+  /** From now on a message is good only until the listener returns. */
+  lend(): void {
+    this.#isLent = true;
+    this.#reader.lend();
+  }
+
   /** Ends the call well, behind what was sent. */
   end(trailers: CallHeaders = none): void {
     this.begin();
@@ -152,8 +159,8 @@ export class GrpcExchange implements StreamListener {
   }
 
   #receive(message: Buffer | undefined): void {
-    if (this.#isPaused || this.#held.length > 0) this.#held.push(message);
-    else this.#tell(message);
+    if (!this.#isPaused && this.#held.length === 0) this.#tell(message);
+    else this.#held.push(this.#isLent && message !== undefined ? Buffer.from(message) : message);
   }
 
   #tell(message: Buffer | undefined): void {

@@ -262,6 +262,10 @@ class StreamCall extends CarriedCall implements ExchangeListener {
     this.exchange.hurry();
   }
 
+  lend(): void {
+    this.exchange.lend();
+  }
+
   sendPieces(pieces: readonly Uint8Array[], taken?: () => void): void {
     if (!this.isOver) this.exchange.send(pieces, taken);
   }
