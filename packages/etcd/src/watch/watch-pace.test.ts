@@ -30,6 +30,18 @@ describe("the pace of a stream of watches", () => {
     expect(pace.holdsBack(busy)).toBe(false);
   });
 
+  it.each([
+    { watches: 100, heldMs: 20 },
+    { watches: 101, heldMs: 40 },
+    { watches: 1_000, heldMs: 60 },
+  ])("holds $watches busy watches back for $heldMs ms", async ({ watches, heldMs }) => {
+    const { clock, pace, busy, wokenMs } = streamAfter(1);
+    for (let told = 1; told < watches; told++) pace.told({ onReadable: undefined });
+    expect(pace.holdsBack(busy)).toBe(true);
+    await clock.advance(100);
+    expect(wokenMs).toEqual([heldMs]);
+  });
+
   it("never holds back a watch that has been quiet", () => {
     expect(streamAfter(100).pace.holdsBack({ onReadable: undefined })).toBe(false);
   });

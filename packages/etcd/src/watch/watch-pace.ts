@@ -1,10 +1,11 @@
 import type { Clock, Timer } from "@d-engine/core";
 import type { LocalWatch } from "@d-engine/node";
 
-/** The longest that an event is held back. */
 const spanMs = 20;
-/** Up to so many answers in a span, nothing is. */
+/** Up to so many answers in a span, nothing is held back. */
 const answersMax = 100;
+/** More watches than that take several spans for an answer each, but no event is held back for longer than these. */
+const spansMax = 3;
 
 type Paced = Pick<LocalWatch, "onReadable">;
 
@@ -28,7 +29,7 @@ export class WatchPace {
   /** Whether the watch has to wait. If so, its `onReadable` is called when the span is over. */
   holdsBack(watch: Paced): boolean {
     if (this.#answers < answersMax || !this.#told.has(watch)) return false;
-    const leftMs = this.#sinceMs + spanMs - this.#clock.nowMs();
+    const leftMs = this.#endMs - this.#clock.nowMs();
     if (leftMs <= 0) return false;
     this.#waiting.add(watch);
     this.#timer ??= this.#clock.setTimer(leftMs, () => this.#release());
@@ -38,13 +39,18 @@ export class WatchPace {
   /** The watch gets an answer. */
   told(watch: Paced): void {
     const nowMs = this.#clock.nowMs();
-    if (nowMs - this.#sinceMs >= spanMs) this.#begin(nowMs);
+    if (nowMs >= this.#endMs) this.#begin(nowMs);
     this.#answers += 1;
     this.#told.add(watch);
   }
 
   close(): void {
     this.#timer?.cancel();
+  }
+
+  get #endMs(): number {
+    const spans = Math.min(Math.max(1, Math.ceil(this.#told.size / answersMax)), spansMax);
+    return this.#sinceMs + spans * spanMs;
   }
 
   #release(): void {
