@@ -1,4 +1,5 @@
 import type { ScenarioName } from "../scenarios/index.js";
+import { ETCD_TARGETS } from "./etcd-targets.js";
 import type { FigureName } from "./figures.js";
 
 /** A number to reach, as a ratio to a reference of the same run where there is one. */
@@ -266,4 +267,5 @@ export const TARGETS: readonly Target[] = [
   ...fewCallers,
   ...operations,
   ...sharedDirectory,
+  ...ETCD_TARGETS,
 ];
