@@ -364,7 +364,8 @@ export class Requests<Result> {
     const { clock, writing } = this.#setup;
     // An idle log begins as soon as all have called who were answered together: a turn of the event
     // loop is a part of what a lone caller waits for.
-    if (clock.soon === undefined || this.#hasManyReaders || writing()) clock.defer(this.#flushTurn);
+    const isBusy = writing() || (this.#hasManyReaders && this.#reads.wantsIndex);
+    if (clock.soon === undefined || isBusy) clock.defer(this.#flushTurn);
     else clock.soon(this.#flushTurn);
   }
 
