@@ -4,6 +4,8 @@ import type { Clock } from "@d-engine/core";
 const scoutShare = 0.2;
 /** Pauses up to this long are not shortened. */
 const scoutPauseMinMs = 20;
+/** The pause of calls that expect to be told when a node serves, in case they are not. */
+const expectingMs = 250;
 
 /**
  * Calls of one client that wait until there is a leader again. One of them, the scout, asks often;
@@ -14,6 +16,7 @@ export class LeaderSearch {
   readonly #clock: Clock;
   readonly #waiting = new Set<() => void>();
   #hasScout = false;
+  #expectsWord = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -33,8 +36,27 @@ export class LeaderSearch {
     }
   }
 
+  /**
+   * Behind `expectWord`, pauses for longer than `wait` would, but leaves a call time for another attempt within its
+   * `remainingMs`. Otherwise it returns `undefined`.
+   */
+  waitForWord(
+    delayMs: number,
+    remainingMs: number,
+    signal: AbortSignal | undefined,
+  ): Promise<void> | undefined {
+    if (!this.#expectsWord) return undefined;
+    return this.#pause(Math.max(delayMs, Math.min(expectingMs, remainingMs / 2)), signal);
+  }
+
+  /** Somebody will call `found`, so until then there is little use in asking. */
+  expectWord(): void {
+    this.#expectsWord = true;
+  }
+
   /** A call was served: whoever waits need not wait longer. */
   found(): void {
+    this.#expectsWord = false;
     if (this.#waiting.size === 0) return;
     for (const wake of [...this.#waiting]) wake();
   }

@@ -110,6 +110,14 @@ export class RemoteClient extends EncodingClient implements EngineClient {
   }
 
   /**
+   * Has such calls wait for `retryNow`, for whoever is starting the node that they need.
+   * @internal
+   */
+  expectRetry(): void {
+    this.#caller.expectRetry();
+  }
+
+  /**
    * Has whoever knows the members say where they are, in place of the endpoints that were given.
    * @internal
    */

@@ -124,6 +124,11 @@ export class RetryingCaller {
     this.#leaderSearch.found();
   }
 
+  /** Calls that find no node wait for `retryNow`, and seldom try by themselves. */
+  expectRetry(): void {
+    this.#leaderSearch.expectWord();
+  }
+
   #checkRoom(): void {
     if (this.#closingMs !== undefined) throw new EngineError("CLOSED", "the client is closed");
     const { callsInFlightMax } = this.#options;
@@ -183,18 +188,19 @@ export class RetryingCaller {
     const { attempt, timeoutMs, deadlineMs, signal, said } = asked;
     const error = errorOfFailure(failure, operation);
     this.#learn(address, error);
-    const decision = decideRetry({
-      operation,
-      error,
-      attempt,
-      remainingMs: Math.min(deadlineMs, (this.#closingMs ?? deadlineMs) + drainMs) - clock.nowMs(),
-      random: random.next(),
-    });
+    const endMs = Math.min(deadlineMs, (this.#closingMs ?? deadlineMs) + drainMs);
+    const remainingMs = endMs - clock.nowMs();
+    const decision = decideRetry({ operation, error, attempt, remainingMs, random: random.next() });
     if (decision.kind === "giveUp") throw finalError(error, attempt, timeoutMs, said.slice(0, -1));
     const isCheap = failure.kind === "unreachable" && address.startsWith("unix:");
+    const { delayMs } = decision;
+    const search = this.#leaderSearch;
     // An overload is waited out; every other pause ends when it is known who serves.
-    if (error.code === "RATE_LIMITED") await pause(clock, decision.delayMs, signal);
-    else if (decision.delayMs > 0) await this.#leaderSearch.wait(decision.delayMs, signal, isCheap);
+    if (error.code === "RATE_LIMITED") await pause(clock, delayMs, signal);
+    else if (delayMs > 0) {
+      await (search.waitForWord(delayMs, remainingMs, signal) ??
+        search.wait(delayMs, signal, isCheap));
+    }
   }
 
   #served(route: Route): void {

@@ -35,7 +35,15 @@ const calls: Readonly<Record<string, (client: EngineClient, options: object) => 
 /** Calls of clients without options, those that are not for users, and those of one kind of client. */
 const others = new Set([
   ...["constructor", "close", "endLeases", "putWithLease", "execute", "carry", "write", "query"],
-  ...["getAtOnce", "getLocal", "refresh", "clusterView", "endpointsFrom", "retryNow"],
+  ...[
+    "getAtOnce",
+    "getLocal",
+    "refresh",
+    "clusterView",
+    "endpointsFrom",
+    "retryNow",
+    "expectRetry",
+  ],
 ]);
 
 let cluster: Cluster;

@@ -173,6 +173,8 @@ export class SharedPlace implements SharedSurroundings {
   async #serve(): Promise<Error | undefined> {
     const { signal } = this.#closing;
     const { system } = this.#ports;
+    // Each attempt of a waiting call would hold up the start that it waits for.
+    for (const guest of this.#guests) guest.expectRetry();
     const engine = await this.#ports.startEngine(this.#config, signal);
     await this.#takePart().catch(async (error: unknown) => {
       await engine.close();
