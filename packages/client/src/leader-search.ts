@@ -25,8 +25,18 @@ export class LeaderSearch {
   /**
    * Resolves after `delayMs` at most; rejects with `signal.reason` when the signal aborts. `isCheap`: another attempt
    * burdens no node and no network, so the pauses of the scout need not grow.
+   *
+   * After `expectWord` the pause is longer, but takes at most half of the call's `remainingMs`.
    */
-  async wait(delayMs: number, signal: AbortSignal | undefined, isCheap = false): Promise<void> {
+  async wait(
+    delayMs: number,
+    signal: AbortSignal | undefined,
+    isCheap = false,
+    remainingMs = Number.POSITIVE_INFINITY,
+  ): Promise<void> {
+    if (this.#expectsWord) {
+      return await this.#pause(Math.max(delayMs, Math.min(expectingMs, remainingMs / 2)), signal);
+    }
     const isScout = !this.#hasScout;
     if (isScout) this.#hasScout = true;
     try {
@@ -34,19 +44,6 @@ export class LeaderSearch {
     } finally {
       if (isScout) this.#hasScout = false;
     }
-  }
-
-  /**
-   * Behind `expectWord`, pauses for longer than `wait` would, but leaves a call time for another attempt within its
-   * `remainingMs`. Otherwise it returns `undefined`.
-   */
-  waitForWord(
-    delayMs: number,
-    remainingMs: number,
-    signal: AbortSignal | undefined,
-  ): Promise<void> | undefined {
-    if (!this.#expectsWord) return undefined;
-    return this.#pause(Math.max(delayMs, Math.min(expectingMs, remainingMs / 2)), signal);
   }
 
   /** Somebody will call `found`, so until then there is little use in asking. */

@@ -194,13 +194,9 @@ export class RetryingCaller {
     if (decision.kind === "giveUp") throw finalError(error, attempt, timeoutMs, said.slice(0, -1));
     const isCheap = failure.kind === "unreachable" && address.startsWith("unix:");
     const { delayMs } = decision;
-    const search = this.#leaderSearch;
     // An overload is waited out; every other pause ends when it is known who serves.
     if (error.code === "RATE_LIMITED") await pause(clock, delayMs, signal);
-    else if (delayMs > 0) {
-      await (search.waitForWord(delayMs, remainingMs, signal) ??
-        search.wait(delayMs, signal, isCheap));
-    }
+    else if (delayMs > 0) await this.#leaderSearch.wait(delayMs, signal, isCheap, remainingMs);
   }
 
   #served(route: Route): void {
