@@ -6,7 +6,7 @@ import type { Slab } from "./slab.js";
  * out. The command is a view of `bytes`, or a copy in `slab`. Anything else, odd or broken, gives `undefined`
  * and goes through `decodeEntry`, which finds the same in what both accept.
  *
- * It is a single loop because a start reads its log before V8 has optimized anything, when calls are dear.
+ * It is a single loop because a start reads its log before V8 has optimized anything, so each call is slow.
  */
 export function plainEntry(
   bytes: Uint8Array,

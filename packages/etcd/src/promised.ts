@@ -2,7 +2,7 @@ import type { Answer, ServeUnary, UnaryRequest } from "@d-engine/node";
 
 /**
  * What `serve` answers or throws, as a promise: its own, if it returns one. An `async` function would make
- * another, and each of those on the way of a put costs it about as much as the store does.
+ * another one for every request.
  */
 export function promised(
   serve: ServeUnary,

@@ -7,9 +7,9 @@ import type { RaftState } from "../state.js";
 const narrowShare = 0.1;
 
 /**
- * Begins the round for reads that have queued behind `confirmed`, which a majority has just answered. A majority is enough,
- * and each peer that is asked costs both sides a message and a wake-up. So it goes only to the voters that
- * confirmed the last one. Over long distances, where rounds are few anyway, all go to everybody.
+ * Begins the round for reads that have queued behind the round `confirmed`. It goes only to the voters that
+ * answered that one, because a majority is enough and each further peer costs both sides a message and a
+ * wake-up. Over long distances, where rounds are few anyway, every round goes to all peers.
  *
  * This decides who is asked, never what counts as confirmed, and a narrow round is no heartbeat.
  */

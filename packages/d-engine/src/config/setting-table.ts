@@ -78,7 +78,7 @@ export const SECTIONS = {
     proposalBytesMax: "maximum bytes handed to the log together; a single larger write goes alone",
     eagerEntries:
       "number of gathered writes that an idle log takes at once, instead of at the end of the " +
-      "event loop's turn",
+      "event loop's turn; on a busy leader, fewer may wait until earlier writes are committed",
     applySliceMs: "longest time that applying entries may block the event loop",
   },
   "raft.backpressure": {

@@ -2,7 +2,7 @@ import type { EngineConfig } from "../embedded-engine.js";
 
 /**
  * Every start searches the unused part of two segments for signs of damage (rule R8), and a takeover is a
- * start that callers wait for. With the usual 64 MiB that search takes a sixth of it.
+ * start that callers wait for. With the usual 64 MiB that search takes about 20 ms longer.
  */
 const sharedSegmentBytes = 16 * 1024 * 1024;
 

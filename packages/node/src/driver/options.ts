@@ -14,7 +14,10 @@ export interface DriverOptions {
   readonly proposalEntriesMax: number;
   /** Most bytes in one proposal to the core; a single larger command still goes alone. */
   readonly proposalBytesMax: number;
-  /** So many commands are proposed at once when the log is idle, before the turn ends. */
+  /**
+   * So many commands are proposed at once when the log is idle, before the turn ends. Fewer may wait for the
+   * commit before them on a busy leader.
+   */
   readonly eagerEntries: number;
   /** Most reads that wait at once; more are refused `RATE_LIMITED`. */
   readonly pendingReadsMax: number;
