@@ -41,7 +41,7 @@ async function wait(name, call) {
 
 /** What returns no promise, or is what the others call. */
 const passedOver = new Set(
-  "constructor client txn metrics serveThread getLocal getAtOnce assertHeld end endLeases elected abandon has keys entries write query execute carry putWithLease stop endpointsFrom retryNow".split(
+  "constructor client txn metrics serveThread getLocal getAtOnce assertHeld end endLeases elected abandon has keys entries write query execute carry putWithLease stop endpointsFrom retryNow expectRetry".split(
     " ",
   ),
 );
