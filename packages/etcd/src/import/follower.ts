@@ -64,7 +64,7 @@ export class Follower {
 
   /**
    * Follows until `signal` aborts, and then to the newest revision of etcd at that time. Resolves with
-   * `undefined` if one of the two was never reached until then.
+   * `undefined` if one of the two was never reached, and does not answer then either.
    *
    * @throws EngineError `COMPACTED` if etcd does not have all revisions any more that the target lacks,
    *   `INVALID_REQUEST` if the target is no copy, `VERSION_CONFLICT` if somebody else writes to it
@@ -90,14 +90,16 @@ export class Follower {
     }
   }
 
-  /** What is asked, once somebody answers; `undefined` if `signal` aborts before. */
+  /** What is asked, once somebody answers; `undefined` if nobody does even after `signal` has aborted. */
   async #untilReached<Result>(
     ask: () => Promise<Result>,
     signal: AbortSignal,
   ): Promise<Result | undefined> {
     for (;;) {
+      // The node may have been started since the attempt before.
+      const isLast = signal.aborted;
       const result = await this.#attempt(ask);
-      if (result !== undefined || signal.aborted) return result;
+      if (result !== undefined || isLast) return result;
     }
   }
 

@@ -1,0 +1,47 @@
+import { EngineError } from "@d-engine/core";
+import { expect, it } from "vitest";
+import { VirtualClock } from "../../../node/src/driver/testing/virtual-clock.js";
+import { clusterNumber } from "../wire/header.js";
+import type { EtcdClient } from "./etcd-client.js";
+import { Follower } from "./follower.js";
+import type { RevisionFeed } from "./revision-feed.js";
+
+const copied = { clusterId: "0123456789abcdef", revision: 7 };
+
+/** Has no leases, and nothing newer than the copy. */
+function sideThat(isUp: () => boolean): EtcdClient {
+  const answer = async <Result>(result: Result): Promise<Result> => {
+    if (!isUp()) throw new EngineError("CLUSTER_UNAVAILABLE", "nobody is there");
+    return result;
+  };
+  return {
+    revision: () => answer(copied.revision),
+    clusterId: () => answer(clusterNumber(copied.clusterId)),
+    ask: () => answer({ leases: [] }),
+  } as unknown as EtcdClient;
+}
+
+it.each([
+  { name: "finishes if the node was started", isStarted: true, end: { revision: 7, missing: 0 } },
+  { name: "gives up if the node is still missing", isStarted: false, end: undefined },
+])("asks once more when it is stopped between two attempts, and $name", async (given) => {
+  const clock = new VirtualClock();
+  const stop = new AbortController();
+  let isUp = false;
+  const follower = new Follower({
+    source: sideThat(() => true),
+    target: sideThat(() => isUp),
+    openSession: () => Promise.reject(new Error("there is nothing to write")),
+    clock,
+    copy: { ...copied, feed: { close: () => undefined } as RevisionFeed },
+    onProgress: () => undefined,
+  });
+  const ends: unknown[] = [];
+  void follower.run(stop.signal).then((end) => ends.push(end));
+  await clock.advance(300);
+  expect(ends).toEqual([]);
+  isUp = given.isStarted;
+  stop.abort();
+  await clock.advance(1_000);
+  expect(ends).toEqual([given.end]);
+});
