@@ -70,12 +70,13 @@ export class EngineSystem implements System {
     const isAlone = options.nodes === 1 && ways.every((way) => way === "embedded");
     const cluster = isAlone ? {} : { initialCluster };
     const etcd = ways.includes("etcd's client");
+    const isServer = ways.every((way) => way === "client" || isGoWay(way));
     const members = await Promise.all(
       endpoints.map((_, at) => {
         const nodeId = at + 1;
         const dataDir = join(options.folder, `node-${nodeId}`);
         const place = { nodeId, ...cluster, dataDir };
-        const target: Target = { kind: "member", ...place, segmentBytes, etcd };
+        const target: Target = { kind: "member", ...place, segmentBytes, etcd, isServer };
         return startLoadProcess(`node-${nodeId}`, target, options);
       }),
     );

@@ -14,6 +14,8 @@ export type Target =
       readonly segmentBytes: number;
       /** Whether it speaks etcd's API, too. */
       readonly etcd?: boolean;
+      /** Whether all callers are elsewhere, so that it collects garbage as `d-engine start` does. */
+      readonly isServer?: boolean;
     }
   | { readonly kind: "client"; readonly endpoints: readonly string[] }
   | { readonly kind: "etcd3"; readonly endpoint: string }

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { connect } from "@d-engine/client";
+import { paceCollector } from "@d-engine/server";
 import { EmbeddedEngine, type EngineClient } from "d-engine";
 import { Etcd3 } from "etcd3";
 import { keyBytes, type Put } from "../load/keys.js";
@@ -61,16 +62,18 @@ async function openRaw(
 
 async function openMember({
   kind: _,
+  isServer = false,
   ...member
 }: Extract<Target, { kind: "member" }>): Promise<Opened> {
   const engine = await EmbeddedEngine.start({ ...member, requestTimeoutMs: callTimeoutMs });
+  const pace = isServer ? paceCollector() : undefined;
   const client = engine.client();
   return {
     ...operationsOf(client),
     readLocal: (key) => client.getLocal(key),
     isRemote: false,
     leaderId: async () => engine.leaderInfo?.leaderId,
-    close: () => engine.close(),
+    close: () => engine.close().finally(() => pace?.[Symbol.dispose]()),
   };
 }
 

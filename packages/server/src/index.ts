@@ -27,6 +27,7 @@ export type { InitialCluster } from "./bootstrap/initial-cluster.js";
 export { parseInitialCluster } from "./bootstrap/initial-cluster.js";
 export type { OwnMember } from "./bootstrap/own-member.js";
 export { ownNodeId } from "./bootstrap/own-member.js";
+export { paceCollector } from "./collector-pace.js";
 export type {
   DeadlineOptions,
   DriverMetrics,

@@ -45,6 +45,24 @@ describe("d-engine start", () => {
     expect(node.err()).toBe("");
   });
 
+  it("lets its heap triple between two full collections", async () => {
+    const collects =
+      'data:text/javascript,process.on("SIGUSR2",()=>{console.error("collects");gc()})';
+    const tracing = ["--expose-gc", "--trace-gc-verbose", "--import", collects];
+    const node = spawnWith(tracing, []);
+    await node.says(/npx d-engine status/);
+    node.child.kill("SIGUSR2");
+    await node.says(/collects/);
+    // V8 may keep what it prints until the process ends.
+    await ended(node.child, "SIGTERM");
+    const told = /\[HeapController\] Limit: old size: (\d+) KB, new limit: (\d+) KB/g;
+    const [, live, limit] = [...node.out().matchAll(told)].at(-1)!.map(Number);
+    // The limit includes room for what is still young.
+    const youngKib = limit! - 3 * live!;
+    expect(youngKib).toBeGreaterThanOrEqual(0);
+    expect(youngKib).toBeLessThan(live!);
+  });
+
   it("keeps every acknowledged write over kill -9", async () => {
     let node = await startNode();
     for (const value of ["1", "2"]) {
@@ -162,8 +180,15 @@ async function startNode(...more: readonly string[]): Promise<Node> {
 }
 
 function spawnNode(...more: readonly string[]): Node {
+  return spawnWith([], more);
+}
+
+/** `flags` are those of Node.js. */
+function spawnWith(flags: readonly string[], more: readonly string[]): Node {
   const args = ["start", "--data-dir", join(folder, "data"), "--listen", listen, ...more];
-  const child = spawn(launcher, args, { stdio: ["ignore", "pipe", "pipe"] });
+  const program = flags.length === 0 ? launcher : process.execPath;
+  const before = flags.length === 0 ? [] : [...flags, launcher];
+  const child = spawn(program, [...before, ...args], { stdio: ["ignore", "pipe", "pipe"] });
   started.push(child);
   let out = "";
   let err = "";
