@@ -8,7 +8,8 @@ let next = Math.floor(Math.random() * count);
 export async function freePort(): Promise<number> {
   for (let tries = 0; tries < 200; tries += 1) {
     next = (next + 1) % count;
-    if (await isFree(first + next)) return first + next;
+    const port = first + next;
+    if (await isFree(port)) return port;
   }
   throw new Error(`no free port in ${first}-${first + count - 1}`);
 }
