@@ -1,6 +1,6 @@
 import { compareLoads, systemOptions } from "../compare.js";
 import type { Load } from "../load/load.js";
-import { EngineSystem, type EngineWay, isGoWay } from "../systems/engine-system.js";
+import { EngineSystem, type EngineWay, isGoWay, isRemoteWay } from "../systems/engine-system.js";
 import { findEtcdLoad } from "../systems/etcd-load.js";
 import { Others } from "../systems/others.js";
 import type { SubjectName } from "../systems/system.js";
@@ -8,6 +8,8 @@ import type { Measured, Scenario, ScenarioContext } from "./scenario.js";
 
 const beside = "etcd, through its own client";
 const references: readonly SubjectName[] = ["etcd, own client"];
+const tuned =
+  "Callers on the network reached nodes whose processes were tuned as by d-engine start.";
 const counted =
   "Wake-ups, reads and writes are those of the leader's event loop for each operation; of etcd, which has none, those of all threads.";
 
@@ -87,12 +89,17 @@ async function compare(
     found && "missing" in found ? [`Programs in Go were left out: ${found.missing}.`] : [];
   const etcdLoad = found && "program" in found ? found.program : undefined;
   context.progress("starting the nodes");
-  const options = systemOptions(context, { name: "engine", ...size });
+  const start = async (name: string, wanted: readonly EngineWay[]) => {
+    if (wanted.length === 0) return undefined;
+    return await EngineSystem.start(systemOptions(context, { name, ...size }), wanted, etcdLoad);
+  };
   const possible = ways.filter((way) => !isGoWay(way) || etcdLoad !== undefined);
-  await using ours = await EngineSystem.start(options, possible, etcdLoad);
+  const inside = possible.filter((way) => !isRemoteWay(way));
+  await using embedded = await start("embedded", inside);
+  await using servers = await start("servers", possible.filter(isRemoteWay));
   const compared = { ...context, compare: { ...context.compare, etcdLoad, antietcd: false } };
   await using others = await Others.start(compared, size);
-  const systems = [ours, ...others.systems];
+  const systems = [embedded, servers, ...others.systems].filter((system) => system !== undefined);
   const measurements = await compareLoads(systems, loads, context, { takes, isCounted: true });
-  return { references, measurements, notes: [...others.notes, ...missing, counted] };
+  return { references, measurements, notes: [...others.notes, ...missing, tuned, counted] };
 }

@@ -32,6 +32,11 @@ export function isGoWay(way: SubjectName): way is GoWay {
   return way in goWays;
 }
 
+/** Whether the callers are in another process than the nodes. */
+export function isRemoteWay(way: EngineWay): boolean {
+  return way === "client" || isGoWay(way);
+}
+
 /**
  * One process for each node, with an embedded engine and the callers that use it. Where a scenario
  * measures the client, one more process reaches the nodes over loopback, and one more still where it
@@ -70,7 +75,7 @@ export class EngineSystem implements System {
     const isAlone = options.nodes === 1 && ways.every((way) => way === "embedded");
     const cluster = isAlone ? {} : { initialCluster };
     const etcd = ways.includes("etcd's client");
-    const isServer = ways.every((way) => way === "client" || isGoWay(way));
+    const isServer = ways.every(isRemoteWay);
     const members = await Promise.all(
       endpoints.map((_, at) => {
         const nodeId = at + 1;

@@ -14,7 +14,7 @@ export type Target =
       readonly segmentBytes: number;
       /** Whether it speaks etcd's API, too. */
       readonly etcd?: boolean;
-      /** Whether all callers are elsewhere, so that it collects garbage as `d-engine start` does. */
+      /** Whether all callers are elsewhere, so that its process is tuned as by `d-engine start`. */
       readonly isServer?: boolean;
     }
   | { readonly kind: "client"; readonly endpoints: readonly string[] }

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { connect } from "@d-engine/client";
-import { paceCollector } from "@d-engine/server";
+import { tuneRuntime } from "@d-engine/server";
 import { EmbeddedEngine, type EngineClient } from "d-engine";
 import { Etcd3 } from "etcd3";
 import { keyBytes, type Put } from "../load/keys.js";
@@ -66,14 +66,14 @@ async function openMember({
   ...member
 }: Extract<Target, { kind: "member" }>): Promise<Opened> {
   const engine = await EmbeddedEngine.start({ ...member, requestTimeoutMs: callTimeoutMs });
-  const pace = isServer ? paceCollector() : undefined;
+  if (isServer) tuneRuntime();
   const client = engine.client();
   return {
     ...operationsOf(client),
     readLocal: (key) => client.getLocal(key),
     isRemote: false,
     leaderId: async () => engine.leaderInfo?.leaderId,
-    close: () => engine.close().finally(() => pace?.[Symbol.dispose]()),
+    close: () => engine.close(),
   };
 }
 

@@ -27,7 +27,6 @@ export type { InitialCluster } from "./bootstrap/initial-cluster.js";
 export { parseInitialCluster } from "./bootstrap/initial-cluster.js";
 export type { OwnMember } from "./bootstrap/own-member.js";
 export { ownNodeId } from "./bootstrap/own-member.js";
-export { paceCollector } from "./collector-pace.js";
 export type {
   DeadlineOptions,
   DriverMetrics,
@@ -72,6 +71,7 @@ export type {
   Remedy,
   RepairReport,
 } from "./repair/repair-report.js";
+export { tuneRuntime } from "./runtime-tuning.js";
 export { isZone, ZONE_DEMAND } from "./settings/place-settings.js";
 export { settingConflicts } from "./settings/setting-conflicts.js";
 export type { SettingName } from "./settings/setting-rules.js";

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import type { LeaderInfo } from "@d-engine/client";
 import { isEngineError } from "@d-engine/core";
-import { type Logger, paceCollector } from "@d-engine/server";
+import { type Logger, tuneRuntime } from "@d-engine/server";
 import {
   engineConfigOf,
   type LoadedConfig,
@@ -68,7 +68,7 @@ async function serve(
     onProgress: report.progress,
   });
   // Not earlier: while data is loaded, V8 lets the heap grow faster by itself.
-  using _pace = paceCollector();
+  tuneRuntime();
   const { address, dataDir, engine } = server;
   const { nodeId, bootstrap } = engine.identity;
   const alone = bootstrap.members.length === 1;
