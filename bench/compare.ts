@@ -14,6 +14,8 @@ export interface ComparisonOptions {
   readonly takes?: (subject: SubjectName, load: Load) => boolean;
   /** Whether the node that is asked tells its wake-ups, reads and writes for each operation, and the nodes their CPU time. */
   readonly isCounted?: boolean;
+  /** Whether loads of one caller are warmed up in full, which takes 20 measurements' time for each subject. */
+  readonly warmsLoneCalls?: boolean;
 }
 
 interface Placed {
@@ -27,6 +29,11 @@ interface Placed {
  * third second, and nodes run for months.
  */
 const warmUpShare = 10;
+/**
+ * V8 compiles a function after some number of calls, which one caller takes long to make. New nodes reach their full
+ * speed after 15,000 to 20,000 lone puts.
+ */
+const loneWarmUpShare = 20;
 /** Likewise right before each: what another subject did to heaps and caches is made good. */
 const rampShare = 0.5;
 
@@ -38,13 +45,16 @@ export async function compareLoads(
   systems: readonly System[],
   loads: readonly Load[],
   context: ScenarioContext,
-  { takes = () => true, isCounted = false }: ComparisonOptions = {},
+  { takes = () => true, isCounted = false, warmsLoneCalls = false }: ComparisonOptions = {},
 ): Promise<readonly Measurement[]> {
   const comparison = new Comparison(systems, context, { takes, isCounted });
   context.progress("warming up");
   const most = Math.max(...loads.map(callersOf));
-  for (const load of loads)
+  const lone = warmsLoneCalls ? loads.filter((load) => callersOf(load) === 1) : [];
+  for (const load of loads.filter((each) => !lone.includes(each))) {
     await comparison.warmUp(load, callersOf(load) === most ? warmUpShare : 1);
+  }
+  for (const load of lone) await comparison.warmUp(load, loneWarmUpShare);
   const measurements: Measurement[] = [];
   for (const load of loads) {
     context.progress(describeLoad(load));
@@ -66,7 +76,7 @@ class Comparison {
   constructor(
     systems: readonly System[],
     context: ScenarioContext,
-    { takes, isCounted }: Required<ComparisonOptions>,
+    { takes, isCounted }: Required<Pick<ComparisonOptions, "takes" | "isCounted">>,
   ) {
     this.#placed = systems.flatMap((system) =>
       system.subjects.map(({ name, load, ...subject }) => ({

@@ -1,4 +1,4 @@
-import { compareLoads, systemOptions } from "../compare.js";
+import { type ComparisonOptions, compareLoads, systemOptions } from "../compare.js";
 import type { Load } from "../load/load.js";
 import { EngineSystem, type EngineWay, isGoWay, isRemoteWay } from "../systems/engine-system.js";
 import { findEtcdLoad } from "../systems/etcd-load.js";
@@ -31,7 +31,10 @@ export const callers: Scenario = {
     };
     const takes = (subject: SubjectName, load: Load) =>
       "callers" in load && taken[subject]?.includes(load.callers) === true;
-    return await compare(context, 3, ["embedded", "client", "Go's gRPC"], loads, takes);
+    return await compare(context, 3, ["embedded", "client", "Go's gRPC"], loads, {
+      takes,
+      warmsLoneCalls: true,
+    });
   },
 };
 
@@ -42,7 +45,7 @@ export const events: Scenario = {
   run: async (context) => {
     const { eventWatchers: watchers } = context.scale;
     const takes = (subject: SubjectName) => subject !== "etcd, etcd3";
-    return await compare(context, 1, ["client"], [{ operation: "event", watchers }], takes);
+    return await compare(context, 1, ["client"], [{ operation: "event", watchers }], { takes });
   },
 };
 
@@ -60,7 +63,7 @@ function programsForEtcd(nodes: 1 | 3): Scenario {
       );
       const events = { operation: "event", watchers: context.scale.eventWatchers } as const;
       const takes = (subject: SubjectName) => subject !== "etcd, etcd3";
-      return await compare(context, nodes, ["etcd's client"], [...loads, events], takes);
+      return await compare(context, nodes, ["etcd's client"], [...loads, events], { takes });
     },
   };
 }
@@ -80,7 +83,7 @@ async function compare(
   nodes: 1 | 3,
   ways: readonly EngineWay[],
   loads: readonly Load[],
-  takes: (subject: SubjectName, load: Load) => boolean,
+  options: ComparisonOptions,
 ): Promise<Measured> {
   const size = { nodes, keys: context.scale.clusterKeys } as const;
   const isGoNeeded = context.compare.etcd || ways.some(isGoWay);
@@ -100,6 +103,6 @@ async function compare(
   const compared = { ...context, compare: { ...context.compare, etcdLoad, antietcd: false } };
   await using others = await Others.start(compared, size);
   const systems = [embedded, servers, ...others.systems].filter((system) => system !== undefined);
-  const measurements = await compareLoads(systems, loads, context, { takes, isCounted: true });
+  const measurements = await compareLoads(systems, loads, context, { ...options, isCounted: true });
   return { references, measurements, notes: [...others.notes, ...missing, tuned, counted] };
 }
