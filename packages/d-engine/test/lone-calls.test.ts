@@ -1,0 +1,35 @@
+import { createHook } from "node:async_hooks";
+import { connect } from "@d-engine/client";
+import { expect, it } from "vitest";
+import { temporaryDirectory } from "../src/testing/engine-in.js";
+import { threeEngines } from "./three-engines.js";
+
+const reads = 300;
+
+/** How often frames of this process waited for the end of a turn, for each read. */
+async function turnsAwaitedBy(read: () => Promise<unknown>): Promise<number> {
+  await read();
+  let immediates = 0;
+  const hook = createHook({
+    init: (_id, type) => {
+      if (type === "Immediate" && new Error().stack?.includes("frame-writer")) immediates += 1;
+    },
+  }).enable();
+  try {
+    for (let done = 0; done < reads; done++) await read();
+  } finally {
+    hook.disable();
+  }
+  return immediates / reads;
+}
+
+it("sends each message of a lone linearizable read without waiting for the end of a turn", async () => {
+  await using cluster = await threeEngines([1, 2, 3].map(() => temporaryDirectory()));
+  const follower = (await cluster.follower()).client();
+  await using remote = await connect(cluster.addresses);
+  await remote.put("key", "value");
+  const options = { consistency: "linearizable" } as const;
+  // A message that waits would add a turn to every read; pings add a few in all.
+  expect(await turnsAwaitedBy(() => remote.get("key", options))).toBeLessThan(0.5);
+  expect(await turnsAwaitedBy(() => follower.get("key", options))).toBeLessThan(0.5);
+});
