@@ -17,9 +17,32 @@ const inlining = {
   "max-inlined-bytecode-size-absolute": 12_000,
 } as const;
 
+/** What is tuned. */
+export interface Runtime {
+  /** The flags that Node.js was started with. */
+  readonly givenFlags: readonly string[];
+  /** The memory of the machine, or of the container if that is less. */
+  machineBytes(): number;
+  usedHeapBytes(): number;
+  setFlag(flag: string): void;
+  onFullCollection(listener: () => void): void;
+}
+
+export const nodeRuntime: Runtime = {
+  givenFlags: process.execArgv,
+  machineBytes: () => memoryLimits().machineBytes,
+  usedHeapBytes: () => getHeapStatistics().used_heap_size,
+  setFlag: (flag) => setFlagsFromString(flag),
+  onFullCollection: (listener) => {
+    new PerformanceObserver((list) => {
+      if (list.getEntries().some(isFullCollection)) listener();
+    }).observe({ entryTypes: ["gc"] });
+  },
+};
+
 /**
  * Adjusts V8's optimizer and garbage collector for a process that runs nothing but a node, for the rest of its life.
- * A flag that Node.js was started with keeps its value. `machineBytes` is the memory of the machine or container.
+ * A flag that Node.js was started with keeps its value.
  *
  * Engines never call this, because their process belongs to the program that embeds them.
  *
@@ -29,14 +52,9 @@ const inlining = {
  * tuneRuntime();
  * ```
  */
-export function tuneRuntime(machineBytes = memoryLimits().machineBytes): void {
-  for (const [name, value] of Object.entries(inlining)) setFlag(name, value);
-  paceCollector(machineBytes);
-}
-
-/** The value for V8's flag, where 0 leaves the choice to V8. */
-export function heapGrowthPercent(heapBytes: number, machineBytes: number): number {
-  return (heapBytes * growthPercent) / 100 <= machineBytes * garbageShare ? growthPercent : 0;
+export function tuneRuntime(runtime: Runtime = nodeRuntime): void {
+  for (const [name, value] of Object.entries(inlining)) setUnlessGiven(runtime, name, value);
+  paceCollector(runtime);
 }
 
 /**
@@ -44,26 +62,26 @@ export function heapGrowthPercent(heapBytes: number, machineBytes: number): numb
  * old, but counts buffers toward that distance. A follower keeps many buffers and few objects, so it would mark its
  * whole heap after every 8 MB of writes.
  */
-function paceCollector(machineBytes: number): void {
-  let percent = 0;
+function paceCollector(runtime: Runtime): void {
+  const garbageBytesMax = runtime.machineBytes() * garbageShare;
+  let isPaced = false;
   const review = (): void => {
-    const chosen = heapGrowthPercent(getHeapStatistics().used_heap_size, machineBytes);
-    if (chosen !== percent) setFlag("heap-growing-percent", chosen);
-    percent = chosen;
+    const hasRoom = (runtime.usedHeapBytes() * growthPercent) / 100 <= garbageBytesMax;
+    if (hasRoom === isPaced) return;
+    isPaced = hasRoom;
+    // Zero leaves the choice to V8.
+    setUnlessGiven(runtime, "heap-growing-percent", hasRoom ? growthPercent : 0);
   };
-  const observer = new PerformanceObserver((list) => {
-    if (list.getEntries().some(isFullCollection)) review();
-  });
-  observer.observe({ entryTypes: ["gc"] });
+  runtime.onFullCollection(review);
   review();
+}
+
+function setUnlessGiven(runtime: Runtime, name: string, value: number): void {
+  const given = runtime.givenFlags.map((flag) => flag.split("=")[0]!.replaceAll("_", "-"));
+  if (!given.includes(`--${name}`)) runtime.setFlag(`--${name}=${value}`);
 }
 
 function isFullCollection(entry: PerformanceEntry): boolean {
   const { detail } = entry as { readonly detail?: { readonly kind?: number } };
   return detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
-}
-
-function setFlag(name: string, value: number): void {
-  const given = process.execArgv.map((argument) => argument.split("=")[0]!.replaceAll("_", "-"));
-  if (!given.includes(`--${name}`)) setFlagsFromString(`--${name}=${value}`);
 }
