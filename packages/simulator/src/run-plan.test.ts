@@ -48,6 +48,11 @@ describe("runPlan", () => {
     expect(result.coverage.get("lost member taken in again")).toBeGreaterThan(0);
   });
 
+  it("lets every caller keep a connection to each address (L6)", async () => {
+    const result = await runPlan(drawPlan(2_436), { tailLines: 40 });
+    expect(result.violation, result.tail.join("\n")).toBeUndefined();
+  });
+
   it("leaves a copy of the entries that were committed before the first command (I4)", async () => {
     const result = await runPlan(drawDirectoryPlan(21_703), { tailLines: 40 });
     expect(result.violation, result.tail.join("\n")).toBeUndefined();

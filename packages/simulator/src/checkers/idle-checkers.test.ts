@@ -32,7 +32,7 @@ describe("stormIn (L4)", () => {
 
 describe("timersPiledUp (L6)", () => {
   it("reports a timer that is left behind again and again", () => {
-    expect(timersPiledUp(38, 3, 2)).toBeUndefined();
-    expect(timersPiledUp(39, 3, 2)).toContain("39 events are planned");
+    expect(timersPiledUp(44, 3, 2)).toBeUndefined();
+    expect(timersPiledUp(45, 3, 2)).toContain("45 events are planned");
   });
 });

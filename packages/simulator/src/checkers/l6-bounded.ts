@@ -53,10 +53,11 @@ const filesBesides = 7;
 
 /**
  * L6: timers do not pile up. Besides a message or two to and from each other node, a node has its
- * tick, the seal of its log, and what its disk is doing. A caller looks after its connection.
+ * tick, the seal of its log, and what its disk is doing. A caller looks after its connections: one
+ * to each node, and one through the load balancer.
  */
 export function timersPiledUp(pending: number, nodes: number, callers: number): string | undefined {
-  const max = nodes * (timersOfANode + 2 * nodes) + callers;
+  const max = nodes * (timersOfANode + 2 * nodes) + callers * (nodes + 1);
   if (pending <= max) return undefined;
   return `${pending} events are planned while nothing happens on ${nodes} nodes; at most ${max} may be`;
 }
