@@ -63,7 +63,10 @@ function programsForEtcd(nodes: 1 | 3): Scenario {
       );
       const events = { operation: "event", watchers: context.scale.eventWatchers } as const;
       const takes = (subject: SubjectName) => subject !== "etcd, etcd3";
-      return await compare(context, nodes, ["etcd's client"], [...loads, events], { takes });
+      return await compare(context, nodes, ["etcd's client"], [...loads, events], {
+        takes,
+        warmsLoneCalls: true,
+      });
     },
   };
 }
