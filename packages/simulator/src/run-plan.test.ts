@@ -53,6 +53,11 @@ describe("runPlan", () => {
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
   });
 
+  it("keeps one client away from the nodes that stay broken (C1)", async () => {
+    const result = await runPlan(drawPlan(1_095_590_725_683_078), { tailLines: 40 });
+    expect(result.violation, result.tail.join("\n")).toBeUndefined();
+  });
+
   it("leaves a copy of the entries that were committed before the first command (I4)", async () => {
     const result = await runPlan(drawDirectoryPlan(21_703), { tailLines: 40 });
     expect(result.violation, result.tail.join("\n")).toBeUndefined();

@@ -9,14 +9,12 @@ import { Cluster } from "./cluster/cluster.js";
 import type { SimulatedNode } from "./cluster/simulated-node.js";
 import { isStranded } from "./cluster/stranded.js";
 import { Coordination } from "./coordination/coordination.js";
-import type { Prng } from "./prng.js";
 import { brokenOf, isAnsweredEnough, ruleOf } from "./run-words.js";
 import { FaultInjector } from "./swarm/inject-faults.js";
 import type { Plan } from "./swarm/plan.js";
-import type { Caller } from "./workload/call.js";
+import { drawClients } from "./workload/draw-clients.js";
 import { EmbeddedCaller } from "./workload/embedded-caller.js";
-import { RoutedCaller } from "./workload/routed-caller.js";
-import { SimulatedClient } from "./workload/simulated-client.js";
+import type { SimulatedClient } from "./workload/simulated-client.js";
 
 /**
  * One run in its phases, so that scripts can do what they like between the first and the last:
@@ -37,25 +35,7 @@ export class Run {
     this.cluster = new Cluster(plan);
     this.injector = new FaultInjector(this.cluster, brokenOf(plan));
     this.#coordination = new Coordination(this.cluster);
-    this.#clients = Array.from({ length: plan.workload.clients }, (_, index) => {
-      const id = `c${index + 1}`;
-      const random = this.cluster.random.split(`client ${id}`);
-      const caller = this.#callerOf(index, random.split("caller"));
-      return new SimulatedClient(this.cluster, id, random, caller, this.#history);
-    });
-  }
-
-  /**
-   * Half of the routed clients run beside a node, and are cut off with it. Of the others, which run in
-   * the processes of nodes, half let these forward.
-   */
-  #callerOf(index: number, random: Prng): Caller {
-    const { cluster } = this;
-    if (index >= this.#plan.workload.routedClients) {
-      return new EmbeddedCaller(cluster, random, { forwards: random.chance(0.5) });
-    }
-    const place = random.chance(0.5) ? random.pick(cluster.nodes).id : 0;
-    return new RoutedCaller(cluster, `routed ${index + 1}`, place, random);
+    this.#clients = drawClients(this.cluster, this.#history);
   }
 
   begin(): void {

@@ -1,0 +1,39 @@
+import type { HistoryOperation } from "../checkers/history.js";
+import type { Cluster } from "../cluster/cluster.js";
+import type { Prng } from "../prng.js";
+import { brokenOf } from "../run-words.js";
+import type { Caller } from "./call.js";
+import { EmbeddedCaller } from "./embedded-caller.js";
+import { RoutedCaller } from "./routed-caller.js";
+import { SimulatedClient } from "./simulated-client.js";
+
+/**
+ * The clients of a run, which write into `history`. Half of the routed ones run beside a node, and are cut off
+ * with it. Of the others, which run in the processes of nodes, half let these forward.
+ *
+ * A run must be answered in the end, so its clients are never all beside nodes that stay broken.
+ */
+export function drawClients(cluster: Cluster, history: HistoryOperation[]): SimulatedClient[] {
+  const { clients, routedClients } = cluster.plan.workload;
+  const broken = brokenOf(cluster.plan).map(({ id }) => id);
+  let cutOff = 0;
+
+  function placeOf(random: Prng): number {
+    const place = random.chance(0.5) ? random.pick(cluster.nodes).id : 0;
+    if (broken.includes(place)) cutOff += 1;
+    return cutOff === clients ? 0 : place;
+  }
+
+  function callerOf(index: number, random: Prng): Caller {
+    return index < routedClients
+      ? new RoutedCaller(cluster, `routed ${index + 1}`, placeOf(random), random)
+      : new EmbeddedCaller(cluster, random, { forwards: random.chance(0.5) });
+  }
+
+  return Array.from({ length: clients }, (_, index) => {
+    const id = `c${index + 1}`;
+    const random = cluster.random.split(`client ${id}`);
+    const caller = callerOf(index, random.split("caller"));
+    return new SimulatedClient(cluster, id, random, caller, history);
+  });
+}
