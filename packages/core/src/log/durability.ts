@@ -38,7 +38,7 @@ export class Durability {
 
   /** Notes a batch that leaves for the disk; it makes the log durable up to `lastIndex`. */
   issued(batch: BatchId, lastIndex: LogIndex): void {
-    const newest = this.#pending[this.#pending.length - 1]?.batch ?? this.#batch;
+    const newest = this.#pending.at(-1)?.batch ?? this.#batch;
     invariant(batch > newest, () => `batch ${batch} issued after ${newest}`);
     this.#pending.push({ batch, claim: lastIndex });
   }

@@ -30,7 +30,7 @@ export class ReadQueue {
 
   /** The newest round that a read waits for; 0 when none waits. */
   get newestRound(): number {
-    return this.#pending[this.#pending.length - 1]?.round ?? 0;
+    return this.#pending.at(-1)?.round ?? 0;
   }
 
   park(origin: ReadOrigin): void {
