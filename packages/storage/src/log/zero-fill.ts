@@ -14,11 +14,12 @@ export async function zeroFill(
 ): Promise<boolean> {
   const file = await fileSystem.open(path, { access: "create", durable: false });
   try {
-    const zeros = new Uint8Array(Math.min(pieceBytes, bytes));
+    const zeros = new Uint8Array(Math.min(writeBytes, bytes));
     for (let position = 0; position < bytes; position += zeros.length) {
       if (isCanceled()) return false;
-      await file.write(zeros, 0, Math.min(zeros.length, bytes - position), position);
-      await file.sync();
+      const end = Math.min(position + zeros.length, bytes);
+      await file.write(zeros, 0, end - position, position);
+      if (end === bytes || end % pieceBytes === 0) await file.sync();
     }
     return true;
   } finally {
@@ -27,3 +28,8 @@ export async function zeroFill(
 }
 
 const pieceBytes = 1024 * 1024;
+/**
+ * Newer versions of Linux cache a file in units as large as the writes that made it. Each later write of the log
+ * goes through all blocks of its unit, which takes 256 steps in a mebibyte.
+ */
+const writeBytes = 64 * 1024;
