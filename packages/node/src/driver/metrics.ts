@@ -10,6 +10,8 @@ export class Counters {
   diskFull = 0;
   /** Commands that the core refused, mostly because this node does not lead. */
   proposalsRefused = 0;
+  /** Times that a busy leader proposed gathered writes because their wait was used up. */
+  gatheringsExpired = 0;
   /** Commands by which the leader ended leases that were due. */
   expiries = 0;
   /** Commands by which it wrote nothing but the time. */

@@ -37,13 +37,13 @@ describe("writes that come while others are not committed", () => {
     await clock.advance(1);
     const batches = node.driver.metrics().batchesWritten;
     for (let turn = 0; turn < 3; turn++) {
-      all.push(...write(1));
+      all.push(...write(20));
       await clock.advance(1);
     }
     expect(logged()).toBe(8);
     sync();
     await clock.advance(2);
-    expect(logged()).toBe(11);
+    expect(logged()).toBe(68);
     expect(node.driver.metrics().batchesWritten).toBe(batches + 1);
     await clock.advance(2);
     sync();
@@ -73,6 +73,85 @@ describe("writes that come while others are not committed", () => {
     write(next);
     await clock.advance(1);
     expect(logged()).toBe(first + next);
+  });
+});
+
+describe("gathered writes whose predecessors are committed", () => {
+  type Cluster = Awaited<ReturnType<typeof busyCluster>>;
+
+  /** Commits eight writes, behind which one more has gathered. */
+  async function commitEight({ clock, sync, write }: Cluster): Promise<void> {
+    const [first] = write(8);
+    await clock.advance(1);
+    write(1);
+    await clock.advance(3);
+    sync();
+    await clock.advance(1);
+    expect(told(first!())).toBe("resolved");
+  }
+
+  async function commitAll({ clock, node, sync }: Cluster): Promise<void> {
+    while (node.driver.metrics().pendingProposals > 0) {
+      await clock.advance(4);
+      sync();
+    }
+    await clock.advance(1);
+  }
+
+  /** Whether the ninth write is kept back. Nobody joins it, and all are committed afterwards. */
+  async function waitsInVain(cluster: Cluster): Promise<boolean> {
+    const before = cluster.logged();
+    await commitEight(cluster);
+    const isKept = cluster.logged() === before + 8;
+    await commitAll(cluster);
+    return isKept;
+  }
+
+  it("wait until seven eighths of the callers are there again", async () => {
+    const cluster = await busyCluster(1);
+    const { clock, node, write, logged } = cluster;
+    await commitEight(cluster);
+    write(6);
+    await clock.advance(1);
+    expect(logged()).toBe(8);
+    write(1);
+    await clock.advance(0);
+    expect(logged()).toBe(16);
+    await clock.advance(30);
+    expect(node.driver.metrics().gatheringsExpired).toBe(0);
+  });
+
+  it("wait for them no longer than a commit takes (L2)", async () => {
+    const cluster = await busyCluster(1);
+    const { clock, node, logged } = cluster;
+    await commitEight(cluster);
+    await clock.advance(3);
+    expect(logged()).toBe(8);
+    await clock.advance(3);
+    expect(logged()).toBe(9);
+    expect(node.driver.metrics().gatheringsExpired).toBe(1);
+  });
+
+  it("seldom wait after sixteen waits have expired, until callers come in time again", async () => {
+    const cluster = await busyCluster(1);
+    const waited = [];
+    for (let round = 0; round < 80; round++) if (await waitsInVain(cluster)) waited.push(round);
+    expect(waited.slice(14)).toEqual([14, 15, 48]);
+    expect(await waitsInVain(cluster)).toBe(false);
+    await commitEight(cluster);
+    cluster.write(7);
+    await commitAll(cluster);
+    const after = [];
+    for (let round = 0; round < 5; round++) after.push(await waitsInVain(cluster));
+    expect(after).toEqual([true, true, true, true, false]);
+  });
+
+  it("are proposed before leadership is handed over", async () => {
+    const cluster = await busyCluster(1);
+    await commitEight(cluster);
+    const { driver } = cluster.node;
+    follow(driver.transferLeadership(cluster.node.status().nodeId === 1 ? 2 : 1));
+    expect(cluster.logged()).toBe(9);
   });
 });
 

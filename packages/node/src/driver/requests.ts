@@ -29,11 +29,12 @@ import {
   stopped,
   stoppedWhileProposed,
 } from "./driver-errors.js";
+import { Gathering } from "./gathering.js";
 import { type Admission, Intake, type IntakeSetup } from "./intake.js";
 import type { Latencies, WaitTimer } from "./latencies.js";
 import { MembershipChanges } from "./membership-changes.js";
 import type { DriverMetrics } from "./metrics.js";
-import { isManyReaders, isWorthGathering } from "./proposal-pace.js";
+import { isManyReaders } from "./proposal-pace.js";
 import { type ProposalOutcomes, ProposalQueue } from "./proposal-queue.js";
 import { type LocalLevel, Reads, type Serve } from "./reads.js";
 import { Transfers } from "./transfers.js";
@@ -66,26 +67,23 @@ export interface ProposalOptions extends DeadlineOptions {
  * result, a refusal, its deadline or the end of the node. Every call ends exactly once (C2, L2).
  *
  * What arrives within one turn of the event loop goes to the core together. The writes of a busy cluster
- * gather for longer (`isWorthGathering`), for two ticks at most.
+ * gather for longer (`Gathering`), for two ticks at most.
  */
 export class Requests<Result> {
   readonly #setup: RequestsSetup<Result>;
   readonly #intake: Intake;
   readonly #proposals: ProposalQueue<Result>;
+  readonly #gathering: Gathering;
   readonly #reads: Reads;
   readonly #transfers = new Transfers();
   readonly #changes = new MembershipChanges();
   #lastRequestId = 0;
   #flushScheduled = false;
-  /** The queued writes wait for a commit, and not for the end of a turn. */
-  #isGathering = false;
-  #ticksGathered = 0;
   /** Many waited for the last round, so it pays to ask for the next with all reads of the turn. */
   #hasManyReaders = false;
   readonly #flushTurn = (): void => {
     this.#flushScheduled = false;
     if (!this.#mayGather()) return this.flush();
-    this.#isGathering = true;
     this.#setup.joined();
     this.#askForReads();
   };
@@ -99,6 +97,12 @@ export class Requests<Result> {
       ended: (tookMs, count) => latencies.write.observe(tookMs, count),
     };
     this.#proposals = new ProposalQueue({ entriesMax, bytesMax }, timer);
+    this.#gathering = new Gathering({
+      ...setup,
+      queued: () => this.#proposals.openEntries,
+      unanswered: () => this.#proposals.gauge.count,
+      onExpired: () => this.flush(),
+    });
     this.#intake = new Intake(setup, this.#proposals.gauge);
     this.#reads = new Reads({ ...setup, gathered: () => this.#scheduleReads() });
   }
@@ -145,7 +149,7 @@ export class Requests<Result> {
   transfer(target: NodeId): Promise<void> {
     const refusal = this.#setup.notServing();
     if (refusal !== undefined) return Promise.reject(refusal);
-    if (this.#isGathering) this.flush();
+    if (this.#gathering.isOn) this.flush();
     return this.#transfers.start(this.issueId(), target, this.#setup.post);
   }
 
@@ -203,8 +207,7 @@ export class Requests<Result> {
   /** Hands over to the core what has gathered. */
   flush(): void {
     const { post, clock } = this.#setup;
-    this.#isGathering = false;
-    this.#ticksGathered = 0;
+    this.#gathering.end();
     // After a stall of the event loop: what nobody waits for any more is better not proposed.
     this.#proposals.expireQueued(clock.nowMs());
     while (this.#proposals.hasQueued) {
@@ -217,7 +220,7 @@ export class Requests<Result> {
 
   /** The core has made a step, which may have committed what the queued writes wait for. */
   stepped(): void {
-    if (this.#isGathering && !this.#mayGather()) this.#scheduleFlush();
+    if (this.#gathering.isOn && !this.#mayGather()) this.#scheduleFlush();
   }
 
   reply(reply: Reply): void {
@@ -268,8 +271,7 @@ export class Requests<Result> {
 
   /** Ends the calls whose time is over, and the gathering of writes. */
   tick(): void {
-    // The first tick may come at any moment of an ordinary commit.
-    if (this.#isGathering && ++this.#ticksGathered === 2) this.flush();
+    this.#gathering.tick();
     const nowMs = this.#setup.clock.nowMs();
     this.#proposals.expire(nowMs);
     this.#reads.expire(nowMs);
@@ -278,6 +280,7 @@ export class Requests<Result> {
 
   /** Ends every call: `cause` is the failure of the node, `undefined` a close that ran out. */
   failAll(cause: Error | undefined): void {
+    this.#gathering.end();
     this.#transfers.failAll(notServing(cause));
     if (cause !== undefined) {
       const unproposed = stopped("the engine stopped before the call took effect", cause);
@@ -338,12 +341,12 @@ export class Requests<Result> {
   #flushSoon(): void {
     const { options, writing } = this.#setup;
     if (this.#proposals.openEntries >= options.eagerEntries && !writing()) this.flush();
-    else if (!this.#isGathering || !this.#mayGather()) this.#scheduleFlush();
+    else if (!this.#gathering.isOn || !this.#mayGather()) this.#scheduleFlush();
   }
 
   #mayGather(): boolean {
-    const { node, latencies, options } = this.#setup;
-    return this.#proposals.hasFewerThan(options.eagerEntries) && isWorthGathering(node, latencies);
+    const { eagerEntries } = this.#setup.options;
+    return this.#proposals.hasFewerThan(eagerEntries) && this.#gathering.holds();
   }
 
   #askForReads(): void {

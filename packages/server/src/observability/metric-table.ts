@@ -109,6 +109,9 @@ export const METRICS: readonly MetricRow[] = [
   gauge("proposals_pending_bytes", "bytes of these writes", (r) => {
     return r.driver.pendingProposalBytes;
   }),
+  counter("gatherings_expired_total", "batches of writes that waited in full for others", (r) => {
+    return r.driver.gatheringsExpired;
+  }),
   byLabel("reads_total", "reads, by how they were served", "level", {
     eventual: "readsEventual",
     lease: "readsLease",
