@@ -134,13 +134,17 @@ describe("gathered writes whose predecessors are committed", () => {
 
   it("seldom wait after sixteen waits have expired, until callers come in time again", async () => {
     const cluster = await busyCluster(1);
+    const comeInTime = async (): Promise<void> => {
+      await commitEight(cluster);
+      cluster.write(7);
+      await commitAll(cluster);
+    };
+    await comeInTime();
     const waited = [];
     for (let round = 0; round < 80; round++) if (await waitsInVain(cluster)) waited.push(round);
     expect(waited.slice(14)).toEqual([14, 15, 48]);
     expect(await waitsInVain(cluster)).toBe(false);
-    await commitEight(cluster);
-    cluster.write(7);
-    await commitAll(cluster);
+    await comeInTime();
     const after = [];
     for (let round = 0; round < 5; round++) after.push(await waitsInVain(cluster));
     expect(after).toEqual([true, true, true, true, false]);
