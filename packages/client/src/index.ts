@@ -113,7 +113,7 @@ export type { ConnectOptions } from "./connect-options.js";
 export { CONNECT_DEFAULTS, resolveConnectOptions } from "./connect-options.js";
 export type { ConnectionOptions } from "./connection.js";
 export type { HostPort, ParseHostPortOptions } from "./endpoints.js";
-export { endpointsMax, parseEndpoints, parseHostPort } from "./endpoints.js";
+export { endpointsMax, isSocket, parseEndpoints, parseHostPort } from "./endpoints.js";
 export type { EngineClient, PutOptions } from "./engine-client.js";
 export { ClientSession } from "./exactly-once/client-session.js";
 export { endsWhileAnswered } from "./exactly-once/ends-while-answered.js";

@@ -105,6 +105,7 @@ describe("d-engine etcd import", () => {
       listen,
     );
     await expect.poll(() => moving.result().out).toContain("start it with: d-engine start");
+    expect(moving.result().out).toContain(`--listen ${listen}`);
     // What etcd forgets now has been received.
     await write(old, 10, "between");
     await old.ask(KV.method.compact, { revision: 30n });

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { closeSync, createReadStream, fstatSync, openSync, readSync } from "node:fs";
-import { systemClock } from "@d-engine/client";
+import { isSocket, systemClock } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
 import {
   type Copy,
@@ -28,6 +28,8 @@ export interface CopyOptions {
   readonly nodeId?: number | "auto" | undefined;
   readonly initialCluster?: string;
   readonly clusterToken?: string;
+  /** Where the node will be looked for. @defaultValue the address of the new member */
+  readonly to?: readonly string[];
   readonly withoutPasswords: boolean;
   readonly json: boolean;
 }
@@ -153,12 +155,14 @@ function toldOf(
   { nodeId, bootstrap: { members } }: RestoredDirectory["identity"],
 ): readonly string[] {
   const { revision, records, leases, auth, keyBytesMax, valueBytesMax } = state;
-  const { dataDir, initialCluster } = options;
+  const { dataDir, initialCluster, to } = options;
   const limits = [
     ...(keyBytesMax > usualKeyBytes ? [`--key-bytes-max ${keyBytesMax}`] : []),
     ...(valueBytesMax > usualValueBytes ? [`--value-bytes-max ${valueBytesMax}`] : []),
   ];
-  const own = members.find(({ id }) => id === nodeId)?.address;
+  const wanted = initialCluster === undefined && to?.length === 1 ? to[0] : undefined;
+  const isPlacedByTo = wanted !== undefined && !isSocket(wanted);
+  const own = isPlacedByTo ? wanted : members.find(({ id }) => id === nodeId)?.address;
   const place = isClusterPattern(initialCluster)
     ? `--initial-cluster "${initialCluster}"`
     : `--listen ${own}`;

@@ -14,8 +14,6 @@ import { opener, type SourceOptions, sourceOf } from "./source.js";
 
 export interface ImportOptions extends SourceOptions, Omit<CopyOptions, "dataDir"> {
   readonly dataDir?: string;
-  /** @defaultValue the address of the new member */
-  readonly to?: readonly string[];
   readonly toCa?: string;
   readonly once: boolean;
   readonly json: boolean;
