@@ -1,13 +1,11 @@
 import type { Clock, RaftNode, Timer } from "@d-engine/core";
 import type { Latencies } from "./latencies.js";
-import type { Counters } from "./metrics.js";
 import { isWorthGathering } from "./proposal-pace.js";
 
 export interface GatheringSetup {
   readonly node: RaftNode;
   readonly clock: Clock;
   readonly latencies: Latencies;
-  readonly counters: Counters;
   /** How many writes are not proposed yet. */
   readonly queued: () => number;
   /** How many writes are not answered yet, the queued ones included. */
@@ -39,16 +37,22 @@ export class Gathering {
   #awaits: "nothing" | "commit" | "callers" = "nothing";
   #awaitedWrites = 0;
   #ticks = 0;
+  #expired = 0;
   #timer: Timer | undefined;
   #credit: number = credits.max;
   readonly #expire = (): void => {
-    this.#setup.counters.gatheringsExpired += 1;
+    this.#expired += 1;
     this.#endWith(this.#awaits === "callers" ? credits.expired : 0);
     this.#setup.onExpired();
   };
 
   constructor(setup: GatheringSetup) {
     this.#setup = setup;
+  }
+
+  /** How often a wait was used up. */
+  get expired(): number {
+    return this.#expired;
   }
 
   get isOn(): boolean {

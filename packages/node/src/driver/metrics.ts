@@ -10,8 +10,6 @@ export class Counters {
   diskFull = 0;
   /** Commands that the core refused, mostly because this node does not lead. */
   proposalsRefused = 0;
-  /** Times that a busy leader proposed gathered writes because their wait was used up. */
-  gatheringsExpired = 0;
   /** Commands by which the leader ended leases that were due. */
   expiries = 0;
   /** Commands by which it wrote nothing but the time. */
@@ -82,6 +80,8 @@ export type DriverMetrics = Readonly<Counters> & {
   readonly applySlices: number;
   /** How often reads were left for another turn, likewise. */
   readonly readSlices?: number;
+  /** How often a busy leader proposed gathered writes because their wait was used up. */
+  readonly gatheringsExpired?: number;
   readonly pendingProposals: number;
   readonly pendingProposalBytes: number;
   readonly pendingReads: number;

@@ -1,3 +1,4 @@
+import type { NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { put, utf8 } from "./testing/commands.js";
 import { follow, told } from "./testing/outcome.js";
@@ -154,7 +155,7 @@ describe("gathered writes whose predecessors are committed", () => {
     const cluster = await busyCluster(1);
     await commitEight(cluster);
     const { driver } = cluster.node;
-    follow(driver.transferLeadership(cluster.node.status().nodeId === 1 ? 2 : 1));
+    follow(driver.transferLeadership((cluster.node.status().nodeId === 1 ? 2 : 1) as NodeId));
     expect(cluster.logged()).toBe(9);
   });
 });

@@ -122,7 +122,11 @@ export class Requests<Result> {
   metrics(): ProposalOutcomes &
     Pick<
       DriverMetrics,
-      "pendingProposals" | "pendingProposalBytes" | "pendingReads" | "readSlices"
+      | "pendingProposals"
+      | "pendingProposalBytes"
+      | "pendingReads"
+      | "readSlices"
+      | "gatheringsExpired"
     > {
     const { count, bytes } = this.#proposals.gauge;
     return {
@@ -131,6 +135,7 @@ export class Requests<Result> {
       pendingProposalBytes: bytes,
       pendingReads: this.#reads.gauge.count,
       readSlices: this.#reads.slices,
+      gatheringsExpired: this.#gathering.expired,
     };
   }
 

@@ -110,7 +110,7 @@ export const METRICS: readonly MetricRow[] = [
     return r.driver.pendingProposalBytes;
   }),
   counter("gatherings_expired_total", "batches of writes that waited in full for others", (r) => {
-    return r.driver.gatheringsExpired;
+    return r.driver.gatheringsExpired ?? 0;
   }),
   byLabel("reads_total", "reads, by how they were served", "level", {
     eventual: "readsEventual",
