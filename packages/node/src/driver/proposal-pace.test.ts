@@ -7,7 +7,7 @@ import { startCluster } from "./testing/start-kv-node.js";
 /** Three nodes whose disks take 4 ms for a write, and whose messages take `delayMs`, after some writes. */
 async function busyCluster(delayMs: number) {
   const { clock, network, nodes, leader } = await startCluster();
-  const { node } = leader()!;
+  const { node, storage: disk } = leader()!;
   network.disturb = (message) => [{ message, delayMs }];
   for (const { storage } of nodes) storage.automatic = false;
   const sync = (): void => {
@@ -28,7 +28,8 @@ async function busyCluster(delayMs: number) {
   while (!tick.hasCome) await clock.advance(1);
   unsubscribe();
   const before = node.status().lastLogIndex;
-  return { clock, node, sync, write, logged: () => node.status().lastLogIndex - before };
+  const logged = () => node.status().lastLogIndex - before;
+  return { clock, node, disk, sync, write, logged };
 }
 
 describe("writes that come while others are not committed", () => {
@@ -149,6 +150,15 @@ describe("gathered writes whose predecessors are committed", () => {
     const after = [];
     for (let round = 0; round < 5; round++) after.push(await waitsInVain(cluster));
     expect(after).toEqual([true, true, true, true, false]);
+  });
+
+  it("leave no timer behind when the node stops", async () => {
+    const cluster = await busyCluster(1);
+    const { clock, node, disk } = cluster;
+    await commitEight(cluster);
+    disk.fail(new Error("the disk is gone"));
+    await clock.advance(30);
+    expect(node.driver.metrics()).toMatchObject({ pendingProposals: 0, gatheringsExpired: 0 });
   });
 
   it("are proposed before leadership is handed over", async () => {
