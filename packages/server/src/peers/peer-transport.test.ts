@@ -1,3 +1,4 @@
+import { encodeAppendEntriesRequest } from "@d-engine/codec";
 import {
   type AppendEntries,
   type Entry,
@@ -8,9 +9,11 @@ import {
   type Term,
 } from "@d-engine/core";
 import { identityHeaders } from "@d-engine/node";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
+import { RecordedCall } from "../../../node/src/streams/testing/recorded-call.js";
 import { dialer } from "../wire/dial.js";
 import { PeerConnection } from "./peer-connection.js";
+import { peerServices } from "./peer-services.js";
 import { received } from "./testing/received-headers.js";
 import { RecordedChannel } from "./testing/recorded-channel.js";
 import { cluster, deafAddress, End, open, pair } from "./testing/transport-end.js";
@@ -27,6 +30,18 @@ describe("PeerTransport", () => {
     two.transport.send({ to: nodeId(1), message: appendResponse(50) });
     await one.until(() => one.received.length === 1);
     expect(one.received).toEqual([{ from: 2, message: appendResponse(50) }]);
+  });
+
+  it("borrows the memory of appends, and keeps their entries when it is used again", async () => {
+    const [one, two] = await pair();
+    const headers = received(identityHeaders(one.transport.identity));
+    const call = Object.assign(new RecordedCall(), { headers, lend: vi.fn() });
+    const stream = peerServices(two.transport)[0]!.streams!.StreamAppendEntries!(call);
+    expect(call.lend).toHaveBeenCalledOnce();
+    const bytes = Buffer.from(encodeAppendEntriesRequest(append(1)));
+    stream.received(bytes);
+    bytes.fill(0);
+    expect(two.received).toEqual([{ from: 1, message: append(1) }]);
   });
 
   it("connects to all members as soon as one speaks, before it has anything to say", async () => {

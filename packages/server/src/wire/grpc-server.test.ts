@@ -1,11 +1,13 @@
 import { once } from "node:events";
 import { createServer } from "node:net";
 import type { EngineError } from "@d-engine/core";
-import { client, fromBinary } from "@d-engine/proto";
+import type { ServedCall, ServedStream } from "@d-engine/node";
+import { client, fromBinary, replication } from "@d-engine/proto";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { freePort } from "../../test/free-port.js";
 import { MapNode, sharedState } from "../../test/map-node.js";
 import { RawClient } from "../../test/raw-client.js";
+import { RawStream } from "../../test/raw-stream.js";
 import { startTestServer, type TestServer } from "../../test/test-server.js";
 import { startGrpcServer } from "./grpc-server.js";
 
@@ -50,6 +52,56 @@ describe("startGrpcServer", () => {
     const node = new MapNode(1, sharedState([]));
     await using server = await startGrpcServer({ node, listen: "127.0.0.1:0" });
     expect(server.address).toMatch(/^127\.0\.0\.1:[1-9]\d*$/);
+  });
+});
+
+describe("the messages of a stream", () => {
+  /** Sends the messages to a service that `serve` sets up, and waits for the end of the call. */
+  async function send(messages: string[], serve: (call: ServedCall) => ServedStream["received"]) {
+    const StreamAppendEntries = (call: ServedCall) => ({
+      received: serve(call),
+      inputEnded: () => call.end(),
+      closed: () => undefined,
+    });
+    const service = replication.RaftReplicationService;
+    await using server = await startGrpcServer({
+      node: new MapNode(1, sharedState([])),
+      listen: `127.0.0.1:${await freePort()}`,
+      other: () => ({
+        services: [{ service, streams: { StreamAppendEntries } }],
+        http: () => expect.unreachable(),
+      }),
+    });
+    const stream = new RawStream(server.address, `/${service.typeName}/StreamAppendEntries`);
+    for (const message of messages) stream.send(Buffer.from(message));
+    stream.end();
+    await stream.next();
+    stream.cancel();
+  }
+
+  it.each([
+    { name: "share their memory if the service borrows them", isLent: true, memories: 1 },
+    { name: "have their own memory otherwise", isLent: false, memories: 2 },
+  ])("$name", async ({ isLent, memories }) => {
+    const seen = new Set<ArrayBufferLike>();
+    await send(["a".repeat(10_000), "b".repeat(10_000)], (call) => {
+      if (isLent) call.lend?.();
+      return (message) => void seen.add(message.buffer);
+    });
+    expect(seen.size).toBe(memories);
+  });
+
+  it("stay as they were sent while a service that borrows them is paused", async () => {
+    const seen: string[] = [];
+    await send(["a", "b", "c"], (call) => {
+      call.lend?.();
+      return (message) => {
+        seen.push(Buffer.from(message).toString());
+        call.setPaused(true);
+        setImmediate(() => call.setPaused(false));
+      };
+    });
+    expect(seen).toEqual(["a", "b", "c"]);
   });
 });
 
