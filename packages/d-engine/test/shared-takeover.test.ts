@@ -3,10 +3,13 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { RemoteClient } from "@d-engine/client";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { smallDisk } from "../../server/test/small-disk.js";
 import { formatCheckedJson } from "../../storage/src/directory/checked-json.js";
-import { SharedEngine } from "../src/index.js";
+import { EmbeddedEngine, SharedEngine } from "../src/index.js";
+import { placePorts } from "../src/shared/place-ports.js";
+import { SharedPlace } from "../src/shared/shared-place.js";
 import { ended, SharedProcesses } from "./shared-processes.js";
 
 function newDirectory(): string {
@@ -60,6 +63,28 @@ describe("the next host of a shared directory", () => {
     for (const counter of counters) expect(await ended(counter, "SIGTERM")).toBe(0);
     expect(Number(await client.getString("count"))).toBe(processes.added);
     expect(processes.errors).toEqual([]);
+  });
+
+  it("holds its own calls back while it starts, and sends them when it serves", async () => {
+    const dataDir = newDirectory();
+    const steps: string[] = [];
+    await using first = await EmbeddedEngine.start(dataDir);
+    const startEngine: typeof placePorts.startEngine = (...given) => {
+      steps.push("start");
+      return placePorts.startEngine(...given);
+    };
+    const place = await SharedPlace.open({ dataDir }, { ...placePorts, startEngine });
+    onTestFinished(() => place.close());
+    await place.client().put("key", "value");
+    steps.length = 0;
+    for (const name of ["expectRetry", "retryNow"] as const) {
+      const spy = vi.spyOn(RemoteClient.prototype, name).mockImplementation(() => steps.push(name));
+      onTestFinished(() => spy.mockRestore());
+    }
+
+    await first.close();
+    await expect.poll(() => place.hosted).toBeDefined();
+    expect(steps.slice(-3)).toEqual(["expectRetry", "start", "retryNow"]);
   });
 
   it("may be killed while it replays a long log, and calls wait for the one after it", async () => {
