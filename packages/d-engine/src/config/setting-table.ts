@@ -78,7 +78,8 @@ export const SECTIONS = {
     proposalBytesMax: "maximum bytes handed to the log together; a single larger write goes alone",
     eagerEntries:
       "number of gathered writes that an idle log takes at once, instead of at the end of the " +
-      "event loop's turn; on a busy leader, fewer may wait until earlier writes are committed",
+      "event loop's turn; a busy leader holds a smaller number back until earlier writes are " +
+      "committed, and then for up to one commit time more",
     applySliceMs: "longest time that applying entries may block the event loop",
   },
   "raft.backpressure": {

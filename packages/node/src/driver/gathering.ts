@@ -14,11 +14,11 @@ export interface GatheringSetup {
   readonly onExpired: () => void;
 }
 
-/** Of the callers who waited before a commit, the next proposal waits for this share. */
+/** The next proposal waits for this share of the callers who were waiting before the commit. */
 const awaitedShare = 7 / 8;
 /**
- * Waits for callers go on while there is credit, which lasts if one in four is answered in time. Without credit, one
- * is tried now and then.
+ * The leader waits for callers as long as it has credit. The credit lasts if the callers return in time in one of four
+ * waits. Without credit, the leader tries a wait once in 32 proposals.
  */
 const credits = { max: 16, callersCame: 3, expired: -1, notWaited: 1 / 32, needed: 1 } as const;
 /** The first tick may come at any moment of an ordinary commit. */
@@ -30,7 +30,7 @@ const ticksMax = 2;
  * the next proposal. So it waits for them, too, but only for as long as a commit takes, which is what they would
  * lose otherwise.
  *
- * Calls that come at their own pace, whatever is answered, would make every such wait expire. That ends the waits.
+ * If calls arrive at a fixed rate instead of after each answer, every such wait expires and the leader stops waiting.
  */
 export class Gathering {
   readonly #setup: GatheringSetup;

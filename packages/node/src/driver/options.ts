@@ -15,8 +15,8 @@ export interface DriverOptions {
   /** Most bytes in one proposal to the core; a single larger command still goes alone. */
   readonly proposalBytesMax: number;
   /**
-   * So many commands are proposed at once when the log is idle, before the turn ends. Fewer may wait for the
-   * commit before them on a busy leader.
+   * So many commands are proposed at once when the log is idle, before the turn ends. A busy leader holds a
+   * smaller number back until earlier commands are committed, and then for up to one commit time more.
    */
   readonly eagerEntries: number;
   /** Most reads that wait at once; more are refused `RATE_LIMITED`. */
