@@ -244,6 +244,14 @@ export class Driver<Result> {
     return places.shown(membership.applied.current);
   }
 
+  /** Whether the applied configuration has no other member. Every embedded call asks, so no address is looked up. */
+  get isOnlyMember(): boolean {
+    const { logId, members } = this.#parts.membership.applied.current;
+    const { nodeId, joinedAt } = this.identity;
+    // Before its admission it may know only of a predecessor under its id, who was alone.
+    return logId.index >= joinedAt && members.length === 1 && members[0]?.id === nodeId;
+  }
+
   /** The members in effect, committed or not, where the log has them. */
   get recordedMembers(): readonly Member[] {
     const { places, node } = this.#parts;

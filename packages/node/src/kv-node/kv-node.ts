@@ -145,11 +145,7 @@ export class KvNode implements LocalNode {
 
   /** Whether the cluster has no other member to ask. */
   get isOnlyMember(): boolean {
-    const { configuration, identity } = this.driver;
-    // Before its admission it may know only of a predecessor under its id, who was alone.
-    if (configuration.logId.index < identity.joinedAt) return false;
-    const { members } = configuration;
-    return members.length === 1 && members[0]?.id === identity.nodeId;
+    return this.driver.isOnlyMember;
   }
 
   leaderHint(): LeaderHint | undefined {
