@@ -19,7 +19,7 @@ import {
   type WatchMembershipOptions,
   type WatchOptions,
 } from "@d-engine/client";
-import { type KvQuery, type KvQueryResult, Slab } from "@d-engine/codec";
+import { type KvQuery, type KvQueryResult, keyToString, Slab } from "@d-engine/codec";
 import { type Clock, EngineError, type NodeId } from "@d-engine/core";
 import type { KvStateMachine, WriteOutcome } from "@d-engine/kv";
 import type { KvNode } from "../kv-node/kv-node.js";
@@ -96,13 +96,8 @@ export class EmbeddedClient extends EncodingClient {
   override get(key: Bytes, options?: ReadOptions): Promise<Uint8Array | undefined> {
     return this.#read(options, () => {
       CLIENT_CALLS.get(options);
-      if (this.#isOneByteKey(key)) return (store) => this.#copy(store.getByString(key));
-      const bytes = keyArgument.of(key, "key");
-      this.#node.checkKey(bytes);
-      const level = options?.consistency ?? this.#node.driver.options.defaultConsistency;
-      // An eventual read is served before this call returns; others may need the key later.
-      const kept = level === "eventual" ? bytes : this.#copies.copy(bytes);
-      return (store) => this.#copy(store.get(kept));
+      const stored = this.#storedKey(key);
+      return (store) => this.#copy(store.getByString(stored));
     });
   }
 
@@ -228,11 +223,15 @@ export class EmbeddedClient extends EncodingClient {
   }
 
   #valueOf(key: Bytes): Uint8Array | undefined {
-    const { store } = this.#node;
-    if (this.#isOneByteKey(key)) return this.#copy(store.getByString(key));
+    return this.#copy(this.#node.store.getByString(this.#storedKey(key)));
+  }
+
+  /** The string that the store has `key` under. It stays the same if the caller changes its bytes. */
+  #storedKey(key: Bytes): string {
+    if (this.#isOneByteKey(key)) return key;
     const bytes = keyArgument.of(key, "key");
     this.#node.checkKey(bytes);
-    return this.#copy(store.get(bytes));
+    return keyToString(bytes);
   }
 
   #ownKey(key: Bytes): Uint8Array {
