@@ -9,12 +9,24 @@ import {
 } from "../client-types.js";
 import { WATCH_CHECKS, type WatchOptions } from "../watch/watch-types.js";
 
+const checkGet = declareOptions<ReadOptions>("get", READ_CHECKS);
+
+/** Whether the options name a known level and nothing else. The full check would add a tenth to a read from memory. */
+function isLevelAlone(options: ReadOptions | undefined): boolean {
+  const level = options?.consistency;
+  if (level !== "linearizable" && level !== "lease" && level !== "eventual") return false;
+  for (const field in options) if (field !== "consistency") return false;
+  return true;
+}
+
 /**
  * What those calls take that each client carries out in its own way.
  * @internal
  */
 export const CLIENT_CALLS = {
-  get: declareOptions<ReadOptions>("get", READ_CHECKS),
+  get: (options: ReadOptions | undefined): void => {
+    if (!isLevelAlone(options)) checkGet(options);
+  },
   keys: declareCall("getMulti", { keys: isArray }),
   getMulti: declareOptions<ReadOptions>("getMulti", READ_CHECKS),
   scanPrefix: declareOptions<ReadOptions>("scanPrefix", READ_CHECKS),
