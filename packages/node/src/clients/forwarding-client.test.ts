@@ -1,6 +1,7 @@
 import type { EncodingClient, ReadOptions } from "@d-engine/client";
 import { EngineError, isEngineError } from "@d-engine/core";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { MemberPlaces } from "../driver/member-places.js";
 import { follow } from "../driver/testing/outcome.js";
 import { type Cluster, type RunningKvNode, startCluster } from "../driver/testing/start-kv-node.js";
 import { EmbeddedClient } from "./embedded-client.js";
@@ -43,6 +44,16 @@ async function start() {
 }
 
 describe("ForwardingClient", () => {
+  it("looks up no addresses for calls that its own node serves", async () => {
+    const { cluster, leader } = await start();
+    const { client } = clientOf(cluster, leader, leader);
+    const shown = vi.spyOn(MemberPlaces.prototype, "shown");
+    onTestFinished(() => shown.mockRestore());
+    const calls = Promise.all([client.put("key", "value"), client.get("key")]);
+    expect(shown).not.toHaveBeenCalled();
+    await settled(cluster, calls);
+  });
+
   it("does every operation on a follower, over one connection", async () => {
     const { cluster, client, connections } = await start();
     const done = <T>(promise: Promise<T>) => settled(cluster, promise);

@@ -167,6 +167,11 @@ describe("Driver and the members", () => {
   });
 });
 
+it("does not count as alone by a configuration from before its own admission", async () => {
+  expect((await startKvNode()).node.isOnlyMember).toBe(true);
+  expect((await startKvNode({ joinedAt: 3 })).node.isOnlyMember).toBe(false);
+});
+
 describe("Driver.changeMembership", () => {
   it("resolves with the applied configuration, also while the disk has no room (R10)", async () => {
     const { clock, node, storage, store } = await startLeader();
