@@ -151,6 +151,15 @@ const fewCallers: readonly Target[] = [
     bound: { atLeast: 1.5 },
   },
   {
+    id: "caller-read-embedded",
+    row: "the same inside the leader's process",
+    ...oneCaller,
+    what: oneRead,
+    subject: "embedded",
+    // Three times the 1,900 reads a second of version 0.1.0, which was measured beside 1,541 of etcd.
+    bound: { atLeast: 3.7 },
+  },
+  {
     id: "events",
     row: "events to 1000 watchers of a key, to etcd",
     ...oneCaller,
