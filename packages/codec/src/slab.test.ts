@@ -3,6 +3,13 @@ import { describe, expect, it } from "vitest";
 import { Slab } from "./slab.js";
 
 describe("Slab", () => {
+  it("goes on after the memory of a piece was transferred, as to a worker", () => {
+    const slab = new Slab();
+    const piece = slab.copy(Uint8Array.of(1));
+    structuredClone(piece, { transfer: [piece.buffer as ArrayBuffer] });
+    expect(slab.copy(Uint8Array.of(2))).toEqual(Uint8Array.of(2));
+  });
+
   it("hands out zeroed pieces that never overlap", () => {
     fc.assert(
       fc.property(fc.array(fc.nat({ max: 100 }), { maxLength: 60 }), (sizes) => {

@@ -20,7 +20,8 @@ export class Slab {
   take(count: number): Uint8Array {
     const from = this.position;
     const to = from + count;
-    if (to > this.chunkBytes) return this.takeElsewhere(count);
+    // A chunk that the owner of a piece has transferred to another thread has no length.
+    if (to > this.chunk.byteLength) return this.takeElsewhere(count);
     if (count * 4 >= this.chunkBytes) return new Uint8Array(count);
     this.position = to;
     // A quarter faster than `subarray`.
