@@ -19,6 +19,13 @@ export interface ReadyCluster {
   readonly leader: KnownNode;
 }
 
+/** Why an endpoint cannot be used yet. */
+interface Hindrance {
+  readonly reason: string;
+  /** A question was not answered in time. */
+  readonly isTimeout?: boolean;
+}
+
 /** No answer to a question about the cluster takes longer, whatever the caller's deadline. */
 const metadataTimeoutMs = 3_000;
 /** Pause before the same endpoint is asked again. */
@@ -57,18 +64,26 @@ export async function discoverCluster(
   }
 }
 
-/** Rejects with the last reason against this endpoint when the deadline has passed. */
+/**
+ * Rejects with the last reason against this endpoint when the deadline has passed. A timeout does not replace the
+ * reason before it, because the last question may have had only a millisecond.
+ */
 async function askUntilReady(
   endpoint: string,
   deadline: number,
   signal: AbortSignal,
   options: DiscoveryOptions,
 ): Promise<ReadyCluster> {
+  let earlier = "";
   for (;;) {
     const answer = await askOnce(endpoint, deadline, signal, options);
-    if (typeof answer !== "string") return answer;
+    if (!("reason" in answer)) return answer;
+    const { reason, isTimeout } = answer;
     const pauseMs = askAgainMs * (0.75 + options.random.next() / 2);
-    if (options.clock.nowMs() + pauseMs >= deadline) throw new Error(answer);
+    if (options.clock.nowMs() + pauseMs >= deadline) {
+      throw new Error(isTimeout && earlier !== "" ? `${earlier}, and then ${reason}` : reason);
+    }
+    if (!isTimeout) earlier = reason;
     await pause(options.clock, pauseMs, signal);
   }
 }
@@ -79,17 +94,22 @@ async function askOnce(
   deadline: number,
   signal: AbortSignal,
   options: DiscoveryOptions,
-): Promise<ReadyCluster | string> {
+): Promise<ReadyCluster | Hindrance> {
   const view = await viewOf(endpoint, deadline, signal, options);
-  if (typeof view === "string") return view;
+  if ("reason" in view) return view;
   const leader = leaderOf(view);
-  if (leader === undefined)
-    return `${endpoint}: answers, but does not know a leader that can serve`;
+  if (leader === undefined) {
+    return { reason: `${endpoint}: answers, but does not know a leader that can serve` };
+  }
   if (leader.address === endpoint) return { view, leader };
   const leaderView = await viewOf(leader.address, deadline, signal, options);
-  if (typeof leaderView === "string") return `${endpoint}: names a leader, but ${leaderView}`;
+  if ("reason" in leaderView) {
+    return { ...leaderView, reason: `${endpoint}: names a leader, but ${leaderView.reason}` };
+  }
   if (leaderOf(leaderView)?.id === leader.id) return { view: leaderView, leader };
-  return `${endpoint}: names node ${leader.id} as the leader, but that node says it is not`;
+  return {
+    reason: `${endpoint}: names node ${leader.id} as the leader, but that node says it is not`,
+  };
 }
 
 async function viewOf(
@@ -97,13 +117,14 @@ async function viewOf(
   deadline: number,
   signal: AbortSignal,
   { transport, clock }: DiscoveryOptions,
-): Promise<ClusterView | string> {
+): Promise<ClusterView | Hindrance> {
   const timeoutMs = Math.max(1, Math.min(metadataTimeoutMs, deadline - clock.nowMs()));
   const answer = await abortable(
     transport.call<"metadata">(address, { kind: "metadata" }, { timeoutMs, signal }),
     signal,
   );
-  return answer.kind === "failed" ? answer.failure.message : answer.result;
+  if (answer.kind === "answered") return answer.result;
+  return { reason: answer.failure.message, isTimeout: answer.failure.kind === "deadline" };
 }
 
 /** The leader, when the view names one that is a member with an address. */
