@@ -83,7 +83,7 @@ describe("the next host of a shared directory", () => {
     }
 
     await first.close();
-    await expect.poll(() => place.hosted).toBeDefined();
+    await expect.poll(() => place.host.current?.isSelf).toBe(true);
     expect(steps.slice(-3)).toEqual(["expectRetry", "start", "retryNow"]);
   });
 
