@@ -2,6 +2,7 @@
  * Gives all packages one version, and publishes them. docs/releasing.md has the steps around it.
  *
  *   node tools/release.mjs VERSION                writes it into manifests, lock, image and changelog
+ *   node tools/release.mjs --next VERSION         starts work on the version after a release
  *   node tools/release.mjs --publish [--dry-run]  publishes what is checked out and built
  */
 import { execFileSync } from "node:child_process";
@@ -35,10 +36,22 @@ function run(command, args) {
 
 /** @param {string} version */
 function prepare(version) {
-  const before = JSON.parse(read("packages/core/package.json")).version;
   const today = new Date().toISOString().slice(0, 10);
   edit("CHANGELOG.md", (text) => text.replace(/^## Unreleased.*$/m, `## ${version} (${today})`));
+  setVersion(version);
+}
+
+/** @param {string} version */
+function startNext(version) {
+  edit("CHANGELOG.md", (text) => text.replace(/^## /m, `## Unreleased (${version})\n\n## `));
+  setVersion(version);
+}
+
+/** @param {string} version */
+function setVersion(version) {
+  const before = JSON.parse(read("packages/core/package.json")).version;
   if (before === version) return;
+  edit("packages/server/src/version.ts", (text) => text.replace(`"${before}"`, `"${version}"`));
   for (const path of ["package.json", ...manifests]) {
     edit(path, (text) => {
       const manifest = { ...JSON.parse(text), version };
@@ -84,10 +97,12 @@ function publish(dryRun) {
   run("npm", ["publish", "--access", "public", ...how, ...selected]);
 }
 
-const [what, option] = process.argv.slice(2);
+const [what = "", option = ""] = process.argv.slice(2);
+const versionPattern = /^\d+\.\d+\.\d+(-[\w.]+)?$/;
 if (what === "--publish") publish(option === "--dry-run");
-else if (/^\d+\.\d+\.\d+(-[\w.]+)?$/.test(what ?? "")) prepare(String(what));
+else if (what === "--next" && versionPattern.test(option)) startNext(option);
+else if (versionPattern.test(what)) prepare(what);
 else {
-  process.stderr.write("usage: npm run release -- VERSION | --publish [--dry-run]\n");
+  process.stderr.write("usage: npm run release -- VERSION | --next VERSION | --publish [--dry-run]\n");
   process.exitCode = 2;
 }

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { VERSION } from "../../server/src/version.js";
 import { runCli } from "../src/cli/run-cli.js";
 import { capture } from "./captured-io.js";
 import { threeEngines } from "./three-engines.js";
@@ -47,7 +48,7 @@ it("status --watch survives the leader, and shows nothing of a node that is gone
       ...{
         commitIndex: expect.any(Number),
         keys: 0,
-        version: "0.1.0",
+        version: VERSION,
         uptimeMs: expect.any(Number),
       },
     });
