@@ -1,2 +1,2 @@
 /** Of all packages; a test compares it with their manifests. */
-export const VERSION = "0.2.0";
+export const VERSION = "0.3.0";
