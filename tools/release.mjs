@@ -103,6 +103,8 @@ if (what === "--publish") publish(option === "--dry-run");
 else if (what === "--next" && versionPattern.test(option)) startNext(option);
 else if (versionPattern.test(what)) prepare(what);
 else {
-  process.stderr.write("usage: npm run release -- VERSION | --next VERSION | --publish [--dry-run]\n");
+  process.stderr.write(
+    "usage: npm run release -- VERSION | --next VERSION | --publish [--dry-run]\n",
+  );
   process.exitCode = 2;
 }
