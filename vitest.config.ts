@@ -12,7 +12,7 @@ const exclude = ["**/node_modules/**", "**/dist/**", ".tmp/**", ".chaos/**"];
 const oneByOne = {
   /** Data, programs and output of released versions on nodes of today, and one cluster of processes. */
   walk: [
-    "tools/compatibility/{stored-data,programs}/**/*.test.ts",
+    "tools/compatibility/{stored-data,programs}/!(later-releases).test.ts",
     "tools/compatibility/surface/nodes.test.ts",
     "examples/three-nodes.test.ts",
   ],
@@ -30,6 +30,8 @@ const oneByOne = {
   docs: [
     "tools/{interop,packages}/**/*.test.ts",
     "tools/readme.test.ts",
+    "tools/compatibility/programs/later-releases.test.ts",
+    "tools/compatibility/surface/single-node.test.ts",
     "examples/!(three-nodes).test.ts",
     "examples/*/**/*.test.ts",
   ],
@@ -37,6 +39,7 @@ const oneByOne = {
   faults: [
     "tools/{fuzz/hostile,chaos/directories,chaos/disks,chaos/pods,chaos/scenarios,chaos/versions}/**/*.test.ts",
     "tools/{chaos,chaos/failover,chaos/soak,crash-test}/{chaos,failover,soak,crash-test}.test.ts",
+    "tools/compatibility/stored-data/later-releases.test.ts",
     "bench/bench.test.ts",
     "packages/kv/src/room/store-memory.test.ts",
   ],

@@ -3,7 +3,7 @@
  * result was corrected, say. Programs themselves are never changed: what users wrote keeps working.
  */
 export interface Correction {
-  /** Below `released`, as in `v0.1.0/docs/recipes.md`. */
+  /** Below `released`, as in `0.1.0/docs/recipes.md`. */
   readonly file: string;
   /** Stands once in that file: in a `text` block of a page, or in a test of the examples. */
   readonly was: string;
@@ -15,7 +15,7 @@ export interface Correction {
 /** Everything that programs of a release are told differently today. */
 export const corrections: readonly Correction[] = [
   {
-    file: "d4c5d88/docs/consistency.md",
+    file: "0.1.0/docs/consistency.md",
     was: "lease fails: CLUSTER_UNAVAILABLE\nlinearizable fails: CLUSTER_UNAVAILABLE",
     now: "lease fails: CONNECTION_TIMEOUT\nlinearizable fails: CONNECTION_TIMEOUT",
     why:

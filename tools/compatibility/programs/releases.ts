@@ -1,7 +1,8 @@
 import { listPaths, readText } from "../../tidy/checkout.js";
+import { VERSIONS } from "../releases.mjs";
 import { type Correction, correct } from "./corrections.js";
 
-/** What `freeze-main.mjs` has kept of one release. */
+/** What `freeze-programs.ts` has kept of one release. */
 export interface Release {
   readonly name: string;
   /** Path in the repository to text, at the time of the release. */
@@ -10,7 +11,7 @@ export interface Release {
 
 const folder = "tools/compatibility/programs/released";
 
-/** All that is kept, with the texts that are expected today. */
+/** The records of all releases, oldest first, with the texts that are expected today. */
 export function readReleases(corrections: readonly Correction[]): Release[] {
   const releases = new Map<string, Map<string, string>>();
   for (const path of listPaths(folder)) {
@@ -19,5 +20,5 @@ export function readReleases(corrections: readonly Correction[]): Release[] {
     const files = releases.get(name) ?? new Map<string, string>();
     releases.set(name, files.set(rest.join("/"), correct(file, readText(path), corrections)));
   }
-  return [...releases].map(([name, files]) => ({ name, files }));
+  return VERSIONS.map((name) => ({ name, files: releases.get(name) ?? new Map() }));
 }

@@ -1,6 +1,6 @@
 import { execFile } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import type { Release } from "./releases.js";
 
 const root = join(import.meta.dirname, "..", "..", "..");
@@ -13,24 +13,72 @@ const settings = `export default {
 };
 `;
 
+/**
+ * `examples/next` has no test of its own: the one in `tools/packages` installs Next.js, which takes
+ * minutes. This one calls the two functions that Next.js would call.
+ */
+const nextTest = `import { join } from "node:path";
+import { expect, it } from "vitest";
+import { POST } from "./app/visits/route.js";
+import { register } from "./instrumentation.js";
+
+it("examples/next counts visits", async () => {
+  process.env.NEXT_RUNTIME = "nodejs";
+  process.env.DATA_DIR = join(import.meta.dirname, "data");
+  await register();
+  expect(await (await POST()).json()).toEqual({ visits: 1 });
+  expect(await (await POST()).json()).toEqual({ visits: 2 });
+});
+`;
+
+/** `examples/web-app` stores this field in its sessions; in the checkout a test of the adapters declares it. */
+const sessionTypes = `import "express-session";
+
+declare module "express-session" {
+  interface SessionData {
+    views: number;
+  }
+}
+`;
+
 /** What the tests of a release's examples need around them, by path. */
-export function exampleFiles({ files }: Release): Map<string, string> {
-  const kept = [...files].filter(([path]) => !path.endsWith(".md"));
-  return new Map([...kept, ["vitest.config.mjs", settings]]);
+function exampleFiles({ files }: Release): Map<string, string> {
+  const found = new Map([...files].filter(([path]) => !path.endsWith(".md")));
+  if (found.has("examples/next/package.json")) found.set("examples/next/next.test.ts", nextTest);
+  if (found.has("examples/web-app/app.mjs")) found.set("session-data.d.ts", sessionTypes);
+  return found.set("vitest.config.mjs", settings);
+}
+
+/** The same without examples that have their own tsconfig.json, which their tests compile. */
+export function typeCheckedFiles(release: Release): [string, string][] {
+  const isOwnProject = (path: string): boolean =>
+    release.files.has(`${path.split("/", 2).join("/")}/tsconfig.json`);
+  return [...exampleFiles(release)].filter(([path]) => !isOwnProject(path));
+}
+
+/** Lays out a release's examples in `folder`, with the compiler where their tests look for it. */
+export function writeExamples(release: Release, folder: string): void {
+  for (const [path, text] of exampleFiles(release)) {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), text);
+  }
+  const compiler = join("node_modules", "typescript");
+  mkdirSync(join(folder, "node_modules"));
+  symlinkSync(join(root, compiler), join(folder, compiler), "junction");
 }
 
 /**
  * Lets the tests of a release say whether one of its examples still does what they expect.
  *
- * @param folder holds `exampleFiles`
+ * @param folder prepared by `writeExamples`
  * @returns what failed, and how; nothing if all is well
  */
 export async function runExample(
-  { files }: Release,
+  release: Release,
   name: string,
   folder: string,
 ): Promise<string[]> {
-  const tests = [...files].filter(([path]) => path.endsWith(".test.ts"));
+  const tests = [...exampleFiles(release)].filter(([path]) => path.endsWith(".test.ts"));
   const own = tests.filter(([path]) => path.startsWith(`examples/${name}/`));
   // Those that lie beside the folders have titles that begin with its name, in quotes if it was filled in.
   const shared = tests.filter(

@@ -76,6 +76,7 @@ async function writeLeases(engine: EmbeddedEngine, id: number): Promise<void> {
   await client.put(`lease/${id}/c`, "freed", { lease: id });
   await client.put(`lease/${id}/c`, "freed");
   await client.put(`lease/${id}/own time`, "long", { ttlMs: longMs });
+  await client.put(`lease/${id}/b`, "still bound", { keepLease: true });
   const revoked = await client.grantLease(longMs, { id: id + 1, keepAlive: false });
   await client.put(`lease/${id}/revoked`, "gone", { lease: revoked });
   await revoked.revoke();

@@ -1,16 +1,19 @@
-import type { EmbeddedEngine } from "d-engine";
+import type { EngineClient } from "d-engine";
 import { loadReleased } from "./released.js";
 import { SMALL } from "./stored-nodes.js";
 
 /**
  * A process that writes until it is killed, and tells its parent of each write that was acknowledged.
- * Arguments: a checkout of the release, the data directory.
+ * Arguments: a checkout of the release, the data directory, and `embedded`, `host` or `guest`.
  */
 const callers = 8;
 const keysEach = 4;
+/** Far longer than any test: only the death of its holder can free the lock. */
+const lockTtlMs = 24 * 3_600_000;
 
-async function writeForEver(engine: EmbeddedEngine, caller: number): Promise<void> {
-  const client = engine.client();
+const [checkout = "", dataDir = "", role = ""] = process.argv.slice(2);
+
+async function writeForEver(client: EngineClient, caller: number): Promise<void> {
   for (let count = 0; ; count += 1) {
     const [key, value] = [`load/${caller}/${count % keysEach}`, `${count}`];
     const { revision } = await client.put(key, value);
@@ -18,7 +21,13 @@ async function writeForEver(engine: EmbeddedEngine, caller: number): Promise<voi
   }
 }
 
-const [checkout = "", dataDir = ""] = process.argv.slice(2);
-const { engine } = await loadReleased(checkout);
-const node = await engine.EmbeddedEngine.start({ ...SMALL, dataDir });
-await Promise.all(Array.from({ length: callers }, (_, caller) => writeForEver(node, caller)));
+const { engine, coordination } = await loadReleased(checkout);
+const Engine = role === "embedded" ? engine.EmbeddedEngine : engine.SharedEngine;
+const client = (await Engine.start({ ...SMALL, dataDir })).client();
+if (role === "host") {
+  // Only serves its guest. Listening keeps the process alive.
+  process.on("message", () => undefined).send?.("hosting");
+} else {
+  if (role === "guest") await coordination.acquireLock(client, "job", { ttlMs: lockTtlMs });
+  await Promise.all(Array.from({ length: callers }, (_, caller) => writeForEver(client, caller)));
+}

@@ -1,31 +1,63 @@
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { once } from "node:events";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
 import { dirname, join, relative, sep } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
+
+/** Long ago, so that no file looks like the heartbeat of a running process. */
+const modified = new Date("2020-01-01");
 
 /**
  * A directory as one compressed file: a JSON object of relative paths, with `/` on every system, and
  * the content of each file in base64. `gunzip -c FILE` shows it. Segments of a log are mostly zeros,
- * of which next to nothing is left. Whatever is no regular file is left out: of a data directory
- * that is the socket by which a living node holds it.
+ * of which next to nothing is left. A socket that a killed process left behind is stored as `null`.
  */
 export function packDirectory(directory: string): Uint8Array {
   const files = readdirSync(directory, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .map((entry) => join(entry.parentPath ?? entry.path, entry.name))
-    .sort()
-    .map((path) => [
-      relative(directory, path).split(sep).join("/"),
-      readFileSync(path).toString("base64"),
-    ]);
+    .filter((entry) => entry.isFile() || entry.isSocket())
+    .map((entry) => {
+      const path = join(entry.parentPath ?? entry.path, entry.name);
+      const content = entry.isFile() ? readFileSync(path).toString("base64") : null;
+      return [relative(directory, path).split(sep).join("/"), content] as const;
+    })
+    .sort(([a], [b]) => (a < b ? -1 : 1));
   return gzipSync(JSON.stringify(Object.fromEntries(files)), { level: 9 });
 }
 
 /** Makes `directory` as it was packed. */
-export function unpackDirectory(packed: Uint8Array, directory: string): void {
-  const files = JSON.parse(gunzipSync(packed).toString()) as Readonly<Record<string, string>>;
+export async function unpackDirectory(packed: Uint8Array, directory: string): Promise<void> {
+  const files = JSON.parse(gunzipSync(packed).toString()) as Readonly<
+    Record<string, string | null>
+  >;
   for (const [path, content] of Object.entries(files)) {
     const target = join(directory, path);
     mkdirSync(dirname(target), { recursive: true });
-    writeFileSync(target, Buffer.from(content, "base64"));
+    if (content !== null) writeFileSync(target, Buffer.from(content, "base64"));
+    else if (process.platform !== "win32") await makeDeadSocket(target);
+    else continue;
+    utimesSync(target, modified, modified);
+  }
+}
+
+/** Closing a server unlinks the path that it was bound to, so the socket is moved away first. */
+async function makeDeadSocket(target: string): Promise<void> {
+  const folder = mkdtempSync(join(tmpdir(), "socket-"));
+  const server = createServer().listen(join(folder, "s"));
+  try {
+    await once(server, "listening");
+    renameSync(join(folder, "s"), target);
+  } finally {
+    await new Promise((resolve) => server.close(resolve));
+    rmSync(folder, { recursive: true });
   }
 }

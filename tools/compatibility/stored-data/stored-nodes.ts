@@ -7,9 +7,12 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
+import { setTimeout as pause } from "node:timers/promises";
 import { crc32 } from "node:zlib";
+import { SnapshotDecoder } from "@d-engine/codec";
 import { SNAPSHOT_NAMESPACE } from "@d-engine/core";
-import type { EmbeddedEngine, EngineConfig } from "d-engine";
+import { readSystemRecord } from "@d-engine/node";
+import type { EmbeddedEngine, EngineClient, EngineConfig } from "d-engine";
 import { unpackDirectory } from "./packed-directory.js";
 import type { StoreContent } from "./store-content.js";
 
@@ -24,6 +27,23 @@ export interface Expectation {
   readonly logins: readonly Login[];
   /** Of a node that was killed: the writes that it had acknowledged, as events. */
   readonly acknowledged: readonly string[];
+  /** How the nodes must be opened, if not in the usual way. */
+  readonly opening?: Opening;
+  /** The feature level that the cluster has recorded. Not in the fixtures of 0.1.0. */
+  readonly featureLevel?: number;
+  /** As `readAddresses` had them, for a node that is opened without a port. */
+  readonly addresses?: readonly string[];
+  /** As `readEtcdContent` had it, for nodes with the etcd API. */
+  readonly etcd?: object;
+}
+
+export interface Opening {
+  /** With the etcd API. */
+  readonly etcd?: boolean;
+  /** Without a port, as a new address would replace the recorded one. */
+  readonly offline?: boolean;
+  /** Killed processes still hold locks, which the next host releases. */
+  readonly hasDeadHolders?: boolean;
 }
 
 export interface RepeatableWrite {
@@ -62,13 +82,15 @@ export async function unpackNodes(
   packages: Packages,
   packed: readonly Uint8Array[],
   { folder, addresses }: { readonly folder: string; readonly addresses: readonly string[] },
+  { etcd = false, offline = false }: Opening = {},
 ): Promise<readonly EngineConfig[]> {
-  const nodes = packed.map((bytes, at) => {
+  const nodes: EngineConfig[] = [];
+  for (const [at, bytes] of packed.entries()) {
     const dataDir = join(folder, `${at + 1}`);
-    unpackDirectory(bytes, dataDir);
+    await unpackDirectory(bytes, dataDir);
     if (packed.length > 1) moveMembers(dataDir, addresses);
-    return { ...SMALL, dataDir, listen: addresses[at] };
-  });
+    nodes.push({ ...SMALL, dataDir, etcd, listen: offline ? undefined : addresses[at] });
+  }
   const [first] = nodes;
   const file = first && join(first.dataDir, BACKUP_NAME);
   if (file === undefined || !existsSync(file)) return nodes;
@@ -88,6 +110,35 @@ export async function startNodes(
 /** Resolves when they serve. */
 export async function nodesReady(engines: readonly EmbeddedEngine[]): Promise<void> {
   await Promise.all(engines.map((engine) => engine.waitReady({ timeoutMs: 20_000 })));
+}
+
+/** Resolves when no key has a lease; rejects if that takes longer than any cleanup should. */
+export async function locksReleased(client: EngineClient): Promise<void> {
+  const deadline = performance.now() + releasedWithinMs;
+  while ((await client.range({ prefix: "" })).entries.some(({ lease }) => lease !== 0)) {
+    if (performance.now() > deadline) throw new Error("the lock of a killed process is still held");
+    await pause(pollMs);
+  }
+}
+
+const releasedWithinMs = 20_000;
+const pollMs = 20;
+
+/** The recorded address and zone of each member. */
+export async function readAddresses(engine: EmbeddedEngine): Promise<string[]> {
+  const { members } = await engine.admin.members();
+  return members.map(({ id, address, zone }) => `${id} at ${address} in ${zone}`);
+}
+
+/** The feature level in a backup that `countSystemRecords` wrote. */
+export async function readFeatureLevel({ verifyBackup }: Packages, file: string): Promise<number> {
+  const { bytes } = await verifyBackup(file);
+  const levels = new SnapshotDecoder()
+    .push(readFileSync(file).subarray(0, bytes))
+    .filter(({ key }) => key[0] === SNAPSHOT_NAMESPACE.system)
+    .map(readSystemRecord)
+    .flatMap((record) => (record.kind === "level" ? [record.level] : []));
+  return levels[0] ?? 1;
 }
 
 /**

@@ -2,13 +2,18 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { isDeepStrictEqual, parseArgs } from "node:util";
+import { readEtcdContent } from "./etcd-content.js";
 import { packDirectory } from "./packed-directory.js";
 import { loadReleased, type Released } from "./released.js";
 import { readContent, readOwnKeys } from "./store-content.js";
 import {
   countSystemRecords,
   type Expectation,
+  locksReleased,
   nodesReady,
+  type Opening,
+  readAddresses,
+  readFeatureLevel,
   startNodes,
   unpackNodes,
 } from "./stored-nodes.js";
@@ -19,11 +24,11 @@ const help = `Writes data directories with a release, and what that release read
 Usage: node tools/compatibility/stored-data/dist/write-fixtures-main.js --checkout DIR --to DIR [options]
 
   --checkout DIR     a checkout of the released commit, built (npm ci && npm run build)
-  --to DIR           where the fixtures go, such as tools/compatibility/stored-data/format-2
+  --to DIR           where the fixtures go, such as tools/compatibility/stored-data/released/0.3.0
   --first-port N     the first of three free ports of 127.0.0.1 (default 19081)
   --only NAME        one of ${Object.keys(SCENARIOS).join(", ")}
 
-Afterwards "npm run fix" lays out the JSON.`;
+tools/compatibility/record-main.mjs runs this for a release. Afterwards "npm run fix" lays out the JSON.`;
 
 interface Settings {
   readonly released: Released;
@@ -36,11 +41,17 @@ async function writeFixture(name: string, settings: Settings): Promise<void> {
   const { released, checkout, to, addresses } = settings;
   const folder = mkdtempSync(join(tmpdir(), "d-engine-fixture-"));
   try {
-    const written = await SCENARIOS[name]!({ released, checkout, folder, addresses });
+    const written = await SCENARIOS[name]!.write({ released, checkout, folder, addresses });
     const packed = written.directories.map(packDirectory);
-    const read = await readBack(packed, settings, join(folder, "copy"));
-    const { repeatable = [], logins = [], acknowledged = [] } = written;
-    const expectation: Expectation = { ...read, repeatable, logins, acknowledged };
+    const { repeatable = [], logins = [], acknowledged = [], opening } = written;
+    const read = await readBack(packed, settings, join(folder, "copy"), opening);
+    const expectation: Expectation = {
+      ...read,
+      repeatable,
+      logins,
+      acknowledged,
+      ...(opening && { opening }),
+    };
     const target = join(to, name);
     rmSync(target, { recursive: true, force: true });
     mkdirSync(target, { recursive: true });
@@ -60,10 +71,12 @@ async function readBack(
   packed: readonly Uint8Array[],
   { released, addresses }: Settings,
   folder: string,
-): Promise<Pick<Expectation, "content" | "systemRecords">> {
-  const configs = await unpackNodes(released.engine, packed, { folder, addresses });
+  opening: Opening = {},
+): Promise<Omit<Expectation, "repeatable" | "logins" | "acknowledged">> {
+  const configs = await unpackNodes(released.engine, packed, { folder, addresses }, opening);
   const engines = await startNodes(released.engine, configs);
   try {
+    if (opening.hasDeadHolders) await locksReleased(engines[0]!.client());
     const own = await Promise.all(engines.map(readOwnKeys));
     await nodesReady(engines);
     const content = await readContent(engines[0]!);
@@ -71,7 +84,13 @@ async function readBack(
       throw new Error("one of the directories does not hold everything by itself");
     }
     const file = join(folder, "of-today");
-    return { content, systemRecords: await countSystemRecords(released.engine, engines[0]!, file) };
+    return {
+      content,
+      systemRecords: await countSystemRecords(released.engine, engines[0]!, file),
+      featureLevel: await readFeatureLevel(released.engine, file),
+      ...(opening.offline && { addresses: await readAddresses(engines[0]!) }),
+      ...(opening.etcd && { etcd: await readEtcdContent(engines[0]!.address!) }),
+    };
   } finally {
     await Promise.all(engines.map((engine) => engine.close()));
   }

@@ -1,13 +1,21 @@
-import { fork } from "node:child_process";
+import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { createWriteStream, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { setTimeout as pause } from "node:timers/promises";
 import type { EmbeddedEngine, EngineError } from "d-engine";
+import { fillThroughEtcd } from "./etcd-content.js";
 import { fillStore, type Notes } from "./fill-store.js";
 import type { Released } from "./released.js";
-import { BACKUP_NAME, nodesReady, SMALL, startNodes } from "./stored-nodes.js";
+import {
+  BACKUP_NAME,
+  nodesReady,
+  type Opening,
+  readAddresses,
+  SMALL,
+  startNodes,
+} from "./stored-nodes.js";
 
 export interface ScenarioContext {
   readonly released: Released;
@@ -22,15 +30,29 @@ export interface Written extends Partial<Notes> {
   /** To be packed, in the order of the nodes. */
   readonly directories: readonly string[];
   readonly acknowledged?: readonly string[];
+  readonly opening?: Opening;
+}
+
+interface Scenario {
+  /** The first release that has this fixture. */
+  readonly since: string;
+  readonly write: (context: ScenarioContext) => Promise<Written>;
 }
 
 /** By the name of the fixture. */
-export const SCENARIOS: Readonly<Record<string, (context: ScenarioContext) => Promise<Written>>> = {
-  "log-only": (context) => oneNode(context, async () => undefined),
-  "snapshot-and-log": (context) => oneNode(context, (engine) => engine.admin.saveSnapshot()),
-  "three-members": threeMembers,
-  "killed-under-load": killedUnderLoad,
-  backup,
+export const SCENARIOS: Readonly<Record<string, Scenario>> = {
+  "log-only": { since: "0.1.0", write: (context) => oneNode(context, async () => undefined) },
+  "snapshot-and-log": {
+    since: "0.1.0",
+    write: (context) => oneNode(context, (engine) => engine.admin.saveSnapshot()),
+  },
+  "three-members": { since: "0.1.0", write: threeMembers },
+  "killed-under-load": { since: "0.1.0", write: killedUnderLoad },
+  backup: { since: "0.1.0", write: backup },
+  "killed-while-shared": { since: "0.2.0", write: killedWhileShared },
+  "etcd-api": { since: "0.2.0", write: etcdApi },
+  "moved-in-log": { since: "0.2.0", write: (context) => moved(context, "log") },
+  "moved-in-snapshot": { since: "0.2.0", write: (context) => moved(context, "snapshot") },
 };
 
 async function oneNode(
@@ -103,20 +125,79 @@ async function threeMembers({ released, folder, addresses }: ScenarioContext): P
   return { directories, ...notes };
 }
 
-const acknowledgedMin = 150;
-
 async function killedUnderLoad({ checkout, folder }: ScenarioContext): Promise<Written> {
   const dataDir = join(folder, "1");
-  const child = fork(join(import.meta.dirname, "killed-node-main.js"), [checkout, dataDir]);
-  const exited = once(child, "exit");
+  const acknowledged = await killAfter(150, forkNode(checkout, dataDir, "embedded"));
+  return { directories: [dataDir], acknowledged };
+}
+
+/** A host and a guest that holds a lock die together, and leave their files and sockets in `lock/`. */
+async function killedWhileShared({ checkout, folder }: ScenarioContext): Promise<Written> {
+  const dataDir = join(folder, "1");
+  const host = forkNode(checkout, dataDir, "host");
+  const exited = once(host, "exit");
+  try {
+    await Promise.race([once(host, "message"), exited]);
+    // Frozen first, so that it cannot clean up after the guest, nor the guest take over.
+    const freeze = () => host.kill("SIGSTOP");
+    const acknowledged = await killAfter(40, forkNode(checkout, dataDir, "guest"), freeze);
+    return { directories: [dataDir], acknowledged, opening: { hasDeadHolders: true } };
+  } finally {
+    host.kill("SIGKILL");
+    await exited;
+  }
+}
+
+function forkNode(checkout: string, dataDir: string, role: string): ChildProcess {
+  return fork(join(import.meta.dirname, "killed-node-main.js"), [checkout, dataDir, role]);
+}
+
+/** Kills a writer once it has reported `count` writes, and returns all that it reported. */
+async function killAfter(
+  count: number,
+  child: ChildProcess,
+  before?: () => void,
+): Promise<string[]> {
   const acknowledged: string[] = [];
   child.on("message", (line) => {
     acknowledged.push(String(line));
-    if (acknowledged.length === acknowledgedMin) child.kill("SIGKILL");
+    if (acknowledged.length !== count) return;
+    before?.();
+    child.kill("SIGKILL");
   });
-  const [, signal] = await exited;
+  const [, signal] = await once(child, "exit");
   if (signal !== "SIGKILL") throw new Error("the node ended before it was killed");
-  return { directories: [dataDir], acknowledged };
+  return acknowledged;
+}
+
+async function etcdApi({ released, folder, addresses }: ScenarioContext): Promise<Written> {
+  const dataDir = join(folder, "1");
+  const config = { ...SMALL, dataDir, listen: addresses[0], etcd: true, logTailBytes: 0 };
+  const [engine] = await startNodes(released.engine, [config]);
+  const logins = await fillThroughEtcd(engine!.address!, () => engine!.admin.saveSnapshot());
+  await engine!.close();
+  return { directories: [dataDir], logins, opening: { etcd: true } };
+}
+
+/** A node that came back at another address and with a zone, which the cluster has recorded. */
+async function moved(
+  { released, folder, addresses }: ScenarioContext,
+  recordIn: "log" | "snapshot",
+): Promise<Written> {
+  const config = { ...SMALL, dataDir: join(folder, "1"), logTailBytes: 0 };
+  const first = await released.engine.EmbeddedEngine.start({ ...config, listen: addresses[0] });
+  await first.client().put("before", "the move");
+  await first.close();
+  const engine = await released.engine.EmbeddedEngine.start({
+    ...config,
+    listen: addresses[1],
+    zone: "east",
+  });
+  while (!(await readAddresses(engine)).includes(`1 at ${addresses[1]} in east`)) await pause(50);
+  if (recordIn === "snapshot") await engine.admin.saveSnapshot();
+  await engine.client().put("after", "the move");
+  await engine.close();
+  return { directories: [config.dataDir], opening: { offline: true } };
 }
 
 async function backup(context: ScenarioContext): Promise<Written> {

@@ -1,52 +1,68 @@
-import { existsSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { versionsBefore } from "../releases.mjs";
 import {
+  changesBetween,
   complaints,
   findLosses,
+  findReleasedLosses,
   type ListName,
   readReleased,
   type SurfaceList,
 } from "./frozen-list.js";
 import type { Product } from "./product.js";
-import { findProtoBreaks, writeProtoImage } from "./proto.js";
+import { buildProtoImage, findProtoBreaks } from "./proto.js";
 import {
   askedBefore,
   collectAsked,
   readNodes,
+  readSingleNode,
   readTables,
   type SurfaceLists,
 } from "./read-lists.js";
 import { REMOVED_ON_PURPOSE } from "./removed-on-purpose.js";
 
 /**
- * Writes all lists of a release in place of those of the one before, of which nothing may be missing but
- * what was removed on purpose.
+ * Reads all lists of a release, and returns the files for its folder in `released`: what it changed
+ * against the release before it, and its .proto image.
  *
- * @returns what is missing; then nothing was written
+ * @throws Error if it lacks something of an earlier release that was not removed on purpose
  */
-export async function freezeLists(product: Product, released: string): Promise<readonly string[]> {
-  const [before, now] = [askedBefore(released), await collectAsked(product)];
+export async function freezeLists(
+  product: Product,
+  version: string,
+  released: string,
+): Promise<Map<string, string | Uint8Array>> {
+  const earlier = versionsBefore(version);
+  const [before, now] = [askedBefore(released, earlier), await collectAsked(product)];
   const asked = {
     settings: [...new Set([...before.settings, ...now.settings])],
     documented: [...new Set([...before.documented, ...now.documented])],
   };
-  const lists = { ...(await readTables(product, asked)), ...(await readNodes(product)) };
-  const image = join(released, "proto.binpb");
-  const breaks = existsSync(image) ? findProtoBreaks(product.root, image) : [];
+  const lists = {
+    ...(await readTables(product, asked)),
+    ...(await readNodes(product)),
+    ...(await readSingleNode(product)),
+  };
   const missing = [
     ...namesOf(lists).flatMap((name) => {
-      const losses = findLosses(readReleased(released, name), lists[name] ?? {});
+      const losses = findReleasedLosses(released, name, lists[name] ?? {}, earlier);
       return complaints(name, losses, REMOVED_ON_PURPOSE);
     }),
-    ...complaints("proto", breaks, REMOVED_ON_PURPOSE),
+    ...complaints("proto", findProtoBreaks(product.root, released, earlier), REMOVED_ON_PURPOSE),
   ];
-  if (missing.length > 0) return missing;
-  for (const name of ["settings", "documented"] as const) {
-    lists[name] = withoutRemoved(readReleased(released, name), lists[name] ?? {}, now[name]);
+  if (missing.length > 0) {
+    throw new Error(`${version} lacks what an earlier release had:\n  ${missing.join("\n  ")}`);
   }
-  for (const name of namesOf(lists)) writeList(join(released, `${name}.json`), lists[name] ?? {});
-  writeProtoImage(product.root, image);
-  return [];
+  const previous = (name: ListName) => readReleased(released, earlier.at(-1) ?? version, name);
+  for (const name of ["settings", "documented"] as const) {
+    lists[name] = withoutRemoved(previous(name), lists[name] ?? {}, now[name]);
+  }
+  const files = new Map<string, string | Uint8Array>();
+  for (const name of namesOf(lists)) {
+    const changes = changesBetween(previous(name), lists[name] ?? {});
+    if (Object.keys(changes).length > 0)
+      files.set(`${name}.json`, `${JSON.stringify(changes, null, 2)}\n`);
+  }
+  return files.set("proto.binpb", buildProtoImage(product.root));
 }
 
 /** What was asked for only because an earlier release took it, and is refused on purpose. */
@@ -59,11 +75,6 @@ function withoutRemoved(
     .filter(([entry, was]) => !now.includes(entry) && findLosses({ [entry]: was }, list).length > 0)
     .map(([entry]) => entry);
   return Object.fromEntries(Object.entries(list).filter(([entry]) => !removed.includes(entry)));
-}
-
-function writeList(file: string, list: SurfaceList): void {
-  const sorted = Object.entries(list).sort(([a], [b]) => (a < b ? -1 : 1));
-  writeFileSync(file, `${JSON.stringify(Object.fromEntries(sorted), null, 2)}\n`);
 }
 
 function namesOf(lists: SurfaceLists): ListName[] {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { complaints, findLosses, LISTS } from "./frozen-list.js";
+import { applyChanges, changesBetween, complaints, findLosses, LISTS } from "./frozen-list.js";
 
 const released = {
   "d-engine get": "command",
@@ -80,4 +80,11 @@ describe("complaints", () => {
       "removed-on-purpose.ts gives no reason for this loss of commands: --ttl is gone",
     ]);
   });
+});
+
+it("stores only what a release changed, and rebuilds its complete list from that", () => {
+  const next = { "d-engine get": "command", "get, choices": ["lease"], "--new": "a flag" };
+  const changes = changesBetween(released, next);
+  expect(changes).toEqual({ "--new": "a flag", "--ttl": null, "get, choices": ["lease"] });
+  expect(applyChanges([released, changes])).toEqual(next);
 });

@@ -1,5 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { VERSIONS, versionsBefore } from "../releases.mjs";
 import type { Removal } from "./removed-on-purpose.js";
 
 /**
@@ -19,6 +21,10 @@ export const LISTS = {
   pages: "probes, scripts and proxies that ask for it fail",
   metrics: "dashboards and alerts that use it fall silent",
   outputs: "scripts that read it from the output of the command find nothing",
+  etcd: "programs and probes that use the HTTP API of etcd fail",
+  grpc: "clients that call it get UNIMPLEMENTED",
+  local: "scripts that run it against a data directory fail, or cannot read its output",
+  schedules: "scripts that read schedules from the console fail",
   proto:
     "clients that were built from the released .proto files break, on the wire or when compiled",
 } as const;
@@ -88,10 +94,46 @@ export function complaints(
   ];
 }
 
-/** The list of the newest release; empty for one that is new. */
-export function readReleased(folder: string, list: ListName): SurfaceList {
-  const file = join(folder, `${list}.json`);
-  return existsSync(file) ? (JSON.parse(readFileSync(file, "utf8")) as SurfaceList) : {};
+/** What a release changed in the list of the one before it. `null` marks a removed entry. */
+export type ListChanges = Readonly<Record<string, SurfaceList[string] | null>>;
+
+/**
+ * The complete list of a release; empty if the list did not exist yet. `released` has a folder for each
+ * release, which holds only what that release changed.
+ */
+export function readReleased(released: string, version: string, list: ListName): SurfaceList {
+  const changes = [...versionsBefore(version), version].flatMap((each) => {
+    const file = join(released, each, `${list}.json`);
+    return existsSync(file) ? [JSON.parse(readFileSync(file, "utf8")) as ListChanges] : [];
+  });
+  return applyChanges(changes);
+}
+
+/** Builds a list from the changes of successive releases, oldest first. */
+export function applyChanges(changes: readonly ListChanges[]): SurfaceList {
+  const entries = Object.entries(Object.assign({}, ...changes) as ListChanges);
+  return Object.fromEntries(entries.filter(([, value]) => value !== null)) as SurfaceList;
+}
+
+/** The changes that turn `before` into `after`, sorted by entry. */
+export function changesBetween(before: SurfaceList, after: SurfaceList): ListChanges {
+  const changed = Object.keys({ ...before, ...after })
+    .filter((entry) => !isDeepStrictEqual(before[entry], after[entry]))
+    .sort();
+  return Object.fromEntries(changed.map((entry) => [entry, after[entry] ?? null]));
+}
+
+/** What `today` has lost against each of these releases. A loss that several share is listed once. */
+export function findReleasedLosses(
+  released: string,
+  list: ListName,
+  today: SurfaceList,
+  versions: readonly string[] = VERSIONS,
+): string[] {
+  const losses = versions.flatMap((version) =>
+    findLosses(readReleased(released, version, list), today),
+  );
+  return [...new Set(losses)];
 }
 
 /** A field that is `null` then or now has no type by which it could differ. */

@@ -1,24 +1,17 @@
-import { freezeLists } from "./freeze-lists.js";
+import { VERSIONS } from "../releases.mjs";
 import { loadProduct } from "./product.js";
-import { askedBefore, readNodes, readTables } from "./read-lists.js";
+import { askedBefore, readNodes, readSingleNode, readTables } from "./read-lists.js";
 
-/** Writes the lists of a release; resolves to an exit code. */
-export async function freeze(checkout: string, released: string): Promise<number> {
-  const missing = await freezeLists(await loadProduct(checkout), released);
-  if (missing.length === 0) return 0;
-  console.error(`nothing is written, as this release lacks what the one before had:`);
-  for (const line of missing) console.error(`  ${line}`);
-  return 1;
-}
+/** Lists that are read together: without a node, from two nodes, or from one with the etcd API. */
+export type ListGroup = "tables" | "nodes" | "single-node";
 
-/** Prints what a checkout has today, for the tests; resolves to an exit code. */
-export async function print(
-  which: "tables" | "nodes",
-  checkout: string,
-  released: string,
-): Promise<number> {
+/** Prints a group of lists of a checkout as JSON, for the tests. */
+export async function print(group: ListGroup, checkout: string, released: string): Promise<void> {
   const product = await loadProduct(checkout);
-  const lists = which === "nodes" ? readNodes(product) : readTables(product, askedBefore(released));
-  process.stdout.write(`${JSON.stringify(await lists)}\n`);
-  return 0;
+  const readers = {
+    tables: () => readTables(product, askedBefore(released, VERSIONS)),
+    nodes: () => readNodes(product),
+    "single-node": () => readSingleNode(product),
+  };
+  process.stdout.write(`${JSON.stringify(await readers[group]())}\n`);
 }

@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { beforeAll, expect, it } from "vitest";
-import { complaints, findLosses, readReleased } from "./frozen-list.js";
+import { VERSIONS } from "../releases.mjs";
+import { complaints, findReleasedLosses, readReleased } from "./frozen-list.js";
 import type { SurfaceLists } from "./read-lists.js";
 import { readToday } from "./read-today.js";
 import { REMOVED_ON_PURPOSE } from "./removed-on-purpose.js";
@@ -19,8 +20,7 @@ it.each([
   ["prints every field that scripts read of a release, and ends with its codes", "outputs"],
   ["tells programs every event of a release, with its fields", "events"],
 ] as const)("%s", (_, list) => {
-  const before = readReleased(released, list);
-  expect(Object.keys(before)).not.toEqual([]);
-  const losses = findLosses(before, today[list] ?? {});
+  expect(readReleased(released, VERSIONS[0]!, list)).not.toEqual({});
+  const losses = findReleasedLosses(released, list, today[list] ?? {});
   expect(complaints(list, losses, REMOVED_ON_PURPOSE)).toEqual([]);
 });

@@ -1,6 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { capture } from "../../../packages/d-engine/test/captured-io.js";
+import { runTool } from "../../packages/run-tool.js";
 import type { SurfaceList } from "./frozen-list.js";
 import { shapeOf } from "./json-shape.js";
 import type { Product } from "./product.js";
@@ -75,15 +76,56 @@ export async function readOutputs(
   const steps =
     '{"then": [{"kind": "put", "key": "d", "value": "1"}, {"kind": "range", "keys": "a"}]}';
   writeFileSync(join(folder, "script.json"), steps);
+  return await runAll(product, commands, folder, ["-e", endpoints]);
+}
+
+/** Commands that reach the node through its data directory, and those that 0.1.0 did not have. */
+const localCommands = `
+  put local 1 --ttl 60s --json
+  put local 2 --keep-lease --json
+  get local
+  get local --json
+  member list --json
+  member replace 9 --json
+  snapshot save FOLDER/backup --json
+  etcd export FOLDER/etcd.db --json
+  etcd import --from FOLDER/etcd.db --data-dir FOLDER/imported --json`;
+
+/** The same as `readOutputs` for `--data-dir`, and the variables that `lock` and `elect` set. */
+export async function readLocalOutputs(
+  product: Product,
+  dataDir: string,
+  folder: string,
+): Promise<SurfaceList> {
+  const target = ["--data-dir", dataDir];
+  const found = { ...(await runAll(product, localCommands, folder, target)) };
+  // Real processes, because the child inherits their stdout.
+  const program = join(product.root, "packages", "d-engine", "bin", "d-engine.js");
+  const child = [process.execPath, "--print", "Object.keys(process.env).join(' ')"];
+  for (const command of ["lock job", "elect job"]) {
+    const args = [program, ...command.split(" "), ...target, "--", ...child];
+    const printed = await runTool(process.execPath, args, { env: { PATH: process.env.PATH } });
+    found[`d-engine ${command}, variables`] = (printed.match(/\bD_ENGINE_\w+/g) ?? []).sort();
+  }
+  return found;
+}
+
+/** `target` is appended to each command that needs a node. */
+async function runAll(
+  product: Product,
+  lines: string,
+  folder: string,
+  target: readonly string[],
+): Promise<SurfaceList> {
   const found: [string, readonly string[]][] = [];
-  for (const command of commands.split("\n").map((line) => line.trim())) {
+  for (const command of lines.split("\n").map((line) => line.trim())) {
     if (command === "") continue;
     const words = command
       .split(" ")
       .map((word) => word.replace("FOLDER", folder).replace('""', ""));
-    const isRemote = !/^(?:config|repair|snapshot (?:inspect|restore))/.test(command);
+    const isRemote = !/^(?:config|repair|snapshot (?:inspect|restore)|etcd import)/.test(command);
     const { io, result } = capture();
-    const code = await product.runCli([...words, ...(isRemote ? ["-e", endpoints] : [])], io);
+    const code = await product.runCli([...words, ...(isRemote ? target : [])], io);
     const { out } = result();
     const printed = words.includes("--json")
       ? shapeOfLines(out)

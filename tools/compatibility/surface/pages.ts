@@ -1,3 +1,5 @@
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import type { SurfaceList } from "./frozen-list.js";
 import { shapeOf } from "./json-shape.js";
 
@@ -64,6 +66,30 @@ export async function readLogin(address: string, password: string): Promise<Surf
   };
 }
 
+/** What the console reports about a schedule that has run. */
+export async function readSchedules(
+  root: string,
+  listen: string,
+  admin: string,
+): Promise<SurfaceList> {
+  const load = (name: string) =>
+    import(pathToFileURL(join(root, "packages", name, "lib", "index.js")).href);
+  const { connect } = (await load("client")) as typeof import("@d-engine/client");
+  const { schedule } = (await load("coordination")) as typeof import("@d-engine/coordination");
+  const client = await connect([listen]);
+  try {
+    let job: ReturnType<typeof schedule> | undefined;
+    await new Promise((ran) => {
+      job = schedule(client, "report", "* * * * * *", ran, { timezone: "UTC" });
+    });
+    const facts = await factsOf(await consoleCall(admin, "schedules"));
+    await job?.close();
+    return { "POST /api/schedules": facts };
+  } finally {
+    await client.close();
+  }
+}
+
 function consoleCall(address: string, path: string, fields: object = {}): Promise<Response> {
   return fetch(`http://${address}/api/${path}`, {
     method: "POST",
@@ -73,7 +99,8 @@ function consoleCall(address: string, path: string, fields: object = {}): Promis
   });
 }
 
-async function factsOf(response: Response): Promise<string[]> {
+/** Status, content type and, for JSON, the shape of the body. */
+export async function factsOf(response: Response): Promise<string[]> {
   const type = response.headers.get("content-type") ?? "";
   const body = await response.text();
   const shape = type.startsWith("application/json") && body !== "" ? shapeOf(JSON.parse(body)) : [];

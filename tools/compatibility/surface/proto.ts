@@ -7,14 +7,24 @@ import { join } from "node:path";
  */
 const config = JSON.stringify({ version: "v2", breaking: { use: ["FILE"] } });
 
-/** Writes the .proto files of a checkout as one image, by which later ones are judged. */
-export function writeProtoImage(root: string, file: string): void {
-  const { status, stderr } = buf(root, ["build", ".", "--exclude-source-info", "-o", file]);
+/** The .proto files of a checkout as one image, against which later ones are checked. */
+export function buildProtoImage(root: string): Uint8Array {
+  const { status, stdout, stderr } = buf(root, ["build", ".", "--exclude-source-info", "-o", "-"]);
   if (status !== 0) throw new Error(`buf build failed with exit code ${status}\n${stderr}`);
+  return stdout;
 }
 
-/** What breaks whoever was built from the files of that image. */
-export function findProtoBreaks(root: string, image: string): string[] {
+/** What breaks clients that were generated from the .proto files of these releases. */
+export function findProtoBreaks(
+  root: string,
+  released: string,
+  versions: readonly string[],
+): string[] {
+  const images = versions.map((version) => join(released, version, "proto.binpb"));
+  return [...new Set(images.flatMap((image) => breaksAgainst(root, image)))];
+}
+
+function breaksAgainst(root: string, image: string): string[] {
   const args = ["breaking", ".", "--against", image, "--config", config, "--error-format", "json"];
   const { status, stdout, stderr } = buf(root, args);
   // 100: it has something to tell. Whatever else is not 0 has looked at nothing.
@@ -22,6 +32,7 @@ export function findProtoBreaks(root: string, image: string): string[] {
     throw new Error(`buf breaking failed with exit code ${status}\n${stderr}`);
   }
   return stdout
+    .toString()
     .split("\n")
     .filter((line) => line !== "")
     .map((line) => JSON.parse(line) as { readonly path?: string; readonly message: string })
@@ -32,5 +43,5 @@ export function findProtoBreaks(root: string, image: string): string[] {
 function buf(root: string, args: readonly string[]) {
   const program = join(root, "node_modules", "@bufbuild", "buf", "bin", "buf");
   const cwd = join(root, "packages", "proto", "proto");
-  return spawnSync(process.execPath, [program, ...args], { cwd, encoding: "utf8" });
+  return spawnSync(process.execPath, [program, ...args], { cwd });
 }

@@ -1,11 +1,13 @@
 import { readCommands } from "./commands.js";
 import { collectDocumented, readDocumented } from "./documented.js";
 import { readErrors } from "./errors.js";
+import { readEtcdGateway } from "./etcd-gateway.js";
 import { readEvents } from "./events.js";
 import { type ListName, readReleased, type SurfaceList } from "./frozen-list.js";
+import { readGrpcMethods } from "./grpc-methods.js";
 import { readMetrics } from "./metrics.js";
-import { readOutputs } from "./outputs.js";
-import { readLogin, readPages } from "./pages.js";
+import { readLocalOutputs, readOutputs } from "./outputs.js";
+import { readLogin, readPages, readSchedules } from "./pages.js";
 import type { Product } from "./product.js";
 import { RunningNodes } from "./running-nodes.js";
 import { collectSettings, readSettings } from "./settings.js";
@@ -24,8 +26,10 @@ export async function collectAsked(product: Product): Promise<Asked> {
 }
 
 /** What releases accepted and showed: what lies at the ends today may be more, and tells nothing of that. */
-export function askedBefore(released: string): Asked {
-  const keysOf = (name: ListName): string[] => Object.keys(readReleased(released, name));
+export function askedBefore(released: string, versions: readonly string[]): Asked {
+  const keysOf = (name: ListName): string[] => [
+    ...new Set(versions.flatMap((version) => Object.keys(readReleased(released, version, name)))),
+  ];
   return { settings: keysOf("settings"), documented: keysOf("documented") };
 }
 
@@ -60,6 +64,25 @@ export async function readNodes(product: Product): Promise<SurfaceLists> {
 }
 
 const triesMax = 5;
+
+/**
+ * The lists that are read from a single node with the etcd API. That API changes some defaults, so the
+ * nodes of `readNodes` run without it.
+ */
+export async function readSingleNode(product: Product): Promise<SurfaceLists> {
+  const nodes = await RunningNodes.start(product.root, 1, ["--etcd", "true"]);
+  try {
+    const { listen, admin, dataDir } = nodes.leader;
+    return {
+      local: await readLocalOutputs(product, dataDir, nodes.folder),
+      schedules: await readSchedules(product.root, listen, admin),
+      etcd: await readEtcdGateway(listen),
+      grpc: await readGrpcMethods(product.root, listen),
+    };
+  } finally {
+    await nodes.close();
+  }
+}
 
 async function askNodes(product: Product, nodes: RunningNodes): Promise<SurfaceLists> {
   const { leader, follower, endpoints, folder } = nodes;

@@ -11,7 +11,7 @@ export interface Removal {
 
 /**
  * What worked keeps working: an entry here is a broken promise, and needs a reason that its users
- * would accept. One that silences nothing is an error, so the list is empty again after a release.
+ * would accept. An entry stays as long as an earlier release is checked; one that silences nothing is an error.
  */
 export const REMOVED_ON_PURPOSE: readonly Removal[] = [
   {

@@ -10,6 +10,7 @@ interface RunningNode {
   readonly listen: string;
   /** Where its pages are. */
   readonly admin: string;
+  readonly dataDir: string;
   /** Everything it has printed. */
   out: string;
   log: string;
@@ -19,22 +20,30 @@ const pollMs = 50;
 const startMs = 60_000;
 
 /**
- * Two nodes of a checkout, started as users do: one of them alone would never wait for a leader, and have no
- * peers to measure.
+ * Nodes of a checkout, started as users do. Two by default: a single node never waits for a leader and has
+ * no peers to measure.
  */
 export class RunningNodes {
   readonly folder = mkdtempSync(join(tmpdir(), "surface-"));
   readonly #nodes: RunningNode[] = [];
   #leader: RunningNode | undefined;
 
-  static async start(root: string): Promise<RunningNodes> {
+  static async start(
+    root: string,
+    count = 2,
+    flags: readonly string[] = [],
+  ): Promise<RunningNodes> {
     const running = new RunningNodes();
-    const ports: number[] = [];
-    for (let count = 0; count < 4; count++) ports.push(await freePort());
-    const [first, second, ...admin] = ports.map((port) => `127.0.0.1:${port}`) as [string, string];
-    const members = `1=${first},2=${second}`;
-    for (const [at, listen] of [first, second].entries()) {
-      running.#start(root, at + 1, listen, admin[at]!, members);
+    const addresses: string[] = [];
+    while (addresses.length < 2 * count) addresses.push(`127.0.0.1:${await freePort()}`);
+    const listens = addresses.slice(0, count);
+    const members = listens.map((listen, at) => `${at + 1}=${listen}`).join(",");
+    for (const [at, listen] of listens.entries()) {
+      running.#start(root, at + 1, listen, addresses[count + at]!, [
+        "--initial-cluster",
+        members,
+        ...flags,
+      ]);
     }
     try {
       await running.#untilLed();
@@ -76,16 +85,17 @@ export class RunningNodes {
     rmSync(this.folder, { recursive: true, force: true });
   }
 
-  #start(root: string, id: number, listen: string, admin: string, members: string): void {
+  #start(root: string, id: number, listen: string, admin: string, flags: readonly string[]): void {
     const program = join(root, "packages", "d-engine", "bin", "d-engine.js");
     const args = ["start", "--json", "--log-level", "info", "--node-id", String(id)];
-    args.push("--data-dir", join(this.folder, String(id)), "--initial-cluster", members);
+    const dataDir = join(this.folder, String(id));
+    args.push("--data-dir", dataDir, ...flags);
     args.push("--admin-listen", admin, "--console", "full", "--segment-bytes", "4194304");
     const child = spawn(process.execPath, [program, ...args], {
       stdio: ["ignore", "pipe", "pipe"],
       env: { PATH: process.env.PATH },
     });
-    const node: RunningNode = { child, listen, admin, out: "", log: "" };
+    const node: RunningNode = { child, listen, admin, dataDir, out: "", log: "" };
     child.stdout.on("data", (piece) => {
       node.out += String(piece);
     });

@@ -85,7 +85,11 @@ function examplesOf({ rule, name }: ConfigSetting): readonly Value[] {
     case "addresses":
       return ["10.0.0.1:9081,10.0.0.2:9081"];
     case "members":
-      return ["1=10.0.0.1:9081,2=10.0.0.2:9081"];
+      return ["1=10.0.0.1:9081,2=10.0.0.2:9081", "node-{1..3}:9081"];
+    case "ids":
+      return ["2,3"];
+    case "nodeId":
+      return [1, "auto"];
     default:
       return [name === "clusterSecret" ? "of sixteen letters" : "text"];
   }

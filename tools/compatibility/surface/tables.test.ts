@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { beforeAll, expect, it } from "vitest";
-import { complaints, findLosses, readReleased } from "./frozen-list.js";
+import { VERSIONS } from "../releases.mjs";
+import { complaints, findReleasedLosses, readReleased } from "./frozen-list.js";
 import { findProtoBreaks } from "./proto.js";
 import type { SurfaceLists } from "./read-lists.js";
 import { readToday } from "./read-today.js";
@@ -21,13 +22,12 @@ it.each([
   ["understands what released pages told users to type and write", "documented"],
   ["tells errors by the codes, outcomes and numbers of a release", "errors"],
 ] as const)("%s", (_, list) => {
-  const before = readReleased(released, list);
-  expect(Object.keys(before)).not.toEqual([]);
-  const losses = findLosses(before, today[list] ?? {});
+  expect(readReleased(released, VERSIONS[0]!, list)).not.toEqual({});
+  const losses = findReleasedLosses(released, list, today[list] ?? {});
   expect(complaints(list, losses, REMOVED_ON_PURPOSE)).toEqual([]);
 });
 
 it("speaks with clients that were built from the released .proto files", () => {
-  const losses = findProtoBreaks(root, join(released, "proto.binpb"));
+  const losses = findProtoBreaks(root, released, VERSIONS);
   expect(complaints("proto", losses, REMOVED_ON_PURPOSE)).toEqual([]);
 });

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { compilePrograms } from "./compile.js";
 import { findMissingValues } from "./exported-values.js";
 import { describeFindings, type Finding } from "./finding.js";
+import { readEntries } from "./freeze/entries.js";
 import { Programs } from "./freeze/programs.js";
 import { Release } from "./freeze/release.js";
 import { findUnintended } from "./removed.js";
@@ -29,7 +30,8 @@ beforeAll(async () => {
   mkdirSync(resolve(".tmp"), { recursive: true });
   folder = mkdtempSync(resolve(".tmp", "types-"));
   writePackage("released/packages/sample", "sample", SAMPLE);
-  const programs = new Programs(new Release(join(folder, "released"))).write();
+  const released = join(folder, "released");
+  const programs = new Programs(new Release(released, readEntries(released, "packages"))).write();
   for (const [index, [, from, to]] of changes.entries()) {
     expect(SAMPLE).toContain(from);
     writePackage(`node_modules/change${index}`, `change${index}`, SAMPLE.replace(from, to));
@@ -75,8 +77,25 @@ it("findMissingValues names what is gone when a package is imported", async () =
 });
 
 it("findUnintended hides what is listed, and that alone; an entry that hides nothing is an error", () => {
-  const finding = (name: string) => ({ from: "sample", name, problem: "is gone" });
-  const removal = (name: string) => ({ from: "sample", name, reason: "unsafe" });
+  const finding = (name: string) => ({
+    from: "sample",
+    name,
+    problem: "is gone",
+    version: "0.1.0",
+  });
+  const removal = (name: string) => ({
+    from: "sample",
+    name,
+    changedIn: "0.2.0",
+    reason: "unsafe",
+  });
   const found = findUnintended([finding("a"), finding("a.b")], [removal("a"), removal("c")]);
   expect(found.map(({ name }) => name)).toEqual(["a.b", "c"]);
+});
+
+it("findUnintended does not exempt the release that made the change", () => {
+  const gone = { from: "sample", name: "a", problem: "is gone" };
+  const findings = ["0.1.0", "0.2.0"].map((version) => ({ ...gone, version }));
+  const removal = { from: "sample", name: "a", changedIn: "0.2.0", reason: "unsafe" };
+  expect(findUnintended(findings, [removal])).toEqual([findings[1]]);
 });

@@ -14,7 +14,10 @@ const missingExport =
  * Compiles frozen programs against the packages that they import, in one run; each error is a use
  * that the release allowed. `folder` is where `project`, a tsconfig.json, stands.
  */
-export async function compilePrograms(folder: string, project: string): Promise<Finding[]> {
+export async function compilePrograms(
+  folder: string,
+  project: string,
+): Promise<(Finding & { readonly file: string })[]> {
   const compiler = join("node_modules", "typescript", "bin", "tsc");
   const args = [compiler, "-p", join(folder, project), "--pretty", "false"];
   const output = await runTool(process.execPath, args).then(
@@ -27,7 +30,7 @@ export async function compilePrograms(folder: string, project: string): Promise<
   return errors.map(([, path, line, column, message]) => {
     const page = pages.get(path!) ?? readFileSync(path!, "utf8").split("\n");
     pages.set(path!, page);
-    return findingAt(page, Number(line), Number(column), message!);
+    return { ...findingAt(page, Number(line), Number(column), message!), file: path! };
   });
 }
 

@@ -3,27 +3,39 @@ import type { Finding } from "./finding.js";
 
 /** Runs outside of the tests, which import sources: users get what is built. */
 const program = `
+import { createRequire } from "node:module";
+const [loader, ...specifiers] = process.argv.slice(1);
+const require = createRequire(process.cwd() + "/");
+const load = async (specifier) => (loader === "import" ? import(specifier) : require(specifier));
 const found = {};
-for (const specifier of process.argv.slice(1)) {
-  found[specifier] = await import(specifier).then(Object.keys, (error) => String(error));
+for (const specifier of specifiers) {
+  found[specifier] = await load(specifier).then(Object.keys, (error) => String(error));
 }
 console.log(JSON.stringify(found));
 `;
 
-/** Imports what `frozen` names, lines such as `@d-engine/client connect`, and tells what is gone. */
-export async function findMissingValues(frozen: string): Promise<Finding[]> {
+/**
+ * Loads what `frozen` names, in lines such as `@d-engine/client connect`, and reports what is gone.
+ * Specifiers resolve from `cwd`.
+ */
+export async function findMissingValues(
+  frozen: string,
+  cwd = ".",
+  loader: "import" | "require" = "import",
+): Promise<Finding[]> {
   const names = frozen
     .trim()
     .split("\n")
     .map((line) => line.split(" ") as [from: string, name: string]);
   const specifiers = new Set(names.map(([from]) => from));
-  const args = ["--input-type=module", "--eval", program, "--", ...specifiers];
-  const output = await runTool(process.execPath, args);
+  const args = ["--input-type=module", "--eval", program, "--", loader, ...specifiers];
+  const output = await runTool(process.execPath, args, { cwd });
   const found = JSON.parse(output) as Readonly<Record<string, readonly string[] | string>>;
   return names.flatMap(([from, name]) => {
     const exported = found[from]!;
     if (typeof exported === "string") return [{ from, name, problem: exported }];
     if (exported.includes(name)) return [];
-    return [{ from, name, problem: "is not there when the package is imported" }];
+    const how = loader === "import" ? "imported" : "required";
+    return [{ from, name, problem: `is not there when the package is ${how}` }];
   });
 }

@@ -5,13 +5,15 @@ export interface Finding {
   /** The exported name, or a member of it: `Lease.revoke`. */
   readonly name: string;
   readonly problem: string;
+  /** The release whose programs broke. */
+  readonly version?: string;
 }
 
 /** One line for each name, with what the first of its problems is. */
 export function describeFindings(findings: readonly Finding[]): string[] {
   const lines = new Map<string, string[]>();
-  for (const { from, name, problem } of findings) {
-    const subject = `${from}: ${name}`;
+  for (const { from, name, problem, version } of findings) {
+    const subject = `${from}${version === undefined ? "" : ` ${version}`}: ${name}`;
     lines.set(subject, [...(lines.get(subject) ?? []), problem]);
   }
   return [...lines].map(([subject, problems]) => {

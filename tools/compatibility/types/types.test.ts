@@ -1,16 +1,25 @@
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync } from "node:fs";
 import { expect, it } from "vitest";
-import { compilePrograms } from "./compile.js";
-import { findMissingValues } from "./exported-values.js";
+import { VERSIONS } from "../releases.mjs";
+import { checkDistribution, frozenFolder } from "./check-distribution.js";
 import { describeFindings } from "./finding.js";
+import { DISTRIBUTIONS } from "./freeze/entries.js";
 import { findUnintended, REMOVED } from "./removed.js";
 
-it("programs written against the release compile and find what they import", async () => {
-  const values = readFileSync(join(import.meta.dirname, "gen", "values.txt"), "utf8");
-  const findings = await Promise.all([
-    findMissingValues(values),
-    compilePrograms(import.meta.dirname, "programs.tsconfig.json"),
-  ]);
-  expect(describeFindings(findUnintended(findings.flat(), REMOVED))).toEqual([]);
+it("has frozen programs of every release", () => {
+  const missing = (distribution: (typeof DISTRIBUTIONS)[number]) =>
+    VERSIONS.filter((version) => !existsSync(frozenFolder(version, distribution)));
+  expect(missing("packages")).toEqual([]);
+  // The root package became installable in 0.2.0.
+  expect(missing("one-package")).toEqual(["0.1.0"]);
+});
+
+it("programs written against any release compile and find what they import", async () => {
+  const findings = DISTRIBUTIONS.map(async (distribution) => {
+    const where = distribution === "one-package" ? "in the root package: " : "";
+    const found = await checkDistribution(distribution);
+    return found.map((finding) => ({ ...finding, problem: where + finding.problem }));
+  });
+  const unintended = findUnintended((await Promise.all(findings)).flat(), REMOVED);
+  expect(describeFindings(unintended)).toEqual([]);
 });

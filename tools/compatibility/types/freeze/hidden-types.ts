@@ -1,8 +1,10 @@
 import { compiler, type ts } from "./compiler.js";
-import { WIRING } from "./handed-out.js";
+import { HANDED_OUT, VENDORED, WIRING } from "./handed-out.js";
 import { isPublic, memberName, typeParametersOf } from "./members.js";
 import type { Release } from "./release.js";
 import type { Direction, TypeWriter } from "./type-writer.js";
+
+const handedOut = new Set([...HANDED_OUT].map((name) => name.split(".")[1]));
 
 /**
  * Types that users meet but cannot import, such as that of a member. Frozen programs cannot name
@@ -29,6 +31,11 @@ export class HiddenTypes {
   nameOf(symbol: ts.Symbol, direction: Direction): string {
     // No copy passes for a class with private members. Users have them from the library anyway.
     if (direction === "in" && this.#isSealed(symbol)) return "any";
+    // The root package hides types that the workspace packages export, and numbers clashing names.
+    const plain = symbol.name.replace(/_\d+$/, "");
+    if (VENDORED.has(plain) || (direction === "in" && handedOut.has(plain))) return "any";
+    // Enums are nominal, so no copy is compatible with the original.
+    if (symbol.flags & compiler.SymbolFlags.Enum) return "any";
     if (WIRING.has(symbol.name)) return "unknown";
     const names = this.#names.get(symbol) ?? new Map<Direction, string>();
     this.#names.set(symbol, names);

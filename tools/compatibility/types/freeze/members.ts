@@ -3,6 +3,9 @@ import { compiler, type ts } from "./compiler.js";
 /** Whether users may touch a member. */
 export function isPublic(member: ts.Symbol): boolean {
   if (/^#|^prototype$/.test(member.name)) return false;
+  // Programs can only name well-known symbols, not ones like `captureRejectionSymbol` of Node.js.
+  const symbol = /^__@(\w+)@/.exec(member.name)?.[1];
+  if (symbol !== undefined && !(symbol in Symbol)) return false;
   const { Private, Protected } = compiler.ModifierFlags;
   return !member.declarations?.some(
     (node) => compiler.getCombinedModifierFlags(node) & (Private | Protected),

@@ -57,9 +57,8 @@ export class Programs {
   }
 
   #ask(symbol: ts.Symbol, direction: Direction): void {
-    const { entry, name } = this.#release.homeOf(symbol)!;
     if (direction === "in") {
-      const isHandedOut = HANDED_OUT.has(`${entry.alias}.${name}`);
+      const isHandedOut = this.#isListed(HANDED_OUT, symbol);
       // What has methods is called by users as well: in a wrapper, or a function that takes any.
       if (isHandedOut || hasMethods(symbol)) this.#ask(symbol, "out");
       if (isHandedOut) return;
@@ -69,6 +68,14 @@ export class Programs {
     if (directions.has(direction)) return;
     directions.add(direction);
     this.#pending.push([symbol, direction]);
+  }
+
+  /** A type can move to another package, so any name under which it is exported counts. */
+  #isListed(list: ReadonlySet<string>, symbol: ts.Symbol): boolean {
+    const { name } = this.#release.homeOf(symbol)!;
+    return this.#release.entries.some(
+      ({ alias, names }) => names.get(name) === symbol && list.has(`${alias}.${name}`),
+    );
   }
 
   #useName(entry: Entry, name: string, symbol: ts.Symbol): void {
@@ -105,11 +112,11 @@ export class Programs {
     for (let next = this.#pending.pop(); next !== undefined; next = this.#pending.pop()) {
       const [symbol, direction] = next;
       const { entry, name } = this.#release.homeOf(symbol)!;
-      if (entry.alias === "Proto" || !this.#release.isOurs(symbol)) continue;
+      if (entry.alias.startsWith("Proto") || !this.#release.isOurs(symbol)) continue;
       if (!(symbol.flags & SymbolFlags.Type)) continue;
       if (direction === "in" && symbol.flags & SymbolFlags.Class) continue;
       const written = `${entry.alias}.${name}`;
-      if (direction === "out" && GROWING.has(written)) continue;
+      if (direction === "out" && this.#isListed(GROWING, symbol)) continue;
       const uses =
         direction === "out"
           ? this.#uses.asGiven(symbol, name, written)

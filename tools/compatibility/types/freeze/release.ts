@@ -1,22 +1,13 @@
-import { readdirSync, readFileSync } from "node:fs";
 import { join, sep } from "node:path";
 import { compiler, type ts } from "./compiler.js";
+import type { EntryPoint } from "./entries.js";
 
-/** One thing that users can import from, such as `@d-engine/storage/testing`. */
-export interface Entry {
-  readonly specifier: string;
-  /** What frozen programs call it: `StorageTesting`. */
-  readonly alias: string;
-  readonly file: string;
+/** An entry point with its exports. */
+export interface Entry extends EntryPoint {
   /** What it exports, aliases resolved. */
   readonly names: ReadonlyMap<string, ts.Symbol>;
   /** Those of the names that are there when a program runs. */
   readonly values: ReadonlySet<string>;
-}
-
-interface PackageJson {
-  readonly name: string;
-  readonly exports: Readonly<Record<string, { readonly types: string }>>;
 }
 
 /** A built checkout of the released version, as the compiler sees it. */
@@ -26,12 +17,11 @@ export class Release {
   /** How frozen programs write the exported names: `Client.Lease`. */
   readonly #homes = new Map<ts.Symbol, { readonly entry: Entry; readonly name: string }>();
   readonly #globals: ReadonlySet<ts.Symbol>;
-  readonly #packages: string;
+  readonly #folder: string;
   readonly #program: ts.Program;
 
-  constructor(folder: string) {
-    this.#packages = join(folder, "packages");
-    const found = readEntries(this.#packages);
+  constructor(folder: string, found: readonly EntryPoint[]) {
+    this.#folder = `${folder.replaceAll(sep, "/")}/`;
     this.#program = compiler.createProgram(
       found.map(({ file }) => file),
       {
@@ -49,11 +39,11 @@ export class Release {
     const { Type, Namespace } = compiler.SymbolFlags;
     const anywhere = this.#program.getSourceFile(found[0]!.file)!;
     this.#globals = new Set(this.checker.getSymbolsInScope(anywhere, Type | Namespace));
-    this.entries = found.map(({ specifier, file }) => {
+    this.entries = found.map(({ specifier, alias, file }) => {
       const module = this.checker.getSymbolAtLocation(this.#program.getSourceFile(file)!)!;
       const names = this.#namesOf(module);
       const values = new Set([...names.keys()].filter((name) => this.#isValue(module, name)));
-      return { specifier, file, alias: aliasOf(specifier), names, values };
+      return { specifier, file, alias, names, values };
     });
     this.#nameUnions();
     // A name that several packages export is taken from the one that declares it.
@@ -70,7 +60,8 @@ export class Release {
   /** Whether a symbol is declared by a package of this project. */
   isOurs(symbol: ts.Symbol): boolean {
     const file = symbol.declarations?.[0]?.getSourceFile().fileName;
-    return file?.startsWith(this.#packages.replaceAll(sep, "/")) ?? false;
+    if (!file?.startsWith(this.#folder)) return false;
+    return !/(?:^|\/)node_modules\//.test(file.slice(this.#folder.length));
   }
 
   /** How a type of the language, of Node or of another package is written, if it has a name. */
@@ -145,26 +136,4 @@ export class Release {
         ]),
     );
   }
-}
-
-function readEntries(packages: string): { specifier: string; file: string }[] {
-  return readdirSync(packages).flatMap((folder) => {
-    const text = readFileSync(join(packages, folder, "package.json"), "utf8");
-    const { name, exports } = JSON.parse(text) as PackageJson;
-    return Object.entries(exports)
-      .filter(([path]) => path !== "./internal")
-      .map(([path, { types }]) => ({
-        specifier: name + path.slice(1),
-        file: join(packages, folder, types).replaceAll(sep, "/"),
-      }));
-  });
-}
-
-/** `@d-engine/server/driver` is `ServerDriver`. */
-function aliasOf(specifier: string): string {
-  return specifier
-    .replace("@d-engine/", "")
-    .split(/[-/]/)
-    .map((word) => word.charAt(0).toUpperCase() + word.slice(1))
-    .join("");
 }

@@ -20,6 +20,7 @@ export class TypeWriter {
   readonly #onUse: (symbol: ts.Symbol, direction: Direction) => void;
   readonly #printer = compiler.createPrinter({ removeComments: true });
   readonly #page = compiler.createSourceFile("x.ts", "", compiler.ScriptTarget.ES2022);
+  #patterns = 0;
 
   /** `onUse` is told of every exported type that is written, and which way its values go. */
   constructor(release: Release, onUse: (symbol: ts.Symbol, direction: Direction) => void) {
@@ -94,6 +95,10 @@ export class TypeWriter {
     const inner = (child: ts.Node) => this.#rename(child, direction, self);
     if (compiler.isParameter(node)) {
       const flipped = (child: ts.Node) => {
+        // A destructuring pattern that renames is an error in a function type.
+        if (child === node.name && !compiler.isIdentifier(child)) {
+          return compiler.factory.createIdentifier(`arg${this.#patterns++}`);
+        }
         const isImplied = child === node.type && node.questionToken !== undefined;
         const shorter = isImplied ? withoutUndefined(child as ts.TypeNode) : child;
         return this.#rename(shorter, opposite(direction), self);
@@ -126,7 +131,8 @@ export class TypeWriter {
     // The compiler notes on each identifier that it makes what it stands for, but for enum members.
     const { symbol } = last as unknown as { readonly symbol?: ts.Symbol };
     if (symbol === undefined && !compiler.isIdentifier(name)) {
-      return `${this.#nameOf(name.left, direction)}.${last.text}`;
+      const owner = this.#nameOf(name.left, direction);
+      return owner === "any" ? owner : `${owner}.${last.text}`;
     }
     if (symbol === undefined || symbol.flags & SymbolFlags.TypeParameter) return last.text;
     const home = this.#release.homeOf(symbol);

@@ -1,0 +1,41 @@
+/**
+ * @typedef {object} ReleaseEntry
+ * @property {string} version names the folders that hold the release's records
+ * @property {string} commit a commit or tag of this repository
+ * @property {{ log: number, directory: number, snapshot: number }} formats the format versions that it writes
+ * @property {boolean} sharesDirectories whether it has `SharedEngine` and `--data-dir` for client commands
+ */
+
+/**
+ * Every release, oldest first. All compatibility checks and the upgrade steps of CI iterate over this
+ * list; docs/releasing.md explains how to add to it. Plain JavaScript, so that scripts can import it
+ * without a build.
+ *
+ * @type {readonly ReleaseEntry[]}
+ */
+export const RELEASES = [
+  {
+    version: "0.1.0",
+    commit: "d4c5d88",
+    formats: { log: 1, directory: 1, snapshot: 1 },
+    sharesDirectories: false,
+  },
+  {
+    version: "0.2.0",
+    commit: "e69d626a",
+    formats: { log: 1, directory: 1, snapshot: 1 },
+    sharesDirectories: true,
+  },
+];
+
+/** The versions of all releases, oldest first. */
+export const VERSIONS = RELEASES.map(({ version }) => version);
+
+/**
+ * The releases that came before `version`, oldest first: all of them if it is not released yet.
+ * @param {string} version
+ */
+export function versionsBefore(version) {
+  const index = VERSIONS.indexOf(version);
+  return index === -1 ? VERSIONS : VERSIONS.slice(0, index);
+}

@@ -1,0 +1,103 @@
+import type { Login } from "./stored-nodes.js";
+
+const password = "correct horse";
+const ttlSeconds = 10 * 24 * 3_600;
+/** Ids that d-engine cannot use as its own, so it stores them as aliases. */
+const leaseIds = {
+  first: { kept: "7587869165423423423", revoked: "7587869165423423424" },
+  second: { kept: "-42", revoked: "-43" },
+} as const;
+
+const base64 = (text: string): string => Buffer.from(text).toString("base64");
+const everyKey = { key: base64("\0"), range_end: base64("\0") };
+
+/** The fields of the gateway's responses that are used here. */
+interface Response {
+  readonly header?: { readonly revision: string };
+  readonly token?: string;
+  readonly kvs?: readonly Readonly<Record<string, string>>[];
+  readonly leases?: readonly { readonly ID: string }[];
+  readonly users?: readonly string[];
+  readonly roles?: readonly string[];
+  readonly perm?: readonly object[];
+  readonly grantedTTL?: string;
+  readonly keys?: readonly string[];
+}
+
+type Post = (path: string, body?: object) => Promise<Response>;
+
+/** Calls the JSON gateway of a node, and rejects on any error. */
+function gateway(address: string, token?: string): Post {
+  return async (path, body = {}) => {
+    const response = await fetch(`http://${address}/v3/${path}`, {
+      method: "POST",
+      headers: { connection: "close", ...(token && { authorization: token }) },
+      body: JSON.stringify(body),
+    });
+    if (!response.ok) throw new Error(`${path}: ${response.status} ${await response.text()}`);
+    return (await response.json()) as Response;
+  };
+}
+
+/**
+ * Writes leases and users through the etcd API, in two halves: a snapshot taken `between` them has
+ * each kind of record, and so has the log after it. Turns authentication on.
+ */
+export async function fillThroughEtcd(
+  address: string,
+  between: () => Promise<unknown>,
+): Promise<Login[]> {
+  const post = gateway(address);
+  await writeHalf(post, "first");
+  await between();
+  await writeHalf(post, "second");
+  await post("auth/user/add", { name: "root", password });
+  await post("auth/user/grant", { user: "root", role: "root" });
+  // The last change must be the put of a key that stays: see `eventsBetween`.
+  await post("kv/put", { key: base64("last"), value: base64("one") });
+  await post("auth/enable");
+  return [{ credentials: { user: "first", password }, writes: "first/new", mayNotWrite: "last" }];
+}
+
+async function writeHalf(post: Post, half: keyof typeof leaseIds): Promise<void> {
+  for (const [name, ID] of Object.entries(leaseIds[half])) {
+    await post("lease/grant", { ID, TTL: ttlSeconds });
+    await post("kv/put", { key: base64(`${half}/${name}`), value: base64("bound"), lease: ID });
+  }
+  // Its alias lives on in the history of its key.
+  await post("lease/revoke", { ID: leaseIds[half].revoked });
+  await post("kv/put", { key: base64(`${half}/kept`), value: base64("again"), ignore_lease: true });
+  await post("lock/lock", { name: base64(`${half}/lock`), lease: leaseIds[half].kept });
+  const perm = { permType: "READWRITE", key: base64(`${half}/`), range_end: base64(`${half}0`) };
+  await post("auth/role/add", { name: half });
+  await post("auth/role/grant", { name: half, perm });
+  await post("auth/user/add", { name: half, password });
+  await post("auth/user/grant", { user: half, role: half });
+}
+
+/** What an etcd client reads from a store that `fillThroughEtcd` wrote, at every revision. */
+export async function readEtcdContent(address: string): Promise<object> {
+  const { token } = await gateway(address)("auth/authenticate", { name: "root", password });
+  const post = gateway(address, token);
+  const newest = Number((await post("kv/range", everyKey)).header?.revision);
+  const keys: Record<number, string[]> = {};
+  for (let revision = 1; revision <= newest; revision++) {
+    const { kvs = [] } = await post("kv/range", { ...everyKey, revision });
+    keys[revision] = kvs.map(
+      ({ key = "", lease = "0" }) => `${Buffer.from(key, "base64")}, lease ${lease}`,
+    );
+  }
+  const leases: Record<string, unknown> = {};
+  for (const { ID } of (await post("lease/leases")).leases ?? []) {
+    const status = await post("lease/timetolive", { ID, keys: true });
+    leases[ID] = { grantedTTL: status.grantedTTL, keys: status.keys?.slice().sort() };
+  }
+  const users: Record<string, unknown> = {};
+  for (const name of (await post("auth/user/list")).users ?? []) {
+    users[name] = (await post("auth/user/get", { name })).roles;
+  }
+  const roles: Record<string, unknown> = {};
+  for (const role of Object.keys(leaseIds))
+    roles[role] = (await post("auth/role/get", { role })).perm;
+  return { keys, leases, users, roles };
+}

@@ -1,0 +1,83 @@
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { basename, dirname, join } from "node:path";
+import { gunzipSync } from "node:zlib";
+import { VERSIONS } from "../releases.mjs";
+import { compilePrograms } from "./compile.js";
+import { findMissingValues } from "./exported-values.js";
+import type { Finding } from "./finding.js";
+import type { Distribution } from "./freeze/entries.js";
+
+const root = join(import.meta.dirname, "..", "..", "..");
+
+/** The folder of frozen programs; a release that lacked the distribution has none. */
+export function frozenFolder(version: string, distribution: Distribution): string {
+  return join(import.meta.dirname, "gen", version, distribution);
+}
+
+/**
+ * Compiles the frozen programs of all releases against today's build of a distribution, and loads
+ * every value that they export. The root package is checked with both `import` and `require`.
+ */
+export async function checkDistribution(distribution: Distribution): Promise<Finding[]> {
+  const versions = VERSIONS.filter((version) => existsSync(frozenFolder(version, distribution)));
+  mkdirSync(join(root, ".tmp"), { recursive: true });
+  const project = mkdtempSync(join(root, ".tmp", "types-"));
+  try {
+    writeProject(project, distribution, versions);
+    const loaders =
+      distribution === "packages" ? (["import"] as const) : (["import", "require"] as const);
+    const values = versions.flatMap((version) =>
+      loaders.map(async (loader) => {
+        const frozen = readFileSync(
+          join(frozenFolder(version, distribution), "values.txt"),
+          "utf8",
+        );
+        const missing = await findMissingValues(frozen, project, loader);
+        return missing.map((finding) => ({ ...finding, version }));
+      }),
+    );
+    const types = compilePrograms(project, "tsconfig.json").then((errors) =>
+      errors.map((finding) => ({ ...finding, version: basename(dirname(finding.file)) })),
+    );
+    return (await Promise.all([...values, types])).flat();
+  } finally {
+    rmSync(project, { recursive: true, force: true });
+  }
+}
+
+function writeProject(
+  project: string,
+  distribution: Distribution,
+  versions: readonly string[],
+): void {
+  // Without a manifest the project belongs to the root package, so "d-engine" resolves to that.
+  if (distribution === "packages") writeFileSync(join(project, "package.json"), "{}");
+  const config = {
+    extends: join(import.meta.dirname, "programs.tsconfig.json"),
+    // Lets the same import statements stand for `require` in a .cts file.
+    compilerOptions: { verbatimModuleSyntax: distribution === "packages" },
+    include: ["**/*"],
+  };
+  writeFileSync(join(project, "tsconfig.json"), JSON.stringify(config));
+  for (const version of versions) {
+    const from = frozenFolder(version, distribution);
+    mkdirSync(join(project, version));
+    for (const file of readdirSync(from).filter((name) => name.includes(".mts"))) {
+      const bytes = readFileSync(join(from, file));
+      const text = (file.endsWith(".gz") ? gunzipSync(bytes) : bytes).toString();
+      const to = join(project, version, file.replace(/\.mts.*/, ""));
+      writeFileSync(`${to}.mts`, text);
+      if (distribution === "one-package") {
+        writeFileSync(`${to}.cts`, text.replace("./Hidden.mjs", "./Hidden.cjs"));
+      }
+    }
+  }
+}
