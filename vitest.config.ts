@@ -40,6 +40,7 @@ const oneByOne = {
     "tools/{fuzz/hostile,chaos/directories,chaos/disks,chaos/pods,chaos/scenarios,chaos/versions}/**/*.test.ts",
     "tools/{chaos,chaos/failover,chaos/soak,crash-test}/{chaos,failover,soak,crash-test}.test.ts",
     "tools/compatibility/stored-data/later-releases.test.ts",
+    "tools/compatibility/shared-directory/*.test.ts",
     "bench/bench.test.ts",
     "packages/kv/src/room/store-memory.test.ts",
   ],

@@ -1,0 +1,109 @@
+/**
+ * One process of an application, built on the public API of the checkout that its argument names. It
+ * runs the commands that its parent sends; see `app-process.ts`.
+ */
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+
+// From `tools`, because at the root "d-engine" is the root package, which 0.1.0 cannot be imported as.
+const { resolve } = createRequire(join(process.argv[2] ?? "", "tools", "package.json"));
+/** @param {string} name */
+const load = (name) => import(pathToFileURL(resolve(name)).href);
+/** @type {typeof import("d-engine")} */
+const { EmbeddedEngine, SharedEngine } = await load("d-engine");
+/** @type {typeof import("@d-engine/coordination")} */
+const { acquireLock, tryLock } = await load("@d-engine/coordination");
+
+/** Small segments keep starts quick. */
+const settings = { segmentBytes: 4 * 1024 * 1024 };
+/** Calls outlast a takeover, even on a busy machine. */
+const patience = { timeoutMs: 50_000 };
+/** Far longer than a test, so a lock that passes on has not simply expired. */
+const lockTtlMs = 3_600_000;
+
+/** @type {import("d-engine").EmbeddedEngine | import("d-engine").SharedEngine} */
+let engine;
+/** @type {import("d-engine").EngineClient} */
+let client;
+let isWriting = false;
+let writing = Promise.resolve();
+
+/** @param {object} message */
+const send = (message) => process.send?.(message);
+
+/** @param {import("d-engine").SharedEngine} shared */
+async function reportHosting(shared) {
+  for await (const host of shared.hostChanges()) {
+    if (host?.isSelf) send({ hostingSinceNs: String(process.hrtime.bigint()) });
+  }
+}
+
+async function write() {
+  for (let count = 0; isWriting; count++) {
+    const key = `load/${process.pid}/${count}`;
+    const { revision } = await client.put(key, "written", patience);
+    send({ acknowledged: { key, revision } });
+  }
+}
+
+export const commands = {
+  /** @param {string} dataDir @param {{ mayHost?: boolean }} [options] */
+  async startShared(dataDir, options = {}) {
+    const shared = await SharedEngine.start(dataDir, { ...settings, ...options });
+    [engine, client] = [shared, shared.client()];
+    void reportHosting(shared);
+  },
+  /** @param {string} dataDir */
+  async startEmbedded(dataDir) {
+    engine = await EmbeddedEngine.start({ ...settings, dataDir });
+    client = engine.client();
+    await engine.waitReady();
+  },
+  hostPid: async () => ("host" in engine ? engine.host?.pid : process.pid),
+  /** @param {string} key @param {string} value */
+  put: async (key, value) => void (await client.put(key, value, patience)),
+  /** @param {string} key */
+  get: (key) => client.getString(key, patience),
+  /** A failed write ends the process, as an unhandled rejection. */
+  async startWriting() {
+    isWriting = true;
+    writing = write();
+  },
+  async stopWriting() {
+    isWriting = false;
+    await writing;
+  },
+  /** Everything that `startWriting` has stored, in any process. */
+  async readWrites() {
+    const { entries } = await client.range({ prefix: "load/" }, patience);
+    return entries.map(({ key, modRevision, version }) => ({
+      key: Buffer.from(key).toString(),
+      revision: modRevision,
+      version,
+    }));
+  },
+  /** Takes a lock for good, and returns its fencing token. @param {string} name */
+  lock: async (name) => (await acquireLock(client, name, { ttlMs: lockTtlMs })).token,
+  /** @param {string} name */
+  async isLocked(name) {
+    const lock = await tryLock(client, name);
+    await lock?.release();
+    return lock === undefined;
+  },
+  close: () => engine.close(),
+};
+
+process.on("message", async (message) => {
+  const { id, command, args } =
+    /** @type {{ id: number, command: keyof typeof commands, args: [] }} */ (message);
+  try {
+    send({ id, result: await /** @type {() => Promise<unknown>} */ (commands[command])(...args) });
+  } catch (error) {
+    const { code, message } = /** @type {import("d-engine").EngineError} */ (error);
+    send({ id, error: { code, message } });
+  }
+});
+// Do not outlive a test runner that was killed.
+process.on("disconnect", () => process.exit());
+send({ id: 0 });
