@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 
 /** Pages whose blocks are run or checked: those of `tools/readme/pages.ts`. */
 const pages = /^(?:README|docs\/.+|deploy\/.+|packages\/[\w-]+\/README)\.md$/;
-/** What the tests of the examples import from elsewhere in the repository. */
+/** Helpers that the tests of the examples import from elsewhere in the repository. */
 const helpers = /from "\.\.\/(packages\/[\w./-]+)\.js"/g;
 
 /** A page without its prose, whose blocks stand in the lines where they stood. */

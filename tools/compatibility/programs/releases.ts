@@ -2,7 +2,7 @@ import { listPaths, readText } from "../../tidy/checkout.js";
 import { VERSIONS } from "../releases.mjs";
 import { type Correction, correct } from "./corrections.js";
 
-/** What `freeze-programs.ts` has kept of one release. */
+/** The files that `freeze-programs.ts` recorded for one release. */
 export interface Release {
   readonly name: string;
   /** Path in the repository to text, at the time of the release. */

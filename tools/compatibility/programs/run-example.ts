@@ -41,7 +41,7 @@ declare module "express-session" {
 }
 `;
 
-/** What the tests of a release's examples need around them, by path. */
+/** The examples of a release with their tests and support files, by path. */
 function exampleFiles({ files }: Release): Map<string, string> {
   const found = new Map([...files].filter(([path]) => !path.endsWith(".md")));
   if (found.has("examples/next/package.json")) found.set("examples/next/next.test.ts", nextTest);

@@ -83,7 +83,7 @@ export const commands = {
       version,
     }));
   },
-  /** Takes a lock for good, and returns its fencing token. @param {string} name */
+  /** Acquires a lock that is never released, and returns its fencing token. @param {string} name */
   lock: async (name) => (await acquireLock(client, name, { ttlMs: lockTtlMs })).token,
   /** @param {string} name */
   async isLocked(name) {

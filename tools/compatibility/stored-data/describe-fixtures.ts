@@ -125,7 +125,7 @@ function testContent(fixture: Fixture): void {
   });
 }
 
-/** What only some fixtures have. These tests run before anything is written. */
+/** Tests of records that only some fixtures have. They run before anything is written. */
 function testRecords(fixture: Fixture): void {
   const { addresses, etcd, featureLevel, opening } = fixture.expected;
 

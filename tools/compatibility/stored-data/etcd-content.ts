@@ -75,7 +75,7 @@ async function writeHalf(post: Post, half: keyof typeof leaseIds): Promise<void>
   await post("auth/user/grant", { user: half, role: half });
 }
 
-/** What an etcd client reads from a store that `fillThroughEtcd` wrote, at every revision. */
+/** Reads a store that `fillThroughEtcd` wrote as an etcd client does, at every revision. */
 export async function readEtcdContent(address: string): Promise<object> {
   const { token } = await gateway(address)("auth/authenticate", { name: "root", password });
   const post = gateway(address, token);

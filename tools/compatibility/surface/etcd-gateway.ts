@@ -89,7 +89,7 @@ const requests: readonly Request[] = [
   ["auth/disable"],
 ];
 
-/** What the etcd HTTP API of a node answers: its probes, its metrics and its JSON gateway. */
+/** Records the responses of the etcd HTTP API of a node: probes, metrics and JSON gateway. */
 export async function readEtcdGateway(address: string): Promise<SurfaceList> {
   const found: Record<string, readonly string[]> = {};
   for (const path of probes) {

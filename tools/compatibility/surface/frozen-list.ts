@@ -94,7 +94,7 @@ export function complaints(
   ];
 }
 
-/** What a release changed in the list of the one before it. `null` marks a removed entry. */
+/** The entries that differ from the previous release. `null` marks a removed entry. */
 export type ListChanges = Readonly<Record<string, SurfaceList[string] | null>>;
 
 /**
@@ -123,7 +123,7 @@ export function changesBetween(before: SurfaceList, after: SurfaceList): ListCha
   return Object.fromEntries(changed.map((entry) => [entry, after[entry] ?? null]));
 }
 
-/** What `today` has lost against each of these releases. A loss that several share is listed once. */
+/** The losses of `today` against each of these releases. A loss that several share is listed once. */
 export function findReleasedLosses(
   released: string,
   list: ListName,

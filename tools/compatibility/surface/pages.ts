@@ -66,7 +66,7 @@ export async function readLogin(address: string, password: string): Promise<Surf
   };
 }
 
-/** What the console reports about a schedule that has run. */
+/** Records how the console lists a schedule that has run. */
 export async function readSchedules(
   root: string,
   listen: string,

@@ -14,7 +14,7 @@ export function buildProtoImage(root: string): Uint8Array {
   return stdout;
 }
 
-/** What breaks clients that were generated from the .proto files of these releases. */
+/** Finds changes that break clients generated from the .proto files of these releases. */
 export function findProtoBreaks(
   root: string,
   released: string,
