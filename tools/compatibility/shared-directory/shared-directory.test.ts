@@ -157,8 +157,13 @@ describe.each(RELEASES)("a data directory used by $version and this checkout", (
       );
       const winners = apps.filter((_, at) => outcomes[at]!.status === "fulfilled");
       expect(winners.length).toBeLessThanOrEqual(1);
-      for (const outcome of outcomes) {
-        if (outcome.status === "rejected") expect(outcome.reason).toMatchObject(locked);
+      for (const [at, outcome] of outcomes.entries()) {
+        if (outcome.status === "fulfilled") continue;
+        // 0.1.0 reports an I/O error if the winner cleans up while it is still setting up its own
+        // attempt. It does so against itself too; later versions retry.
+        const isFirstRelease = release.version === "0.1.0" && apps[at]!.checkout !== root;
+        if (isFirstRelease && /^locking .* ENOENT/.test(outcome.reason.message)) continue;
+        expect(outcome.reason).toMatchObject(locked);
       }
       opened += winners.length;
       await winners[0]?.close();
