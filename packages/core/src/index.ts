@@ -56,7 +56,13 @@ export type { NumberBound, RaftOptions, RaftOptionsInput, SettingConflict } from
 export { RAFT_BOUNDS, RAFT_DEFAULTS, raftConflicts, resolveRaftOptions } from "./options.js";
 export type { CancelSignal } from "./ports/cancel-signal.js";
 export type { Clock, Timer } from "./ports/clock.js";
-export type { LogStore, LogStoreListener, LogWrite, RecoveredLog } from "./ports/log-store.js";
+export type {
+  EntryLocation,
+  LogStore,
+  LogStoreListener,
+  LogWrite,
+  RecoveredLog,
+} from "./ports/log-store.js";
 export type { LogFields, Logger } from "./ports/logger.js";
 export { silentLogger } from "./ports/logger.js";
 export type { Random } from "./ports/random.js";

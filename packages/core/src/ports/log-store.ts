@@ -44,6 +44,12 @@ export interface RecoveredLog {
   readonly termRuns: readonly LogId[];
 }
 
+/** The file that holds an entry, and the offset of its batch in that file. */
+export interface EntryLocation {
+  readonly path: string;
+  readonly offset: number;
+}
+
 /**
  * The durable log and hard state of one node. `write` queues and returns; whatever is queued
  * while a write is under way goes to the disk together in the next one (group commit).
@@ -63,6 +69,8 @@ export interface LogStore {
    * `EngineError` `INVALID_REQUEST` when the range is not retained.
    */
   read(from: LogIndex, to: LogIndex, bytesMax: number): Promise<readonly Entry[]>;
+  /** Where a durable entry is stored, for the error that reports it as damaged. */
+  locationOf?(index: LogIndex): EntryLocation | undefined;
   /**
    * How far the log can be purged: the base that it would have then, at most `upTo`, with at least
    * the newest `tailBytes` of the log still there. `undefined` when nothing would be won.

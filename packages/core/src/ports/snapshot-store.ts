@@ -43,6 +43,8 @@ export interface SnapshotWriter {
 /** A complete snapshot. It stays on the disk as long as it is open. */
 export interface SnapshotFile {
   readonly label: SnapshotLabel;
+  /** Where it is stored, for the error that reports it as damaged. */
+  readonly path?: string;
   /** Up to `length` bytes from `position` on; fewer only at the end. */
   read(position: number, length: number): Promise<Uint8Array>;
   /**

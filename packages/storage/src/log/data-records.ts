@@ -3,6 +3,7 @@ import type { LogChange } from "../format/batch-builder.js";
 import { getUint32 } from "../format/little-endian.js";
 import { BATCH_HEADER_BYTES } from "../format/log-format.js";
 import {
+  ENTRY_LENGTH_BYTES,
   getHardState,
   getReset,
   getRunHead,
@@ -36,7 +37,7 @@ export function readDataRecords(batch: Uint8Array, payloadBytes: number): DataRe
       at += HARD_STATE_RECORD_BYTES;
     } else if (kind === RUN_RECORD && at + RUN_HEAD_BYTES <= end) {
       const head = getRunHead(batch, at);
-      if (head.count === 0) return undefined;
+      if (head.count === 0 || head.count * ENTRY_LENGTH_BYTES > head.byteLength) return undefined;
       changes.push({ kind: "run", run: { ...head, offset: at } });
       at += RUN_HEAD_BYTES + head.byteLength;
     } else if (kind === RESET_RECORD && at + RESET_RECORD_BYTES <= end) {

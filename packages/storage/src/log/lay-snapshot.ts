@@ -3,6 +3,7 @@ import { BatchBuilder } from "../format/batch-builder.js";
 import { SECTOR_BYTES } from "../format/log-format.js";
 import { dataCorruption } from "../storage-errors.js";
 import type { BatchAppender } from "./batch-appender.js";
+import { type LogConflict, logConflict } from "./log-conflict.js";
 import type { LogMap } from "./log-map.js";
 import type { SegmentPool } from "./segment-pool.js";
 
@@ -27,8 +28,8 @@ interface RecoveredParts {
  * position, durably, before anything can be appended: what it holds was replaced by the snapshot
  * or ends before it, and must not come back (scenario 48).
  *
- * Throws `DATA_CORRUPTION` when entries are missing between the snapshot and the log. Nothing is
- * reset for a snapshot that cannot be read.
+ * Throws `DATA_CORRUPTION` when entries are missing between the snapshot and the log, or when the
+ * reset would discard committed entries. Nothing is reset for a snapshot that cannot be read.
  */
 export async function laySnapshot(
   parts: RecoveredParts,
@@ -39,6 +40,8 @@ export async function laySnapshot(
   if (snapshot === undefined || isInLog(map, snapshot.lastIncluded)) return parts.hardState;
   await snapshot.verify();
   const { lastIncluded } = snapshot;
+  const conflict = snapshotConflict(directory, map, lastIncluded);
+  if (conflict !== undefined) throw conflict;
   const hardState = withTerm(parts.hardState, lastIncluded.term);
   const builder = new BatchBuilder(SECTOR_BYTES, SECTOR_BYTES);
   if (hardState !== undefined) builder.addHardState(hardState);
@@ -59,6 +62,21 @@ export interface Positions {
 export function isInLog(log: Positions, position: LogId): boolean {
   const { index, term } = position;
   return index >= log.base.index && index <= log.last.index && log.terms.termAt(index) === term;
+}
+
+/** A snapshot may replace entries that were never committed, but must agree with all others. */
+export function snapshotConflict(
+  directory: string,
+  map: LogMap,
+  snapshot: LogId,
+): LogConflict | undefined {
+  const index = Math.min(map.replayedCommit, snapshot.index) as LogIndex;
+  if (index < map.base.index) return undefined;
+  const term = map.terms.termAt(index);
+  if (index === snapshot.index ? term === snapshot.term : term <= snapshot.term) return undefined;
+  const { path, offset } = map.locationOf(index) ?? { path: directory, offset: 0 };
+  const other = `a snapshot ends with entry ${snapshot.index} of term ${snapshot.term}`;
+  return logConflict(path, offset, `entry ${index} was committed with term ${term}, but ${other}`);
 }
 
 /** Throws `DATA_CORRUPTION` when the log begins behind what the newest snapshot holds. */

@@ -1,4 +1,4 @@
-import { invariant, type LogId, type LogIndex } from "@d-engine/core";
+import { type EntryLocation, invariant, type LogId, type LogIndex } from "@d-engine/core";
 import type { BatchRun, LogChange } from "../format/batch-builder.js";
 import type { RunPlace, RunTable } from "./run-table.js";
 import type { Segment } from "./segment.js";
@@ -20,6 +20,8 @@ export class LogMap {
   readonly segments: Segment[] = [];
   /** Terms of the durable log; others may be on their way to it. */
   readonly terms: TermRuns;
+  /** The last entry that replay found in the log when a batch declared it committed. */
+  replayedCommit = 0 as LogIndex;
   #base: LogId;
   #last: LogId;
 
@@ -92,6 +94,12 @@ export class LogMap {
     const cursor = this.#locate(index);
     const segment = cursor && this.segments[cursor.segment];
     return segment?.unreadTo === undefined ? undefined : segment;
+  }
+
+  /** Where the batch with entry `index` is stored; `undefined` if it is not retained or not read yet. */
+  locationOf(index: LogIndex): EntryLocation | undefined {
+    const [slice] = index > this.#last.index ? [] : this.slices(index, (index + 1) as LogIndex, 0);
+    return slice && { path: slice.segment.path, offset: slice.place.batchOffset };
   }
 
   /** Takes in what was read of a segment, but for what was replaced since. */

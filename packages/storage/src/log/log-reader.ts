@@ -1,12 +1,5 @@
-import { decodeEntry, plainEntry, Slab } from "@d-engine/codec";
-import {
-  countWork,
-  EngineError,
-  type Entry,
-  entryBytes,
-  InvariantViolation,
-  type LogIndex,
-} from "@d-engine/core";
+import { Slab } from "@d-engine/codec";
+import { countWork, EngineError, type Entry, entryBytes, type LogIndex } from "@d-engine/core";
 import { getUint32 } from "../format/little-endian.js";
 import { ENTRY_LENGTH_BYTES, RUN_HEAD_BYTES } from "../format/records.js";
 import { dataCorruption } from "../storage-errors.js";
@@ -16,6 +9,7 @@ import type { LogContext } from "./log-context.js";
 import type { LogMap, RunSlice } from "./log-map.js";
 import { LogReplay } from "./log-replay.js";
 import type { PendingWrites } from "./pending-writes.js";
+import { RunDecoder } from "./run-decoder.js";
 import type { Segment } from "./segment.js";
 import { readBuffer, SegmentReader } from "./segment-reader.js";
 
@@ -194,16 +188,13 @@ export class LogReader {
     let index = isMarked ? mark.index : place.first;
     let at = isMarked ? mark.at : place.runOffset + RUN_HEAD_BYTES;
     for (; index < from; index++) at += ENTRY_LENGTH_BYTES + getUint32(batch, at);
+    const stored = { path: segment.path, offset: place.batchOffset, bytes: batch };
+    const decoder = new RunDecoder(stored, place.runOffset);
     let left = room;
     for (; index < to; index++) {
       const start = at + ENTRY_LENGTH_BYTES;
       const end = start + getUint32(batch, at);
-      const entry =
-        plainEntry(batch, start, end, this.#slab) ??
-        decodeEntry(batch.subarray(start, end), this.#slab);
-      if (entry.index !== index) {
-        throw new InvariantViolation(`${segment.path}: ${entry.index} read as ${index}`);
-      }
+      const entry = decoder.decode(index, start, end, this.#slab);
       left -= entryBytes(entry);
       if (left < 0 && entries.length > 0) break;
       entries.push(entry);

@@ -2,12 +2,15 @@ import type { HardState, LogId, LogIndex } from "@d-engine/core";
 import type { LogChange } from "../format/batch-builder.js";
 import { type BatchKind, batchBytes, looksLikeBatch, type Nonce } from "../format/batch-header.js";
 import { BATCH_HEADER_BYTES } from "../format/log-format.js";
-import { getSegmentRecord, type SegmentRecord } from "../format/records.js";
+import { getSegmentRecord } from "../format/records.js";
 import { dataCorruption } from "../storage-errors.js";
 import { type CheckedBatch, readBatch } from "./batch-reader.js";
-import { readDataRecords } from "./data-records.js";
+import { type DataRecords, readDataRecords } from "./data-records.js";
+import { logConflict } from "./log-conflict.js";
 import type { LogContext } from "./log-context.js";
 import { LogMap } from "./log-map.js";
+import { conflictIn, hardStateConflict, invalidPosition, invalidValueIn } from "./log-rules.js";
+import type { StoredBatch } from "./run-decoder.js";
 import { type HeldSegment, Segment } from "./segment.js";
 import type { SegmentHead } from "./segment-heads.js";
 import type { SegmentReader } from "./segment-reader.js";
@@ -27,12 +30,17 @@ export type SegmentEnd =
   /** No valid batch stands at `offset`; `looksTorn` when there are signs of one. */
   | { readonly kind: "tail"; readonly offset: number; readonly looksTorn: boolean };
 
+/** An additional check of each data batch before it takes effect. Throws `FileDamage`. */
+export type BatchCheck = (batch: StoredBatch, changes: readonly LogChange[]) => void;
+
 /**
  * Rebuilds what the log says from its batches, in order (rule R9). A run of entries replaces what
  * is there from its first index on, also at or below the base; a reset makes all of it void.
+ * A batch that breaks a rule of `log-rules.ts` is refused as a whole, before it has any effect.
  */
 export class LogReplay {
   readonly #context: LogContext;
+  readonly #checkBatch: BatchCheck | undefined;
   #map: LogMap | undefined;
   #hardState: HardState | undefined;
   #commitIndex = 0 as LogIndex;
@@ -41,8 +49,9 @@ export class LogReplay {
   #isPlaced = true;
   #knowsHardState = false;
 
-  constructor(context: LogContext) {
+  constructor(context: LogContext, checkBatch?: BatchCheck) {
     this.#context = context;
+    this.#checkBatch = checkBatch;
   }
 
   /** `undefined` until a segment was replayed. */
@@ -97,7 +106,7 @@ export class LogReplay {
   pass(file: HeldSegment, head: SegmentHead, next: SegmentHead): boolean {
     const expected = this.#map?.current.nextNonce ?? head.header.nonce;
     if (head.header.nonce !== expected) return false;
-    this.#checkRecord(file, head.record);
+    this.#checkRecord(file, head);
     const { nextNonce, position, hardState } = head.record;
     this.#map ??= new LogMap(position);
     const segment = new Segment(file, { nonce: head.header.nonce, nextNonce, position });
@@ -165,7 +174,7 @@ export class LogReplay {
       throw dataCorruption(file.path, 0, `it begins with a batch of kind '${header.kind}'`);
     }
     const record = getSegmentRecord(bytes, BATCH_HEADER_BYTES);
-    this.#checkRecord(file, record);
+    this.#checkRecord(file, { header, record });
     this.#map ??= new LogMap(record.position);
     const { nextNonce, position } = record;
     const segment = new Segment(file, { nonce: header.nonce, nextNonce, position });
@@ -178,7 +187,7 @@ export class LogReplay {
   }
 
   /** A file that was copied, renamed or cut is not the segment that its name promises. */
-  #checkRecord(file: HeldSegment, record: SegmentRecord): void {
+  #checkRecord(file: HeldSegment, { header, record }: SegmentHead): void {
     if (record.ordinal !== file.ordinal) {
       throw dataCorruption(file.path, 0, `it holds segment ${record.ordinal}`);
     }
@@ -186,13 +195,18 @@ export class LogReplay {
       const sizes = `it has ${file.bytes} bytes, not ${record.segmentBytes}`;
       throw dataCorruption(file.path, file.bytes, sizes);
     }
+    const invalid =
+      invalidPosition(record.position) ?? invalidValueIn(header, [], record.hardState);
+    if (invalid !== undefined) throw dataCorruption(file.path, 0, invalid);
+    const conflict = hardStateConflict(this.#hardState, record.hardState);
+    if (conflict !== undefined) throw logConflict(file.path, 0, conflict);
     this.#place(record.position);
     const last = this.#map?.last;
     if (last === undefined) return;
     const { index, term } = record.position;
     if (index === last.index && term === last.term) return;
     const positions = `(${index}, ${term}), the log before it at (${last.index}, ${last.term})`;
-    throw dataCorruption(file.path, 0, `it begins at index and term ${positions}`);
+    throw logConflict(file.path, 0, `it begins at index and term ${positions}`);
   }
 
   #apply(segment: Segment, batch: CheckedBatch): void {
@@ -200,32 +214,40 @@ export class LogReplay {
     if (batch.header.kind === "segment") {
       throw dataCorruption(segment.path, offset, "a second beginning of the segment");
     }
-    this.#advance(segment, batch);
-    if (batch.header.kind !== "data") return;
-    const place = { offset, bytes: batch.bytes.length };
-    const records = readDataRecords(batch.bytes, batch.header.payloadBytes);
-    if (records === undefined) {
-      throw dataCorruption(segment.path, offset, "its records do not add up");
+    if (batch.header.kind === "data") {
+      const { changes, hardState } = this.#checkedRecords(segment.path, offset, batch);
+      const place = { offset, bytes: batch.bytes.length };
+      for (const change of changes) this.#change(change, place);
+      if (hardState !== undefined) {
+        this.#hardState = hardState;
+        this.#knowsHardState = true;
+      }
     }
-    for (const change of records.changes) this.#change(segment, change, place);
-    if (records.hardState === undefined) return;
-    this.#hardState = records.hardState;
-    this.#knowsHardState = true;
+    this.#advance(segment, batch);
   }
 
-  #change(segment: Segment, change: LogChange, place: { offset: number; bytes: number }): void {
-    const map = this.#map!;
+  #checkedRecords(path: string, offset: number, { header, bytes }: CheckedBatch): DataRecords {
+    const records = readDataRecords(bytes, header.payloadBytes);
+    if (records === undefined) throw dataCorruption(path, offset, "its records do not add up");
+    const { changes, hardState } = records;
+    const invalid = invalidValueIn(header, changes, hardState);
+    if (invalid !== undefined) throw dataCorruption(path, offset, invalid);
+    const conflict =
+      conflictIn(changes, this.#isPlaced ? this.#map : undefined) ??
+      (hardState && hardStateConflict(this.#hardState, hardState));
+    if (conflict !== undefined) throw logConflict(path, offset, conflict);
+    this.#checkBatch?.({ path, offset, bytes }, changes);
+    return records;
+  }
+
+  #change(change: LogChange, place: { offset: number; bytes: number }): void {
     if (change.kind === "run") {
       const { first, previousTerm } = change.run;
       this.#place({ index: (first - 1) as LogIndex, term: previousTerm });
     } else {
       this.#isPlaced = true;
     }
-    if (change.kind === "run" && change.run.first > map.last.index + 1) {
-      const gap = `entry ${change.run.first} follows entry ${map.last.index}`;
-      throw dataCorruption(segment.path, place.offset, gap);
-    }
-    map.apply(change, place);
+    this.#map!.apply(change, place);
   }
 
   /** Behind damage: what comes next follows the entry at `position`. */
@@ -241,5 +263,8 @@ export class LogReplay {
     this.#newest = { kind, sequence, offset: segment.end, bytes };
     segment.end += bytes;
     if (commitIndex > this.#commitIndex) this.#commitIndex = commitIndex as LogIndex;
+    const map = this.#map!;
+    const committed = Math.min(commitIndex, map.last.index) as LogIndex;
+    if (committed > map.replayedCommit) map.replayedCommit = committed;
   }
 }

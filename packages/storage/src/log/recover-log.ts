@@ -2,7 +2,7 @@ import { invariant, type LogIndex, type OpenStorageOptions } from "@d-engine/cor
 import { dataCorruption, naming } from "../storage-errors.js";
 import type { LogContext } from "./log-context.js";
 import { findLogFiles } from "./log-files.js";
-import { LogReplay, type NewestBatch } from "./log-replay.js";
+import { type BatchCheck, LogReplay, type NewestBatch } from "./log-replay.js";
 import type { HeldSegment, Segment } from "./segment.js";
 import { findUnneeded } from "./segment-heads.js";
 import { segmentName } from "./segment-name.js";
@@ -41,7 +41,14 @@ export async function recoverLog(
     for (const ordinal of found.segments) files.push(await openSegment(context, ordinal));
     const recovery = new LogRecovery(context, files, reports);
     await recovery.leaveUnneeded(covered);
-    return { ...(await recovery.run()), spares: found.spares };
+    const { unused, ...replayed } = await recovery.run();
+    let held: HeldSegment | undefined;
+    for (const file of unused) {
+      // From a run with other settings: made anew, under the same name, when it is needed.
+      if (file.bytes === context.segmentBytes) held = file;
+      else await file.file.close();
+    }
+    return { ...replayed, held, spares: found.spares };
   } catch (error) {
     for (const file of files) await file.file.close();
     throw error;
@@ -64,7 +71,10 @@ export async function openSegment(
 }
 
 /** What `LogRecovery` finds of a log. */
-export type ReplayedLog = Omit<RecoveredState, "spares">;
+export interface ReplayedLog extends Omit<RecoveredState, "held" | "spares"> {
+  /** The files after the last segment of the log, still open. */
+  readonly unused: readonly HeldSegment[];
+}
 
 /** Replays segments, and judges where they end: torn, which is no loss, or damaged. */
 export class LogRecovery {
@@ -75,11 +85,16 @@ export class LogRecovery {
   readonly #buffer: Uint8Array;
   #unneeded: Awaited<ReturnType<typeof findUnneeded>> = new Map();
 
-  constructor(context: LogContext, files: readonly HeldSegment[], reports: RecoveryReports) {
+  constructor(
+    context: LogContext,
+    files: readonly HeldSegment[],
+    reports: RecoveryReports,
+    checkBatch?: BatchCheck,
+  ) {
     this.#context = context;
     this.#files = files;
     this.#reports = reports;
-    this.#replay = new LogReplay(context);
+    this.#replay = new LogReplay(context, checkBatch);
     this.#buffer = readBuffer(Math.max(0, ...files.map((file) => file.bytes)));
   }
 
@@ -124,16 +139,10 @@ export class LogRecovery {
   }
 
   /** `nextFile`: number of the first file that is not part of the log. */
-  async #finish(nextFile: number, wasCut: boolean): Promise<ReplayedLog> {
+  #finish(nextFile: number, wasCut: boolean): ReplayedLog {
     const newest = this.#replay.newest;
     invariant(newest !== undefined, "a replayed log without a batch");
-    let held: HeldSegment | undefined;
-    for (const file of this.#files.slice(nextFile)) {
-      // From a run with other settings: made anew, under the same name, when it is needed.
-      if (file.bytes === this.#context.segmentBytes) held = file;
-      else await file.file.close();
-    }
-    return { replay: this.#replay, newest, wasCut, held };
+    return { replay: this.#replay, newest, wasCut, unused: this.#files.slice(nextFile) };
   }
 
   /**

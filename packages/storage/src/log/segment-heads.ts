@@ -38,8 +38,8 @@ export async function findUnneeded(
 
 function isUnneeded(head: SegmentHead, next: SegmentHead, covered: LogIndex): boolean {
   if (next.header.nonce !== head.record.nextNonce || !next.record.followsPlain) return false;
-  const { index } = next.record.position;
-  return index <= covered && index >= head.record.position.index;
+  const [from, to] = [head.record.position, next.record.position];
+  return to.index <= covered && to.index >= from.index && to.term >= from.term;
 }
 
 /** `undefined` for anything but the first batch of the segment that the file is named after. */

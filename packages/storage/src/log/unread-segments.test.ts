@@ -1,5 +1,9 @@
-import type { LogIndex } from "@d-engine/core";
+import type { LogIndex, Term } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
+import { tableCrc32 } from "../crc32.js";
+import { parseBatchHeader, sealBatch } from "../format/batch-header.js";
+import { BATCH_HEADER_BYTES } from "../format/log-format.js";
+import { getSegmentRecord, putSegmentRecord } from "../format/records.js";
 import { commandEntries, entryText, hardStateOf } from "../testing/log-session.js";
 import { SimulatedStorage, settled } from "../testing/simulated-storage.js";
 
@@ -55,6 +59,19 @@ describe("segments that are kept for followers alone", () => {
     await log.purge(base!);
     const rest = await session.readAll(base!.index + 1);
     expect(rest.at(-1)?.index).toBe(100);
+  });
+
+  it("are read at a start when the term goes down between their ends", async () => {
+    const storage = await coveredLog(80, () => 2);
+    const third = "/data/log/0000000000000003.log";
+    const bytes = storage.disk.contentOf(third);
+    const header = parseBatchHeader(bytes, 0, tableCrc32)!;
+    const record = getSegmentRecord(bytes, BATCH_HEADER_BYTES);
+    const position = { ...record.position, term: 1 as Term };
+    putSegmentRecord(bytes, BATCH_HEADER_BYTES, { ...record, position });
+    sealBatch(bytes, BATCH_HEADER_BYTES + header.payloadBytes, header, tableCrc32);
+    storage.disk.replace(third, bytes);
+    await expect(storage.open()).rejects.toMatchObject({ code: "DATA_CORRUPTION", path: third });
   });
 
   it("are read at a start when no snapshot covers them, or entries of several terms are in them", async () => {

@@ -17,19 +17,21 @@ async function written(seed: number): Promise<{ storage: SimulatedStorage; last:
   let term = 1;
   let known = 0;
   let covered = 0;
+  let committed = 0;
   const batches = 5 + Math.floor(random.next() * 40);
   const coveredAfter = Math.floor(random.next() * batches * 2);
   for (let i = 0; i < batches; i++) {
     if (random.next() < 0.1) term++;
     // Now and then a new leader replaces the end.
-    const replaced = random.next() < 0.1 ? Math.min(last - covered, 2) : 0;
+    const replaced = random.next() < 0.1 ? Math.min(last - Math.max(covered, committed), 2) : 0;
     const first = last + 1 - replaced;
     if (replaced > 0) term++;
     last = first + Math.floor(random.next() * 6);
     const hardState = term > known ? hardStateOf(term, 1) : undefined;
     known = term;
     const entries = commandEntries(first, last + 1, term);
-    await session.persist({ entries, hardState, commitIndex: (first - 1) as never });
+    committed = first - 1;
+    await session.persist({ entries, hardState, commitIndex: committed as never });
     if (random.next() < 0.3) await storage.idle();
     if (i !== coveredAfter) continue;
     await session.cover(last, term);

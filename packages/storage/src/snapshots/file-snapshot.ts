@@ -8,7 +8,7 @@ import { snapshotCorruption } from "./snapshot-errors.js";
 /** A complete snapshot that is open. */
 export class FileSnapshot implements SnapshotFile {
   readonly label: SnapshotLabel;
-  readonly #path: string;
+  readonly path: string;
   readonly #file: FileHandle;
   readonly #sha256: NewSha256;
   readonly #onClose: () => Promise<void>;
@@ -22,7 +22,7 @@ export class FileSnapshot implements SnapshotFile {
     readonly onClose: () => Promise<void>;
   }) {
     this.label = parts.label;
-    this.#path = parts.path;
+    this.path = parts.path;
     this.#file = parts.file;
     this.#sha256 = parts.sha256;
     this.#onClose = parts.onClose;
@@ -31,9 +31,7 @@ export class FileSnapshot implements SnapshotFile {
   async read(position: number, length: number): Promise<Uint8Array> {
     this.#checkOpen();
     const wanted = Math.max(0, Math.min(length, this.label.bytes - position));
-    const bytes = await naming("reading", this.#path, () =>
-      readFully(this.#file, position, wanted),
-    );
+    const bytes = await naming("reading", this.path, () => readFully(this.#file, position, wanted));
     if (bytes.length < wanted) throw this.#cutShort(position + bytes.length);
     return bytes;
   }
@@ -44,7 +42,7 @@ export class FileSnapshot implements SnapshotFile {
     let bytes = 0;
     const pieces = readPieces(this.#file, this.label.bytes, pieceBytes);
     for (;;) {
-      const next = await naming("reading", this.#path, () => pieces.next());
+      const next = await naming("reading", this.path, () => pieces.next());
       if (next.done === true) break;
       hash.update(next.value);
       bytes += next.value.length;
@@ -52,7 +50,7 @@ export class FileSnapshot implements SnapshotFile {
     }
     if (bytes < this.label.bytes) throw this.#cutShort(bytes);
     if (sameBytes(hash.digest(), this.label.checksum)) return;
-    throw snapshotCorruption(this.#path, "its SHA-256 is not that of its checksum file");
+    throw snapshotCorruption(this.path, "its SHA-256 is not that of its checksum file");
   }
 
   close(): Promise<void> {
@@ -61,12 +59,12 @@ export class FileSnapshot implements SnapshotFile {
   }
 
   #cutShort(bytes: number): EngineError {
-    return snapshotCorruption(this.#path, `it ends after ${bytes} of ${this.label.bytes} bytes`);
+    return snapshotCorruption(this.path, `it ends after ${bytes} of ${this.label.bytes} bytes`);
   }
 
   #checkOpen(): void {
     if (this.#closing !== undefined) {
-      throw new EngineError("CLOSED", `${this.#path} was closed by its reader`);
+      throw new EngineError("CLOSED", `${this.path} was closed by its reader`);
     }
   }
 }

@@ -1,0 +1,13 @@
+import { dataCorruption, FileDamage } from "../storage-errors.js";
+
+/**
+ * Intact data that contradicts other intact data, as when two processes wrote to one directory.
+ * Either side may hold acknowledged writes, so no repair can promise to keep them all.
+ */
+export class LogConflict extends FileDamage {}
+
+/** A conflict found in the batch at `offset`. */
+export function logConflict(path: string, offset: number, what: string): LogConflict {
+  const damage = dataCorruption(path, offset, what);
+  return new LogConflict(damage, damage.message);
+}
