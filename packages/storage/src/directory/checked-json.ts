@@ -24,7 +24,11 @@ export function parseCheckedJson(path: string, bytes: Uint8Array, crc32: Crc32):
   if (hexadecimal(crc32(rest)) !== head[1]) {
     throw dataCorruption(path, 0, "its checksum does not match");
   }
-  return JSON.parse(text);
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw dataCorruption(path, 0, "it is not valid JSON");
+  }
 }
 
 function hexadecimal(crc: number): string {

@@ -12,7 +12,12 @@ export async function dataFiles(context: ExchangeContext): Promise<readonly stri
       paths.push(IDENTITY_NAME);
     }
     for (const part of [LOG_NAME, SNAPSHOTS_NAME]) {
-      if ((await fileSystem.stat(`${directory}/${part}`)) === undefined) continue;
+      const status = await fileSystem.stat(`${directory}/${part}`);
+      if (status === undefined) continue;
+      if (status.kind !== "directory") {
+        paths.push(part);
+        continue;
+      }
       const names = await fileSystem.readdir(`${directory}/${part}`);
       paths.push(...[...names].sort().map((name) => `${part}/${name}`));
     }

@@ -1,8 +1,9 @@
 import type { Crc32 } from "../crc32.js";
 import type { FileSystem } from "../file-system.js";
 import { readSmallFile, replaceSmallFile } from "../small-file.js";
-import { naming } from "../storage-errors.js";
+import { dataCorruption, naming } from "../storage-errors.js";
 import { formatCheckedJson, parseCheckedJson } from "./checked-json.js";
+import { checkDirectory, pathDamage, wrongKind } from "./file-kinds.js";
 import { removeTree } from "./remove-tree.js";
 
 /**
@@ -62,19 +63,24 @@ export async function exchangeFiles(context: ExchangeContext, exchange: Exchange
 /**
  * Finishes an exchange that was decided on, if there is one, and removes what was prepared for one
  * that was not. May itself be cut short. Gives what it finished.
+ *
+ * @throws FileDamage before anything is moved, if the exchange cannot be read or carried out
  */
 export async function finishExchange(context: ExchangeContext): Promise<Exchange | undefined> {
   const { directory, fileSystem } = context;
+  const prepared = `${directory}/${PREPARED_NAME}`;
   const exchange = await readExchange(context);
+  const hasPrepared = await checkDirectory(fileSystem, prepared);
   await naming("replacing files in", directory, async () => {
     if (exchange !== undefined) {
+      await refuseMissingFiles(context, exchange);
       const { away, take, keptIn } = exchange;
       await moveAll(fileSystem, away, directory, `${directory}/${keptIn}`);
-      await moveAll(fileSystem, take, `${directory}/${PREPARED_NAME}`, directory);
+      await moveAll(fileSystem, take, prepared, directory);
       await fileSystem.unlink(`${directory}/${EXCHANGE_NAME}`);
       await fileSystem.syncDirectory(directory);
     }
-    await removeTree(fileSystem, `${directory}/${PREPARED_NAME}`);
+    if (hasPrepared) await removeTree(fileSystem, prepared);
   });
   return exchange;
 }
@@ -85,15 +91,52 @@ async function readExchange(context: ExchangeContext): Promise<Exchange | undefi
   return naming("reading", path, async () => {
     const status = await fileSystem.stat(path);
     if (status === undefined) return undefined;
+    const damage = wrongKind(path, status, "file");
+    if (damage !== undefined) throw damage;
     const bytes = await readSmallFile(fileSystem, path, status.bytes);
     // Whoever wrote it may have been killed before it synced the name.
     await fileSystem.syncDirectory(directory);
-    return parseCheckedJson(path, bytes, crc32) as Exchange;
+    const exchange = parseCheckedJson(path, bytes, crc32) as Exchange;
+    if (isExchange(exchange)) return exchange;
+    throw dataCorruption(path, 0, "it is not a list of files to move");
   });
 }
 
+function isExchange({ away, take, keptIn }: Exchange): boolean {
+  if (![away, take].every((paths) => Array.isArray(paths) && paths.every(isInside))) return false;
+  return away.length === 0 || (isInside(keptIn) && keptIn.startsWith(KEPT_PREFIX));
+}
+
+/** Whether `path` is relative and stays within its directory. */
+function isInside(path: unknown): boolean {
+  return typeof path === "string" && path.split("/").every((part) => !/^\.{0,2}$/.test(part));
+}
+
+/** Each file must be at its source or, if an earlier attempt moved it, at its destination. */
+async function refuseMissingFiles(
+  { directory, fileSystem }: ExchangeContext,
+  { away, take, keptIn }: Exchange,
+): Promise<void> {
+  const has = async (path: string): Promise<boolean> =>
+    (await fileSystem.stat(`${directory}/${path}`)) !== undefined;
+  const missing = (path: string): Error =>
+    pathDamage(`${directory}/${EXCHANGE_NAME}`, `it lists ${path}, which is missing`);
+  const pending = new Set<string>();
+  for (const path of away) {
+    if (await has(`${keptIn}/${path}`)) continue;
+    if (!(await has(path))) throw missing(path);
+    pending.add(path);
+  }
+  for (const path of take) {
+    // A file that is still to be set aside is the old one of that name.
+    if ((await has(`${PREPARED_NAME}/${path}`)) || (!pending.has(path) && (await has(path))))
+      continue;
+    throw missing(`${PREPARED_NAME}/${path}`);
+  }
+}
+
 /** Moves what has not been moved yet, durably. */
-async function moveAll(
+export async function moveAll(
   fileSystem: FileSystem,
   paths: readonly string[],
   from: string,

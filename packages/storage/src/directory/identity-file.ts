@@ -1,8 +1,9 @@
+import { CodecError, encodeConfigurationRecord } from "@d-engine/codec";
 import { EngineError, type LogIndex, type NodeIdentity } from "@d-engine/core";
 import type { Crc32 } from "../crc32.js";
 import type { FileSystem } from "../file-system.js";
 import { readSmallFile, replaceSmallFile } from "../small-file.js";
-import { naming } from "../storage-errors.js";
+import { dataCorruption, naming } from "../storage-errors.js";
 import { formatCheckedJson, parseCheckedJson } from "./checked-json.js";
 
 /**
@@ -64,17 +65,49 @@ export function formatIdentity(
 
 function parseIdentity(path: string, bytes: Uint8Array, crc32: Crc32): NodeIdentity {
   const fields = parseCheckedJson(path, bytes, crc32) as StoredIdentity;
-  if (fields.format > DIRECTORY_FORMAT) {
+  if (Number.isInteger(fields.format) && fields.format > DIRECTORY_FORMAT) {
     throw new EngineError(
       "VERSION_MISMATCH",
       `${path} has format ${fields.format}, this version reads up to ${DIRECTORY_FORMAT}: ` +
         "use a newer version of d-engine; the data is unharmed",
     );
   }
+  const field = invalidField(fields);
+  if (field !== undefined) throw dataCorruption(path, 0, `its field '${field}' is not valid`);
   const { nodeId, clusterId, instanceId, bootstrap } = fields;
   // Missing where a directory was made before nodes could be added: a member from the beginning.
   const joinedAt = fields.joinedAt ?? (0 as LogIndex);
   return { nodeId, clusterId, instanceId, bootstrap: withOutgoing(bootstrap), joinedAt };
+}
+
+/** Names the first field that is missing or has a value that no version writes. */
+function invalidField(fields: StoredIdentity): keyof StoredIdentity | undefined {
+  const { format, nodeId, clusterId, instanceId, bootstrap } = fields;
+  const joinedAt = fields.joinedAt ?? 0;
+  if (format !== DIRECTORY_FORMAT) return "format";
+  if (typeof clusterId !== "string") return "clusterId";
+  if (typeof instanceId !== "string" || !/^[0-9a-f]{32}$/.test(instanceId)) return "instanceId";
+  if (!Number.isSafeInteger(joinedAt) || joinedAt < 0) return "joinedAt";
+  if (!isBootstrap(bootstrap)) return "bootstrap";
+  const isMember = joinedAt > 0 || bootstrap.members.some(({ id }) => id === nodeId);
+  return Number.isInteger(nodeId) && nodeId >= 1 && nodeId < 2 ** 32 && isMember
+    ? undefined
+    : "nodeId";
+}
+
+function isBootstrap(bootstrap: NodeIdentity["bootstrap"] | undefined): boolean {
+  if (bootstrap?.logId?.index !== 0 || bootstrap.logId.term !== 0) return false;
+  const { members, outgoingVoters, leaving } = bootstrap;
+  if (!Array.isArray(members) || (outgoingVoters ?? leaving) !== undefined) return false;
+  if (!members.every((member) => typeof member?.address === "string")) return false;
+  try {
+    // Every snapshot encodes the members, so the same rules apply to their ids and statuses.
+    encodeConfigurationRecord(withOutgoing(bootstrap));
+  } catch (error) {
+    if (error instanceof CodecError) return false;
+    throw error;
+  }
+  return members.some(({ status }) => status === "active");
 }
 
 /** What the file says. */

@@ -1,4 +1,5 @@
-import { dataCorruption, naming } from "../storage-errors.js";
+import { checkDirectory, findWrongKinds, pathDamage } from "../directory/file-kinds.js";
+import { dataCorruption, type FileDamage, naming } from "../storage-errors.js";
 import type { LogContext } from "./log-context.js";
 import { parseSegmentName, segmentName, spareName } from "./segment-name.js";
 
@@ -19,10 +20,11 @@ export async function findLogFiles(
   onNotice: (notice: string) => void,
 ): Promise<LogFiles> {
   const { directory, fileSystem } = context;
-  const names = await naming("reading", directory, () => fileSystem.readdir(directory));
+  const { names, wrongKinds } = await listLog(context);
+  if (wrongKinds[0] !== undefined) throw wrongKinds[0];
   const segments: number[] = [];
   const spares: number[] = [];
-  for (const name of [...names].sort()) {
+  for (const name of names) {
     const parsed = parseSegmentName(name);
     if (parsed.kind === "segment") segments.push(parsed.ordinal);
     else if (parsed.kind === "spare") spares.push(parsed.ordinal);
@@ -35,6 +37,22 @@ export async function findLogFiles(
   // entries go into them.
   await naming("syncing", directory, () => fileSystem.syncDirectory(directory));
   return { segments, spares: usable };
+}
+
+/**
+ * The sorted names in a log directory, and damage for those that should be files but are not.
+ * Throws `DATA_CORRUPTION` if there is no such directory.
+ */
+export async function listLog({ directory, fileSystem }: LogContext): Promise<{
+  readonly names: readonly string[];
+  readonly wrongKinds: readonly FileDamage[];
+}> {
+  if (!(await checkDirectory(fileSystem, directory))) throw pathDamage(directory, "it is missing");
+  const names = [
+    ...(await naming("reading", directory, () => fileSystem.readdir(directory))),
+  ].sort();
+  const own = names.filter((name) => parseSegmentName(name).kind !== "foreign");
+  return { names, wrongKinds: await findWrongKinds(fileSystem, directory, own, "file") };
 }
 
 function checkContiguous(directory: string, segments: readonly number[]): void {

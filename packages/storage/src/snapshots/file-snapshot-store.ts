@@ -1,3 +1,4 @@
+import { SnapshotDecoder } from "@d-engine/codec";
 import type {
   LogId,
   SnapshotFile,
@@ -5,6 +6,7 @@ import type {
   SnapshotStore,
   SnapshotWriter,
 } from "@d-engine/core";
+import { checkDirectory } from "../directory/file-kinds.js";
 import { naming } from "../storage-errors.js";
 import { FileSnapshot } from "./file-snapshot.js";
 import { FileSnapshotWriter, type WriterTarget } from "./file-snapshot-writer.js";
@@ -13,7 +15,7 @@ import { openPartial } from "./partial-file.js";
 import { sameLabel } from "./same-label.js";
 import { removeFile, SnapshotCatalog } from "./snapshot-catalog.js";
 import { PIECE_BYTES, type SnapshotContext } from "./snapshot-context.js";
-import { notRetained, storeClosed } from "./snapshot-errors.js";
+import { notRetained, snapshotCorruption, storeClosed } from "./snapshot-errors.js";
 import { markName, partialName, snapshotName, temporaryName } from "./snapshot-name.js";
 
 /**
@@ -91,11 +93,21 @@ export class FileSnapshotStore implements SnapshotStore {
     }
   }
 
-  /** Reads a complete one through. Rejects with `DATA_CORRUPTION`. */
+  /**
+   * Checks a complete snapshot against its checksum and its name. Rejects with `DATA_CORRUPTION`.
+   * The name matters because the log may be reset to it before the content is loaded.
+   */
   async verify(lastIncluded: LogId): Promise<void> {
     const snapshot = await this.open(lastIncluded);
     try {
       for await (const _ of snapshot.pieces(PIECE_BYTES));
+      const { index, term } = positionIn(await snapshot.read(0, metaBytesMax)) ?? lastIncluded;
+      if (index === lastIncluded.index && term === lastIncluded.term) return;
+      const path = `${this.#context.directory}/${snapshotName(lastIncluded)}`;
+      throw snapshotCorruption(
+        path,
+        `it ends with entry ${index} of term ${term}, unlike its name`,
+      );
     } finally {
       await snapshot.close();
     }
@@ -163,12 +175,26 @@ export class FileSnapshotStore implements SnapshotStore {
   }
 }
 
+/** The last entry that a snapshot claims to hold. Unreadable content is left to its loader. */
+function positionIn(firstBytes: Uint8Array): LogId | undefined {
+  const decoder = new SnapshotDecoder();
+  try {
+    decoder.push(firstBytes);
+  } catch {
+    // The meta comes first, so it may have been decoded before the error.
+  }
+  return decoder.meta?.lastIncluded;
+}
+
+const metaBytesMax = 512;
+
 /** Opens the snapshots in `context.directory`, which is made if need be. */
 export async function openSnapshotStore(
   context: SnapshotContext,
   onNotice: (notice: string) => void,
 ): Promise<FileSnapshotStore> {
   const { directory, fileSystem } = context;
+  await checkDirectory(fileSystem, directory);
   await naming("creating", directory, () => fileSystem.mkdir(directory));
   const found = await findSnapshots(context, onNotice);
   const catalog = new SnapshotCatalog(context, found.complete);

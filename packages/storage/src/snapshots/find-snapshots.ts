@@ -1,5 +1,6 @@
 import type { LogId, SnapshotLabel } from "@d-engine/core";
-import { naming } from "../storage-errors.js";
+import { findWrongKinds } from "../directory/file-kinds.js";
+import { type FileDamage, naming } from "../storage-errors.js";
 import { readChecksum } from "./checksum-file.js";
 import { removeFile } from "./snapshot-catalog.js";
 import type { SnapshotContext } from "./snapshot-context.js";
@@ -30,12 +31,13 @@ export async function findSnapshots(
   onNotice: (notice: string) => void,
 ): Promise<FoundSnapshots> {
   const { directory, fileSystem } = context;
-  const names = await naming("reading", directory, () => fileSystem.readdir(directory));
+  const { names, wrongKinds } = await listSnapshots(context);
+  if (wrongKinds[0] !== undefined) throw wrongKinds[0];
   const present = new Set(names);
   const complete: LogId[] = [];
   const partials: SnapshotLabel[] = [];
   const leftovers: string[] = [];
-  for (const name of [...names].sort()) {
+  for (const name of names) {
     const parsed = parseSnapshotName(name);
     switch (parsed.kind) {
       case "snapshot":
@@ -69,6 +71,18 @@ export async function findSnapshots(
   // may be purged because of them (scenario 58).
   await naming("syncing", directory, () => fileSystem.syncDirectory(directory));
   return { complete: labels, partial };
+}
+
+/** The sorted names in the directory, and damage for those that should be files but are not. */
+export async function listSnapshots({ directory, fileSystem }: SnapshotContext): Promise<{
+  readonly names: readonly string[];
+  readonly wrongKinds: readonly FileDamage[];
+}> {
+  const names = [
+    ...(await naming("reading", directory, () => fileSystem.readdir(directory))),
+  ].sort();
+  const own = names.filter((name) => parseSnapshotName(name).kind !== "foreign");
+  return { names, wrongKinds: await findWrongKinds(fileSystem, directory, own, "file") };
 }
 
 /** What a snapshot should be; its content is not read. Throws `DATA_CORRUPTION`. */

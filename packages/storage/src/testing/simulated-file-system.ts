@@ -89,8 +89,8 @@ export class SimulatedFileSystem implements FileSystem {
   stat(path: string): Promise<FileStatus | undefined> {
     return this.#perform("stat", path, () => {
       if (this.#disk.directories.has(path)) return { kind: "directory", bytes: 0 } as const;
-      const { directory, name } = this.#disk.split(path);
-      const file = directory.get(name);
+      const slash = path.lastIndexOf("/");
+      const file = this.#disk.directories.get(path.slice(0, slash))?.get(path.slice(slash + 1));
       return file === undefined ? undefined : ({ kind: "file", bytes: file.size } as const);
     });
   }

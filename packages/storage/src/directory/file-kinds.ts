@@ -1,0 +1,57 @@
+import { EngineError } from "@d-engine/core";
+import type { FileStatus, FileSystem } from "../file-system.js";
+import { FileDamage, naming } from "../storage-errors.js";
+
+/** Damage to a file or directory as a whole. */
+export function pathDamage(path: string, what: string): FileDamage {
+  const advice = "run 'd-engine repair' to see what is lost, and what can be done";
+  return new FileDamage(
+    { path, offset: undefined, what },
+    `${path} is damaged: ${what}; ${advice}`,
+  );
+}
+
+/** Returns the damage if `status` is not of the `expected` kind. A missing path is not judged. */
+export function wrongKind(
+  path: string,
+  status: FileStatus | undefined,
+  expected: "file" | "directory",
+): FileDamage | undefined {
+  if (status === undefined || status.kind === expected) return undefined;
+  return pathDamage(path, `it is ${kindNames[status.kind]}, not ${kindNames[expected]}`);
+}
+
+/** Returns whether `directory` exists. Throws `DATA_CORRUPTION` if it is not a directory. */
+export async function checkDirectory(fileSystem: FileSystem, directory: string): Promise<boolean> {
+  const status = await naming("reading", directory, () => fileSystem.stat(directory));
+  const damage = wrongKind(directory, status, "directory");
+  if (damage !== undefined) throw damage;
+  return status !== undefined;
+}
+
+/**
+ * Finds those of `names`, all listed in `directory`, that are not of the `expected` kind. Call it
+ * before opening them, as opening a named pipe blocks forever.
+ *
+ * @throws EngineError `INVALID_REQUEST` for a broken symbolic link. Its target may be on a volume
+ *   that is not mounted, so it does not count as damage.
+ */
+export async function findWrongKinds(
+  fileSystem: FileSystem,
+  directory: string,
+  names: readonly string[],
+  expected: "file" | "directory",
+): Promise<readonly FileDamage[]> {
+  const found = await Promise.all(
+    names.map(async (name) => {
+      const path = `${directory}/${name}`;
+      const status = await naming("reading", path, () => fileSystem.stat(path));
+      if (status !== undefined) return wrongKind(path, status, expected) ?? [];
+      const message = `${path} is a broken symbolic link: mount or restore its target, or remove it`;
+      throw new EngineError("INVALID_REQUEST", message);
+    }),
+  );
+  return found.flat();
+}
+
+const kindNames = { file: "a file", directory: "a directory", other: "a special file" } as const;
