@@ -27,6 +27,8 @@ export interface ApplyPipelineSetup<Result> {
   readonly onWorked?: (tookMs: number) => void;
   /** The state machine threw, which it must not: the node cannot go on. */
   readonly onError: (error: unknown) => void;
+  /** Turns what applying an entry threw into the error for `onError`. @defaultValue no change */
+  readonly explain?: (index: LogIndex, error: unknown) => unknown;
 }
 
 /**
@@ -108,12 +110,12 @@ export class ApplyPipeline<Result> {
 
   /** Applies up to so many entries, fewer when one of them is long. */
   #applyStretch(entries: number): StretchEnd {
-    const { stateMachine, configuration, onEntry } = this.#setup;
+    const { onEntry } = this.#setup;
     for (let left = entries; left > 0; left -= 1) {
       const run = this.#runs.peek();
       if (run === undefined) return "all";
       const entry = run[this.#offset] as Entry;
-      const result = applyPart(stateMachine, configuration, entry);
+      const result = this.#applyPart(entry);
       const wasLong = this.#isWithinEntry;
       this.#isWithinEntry = result === APPLY_AGAIN;
       if (result === APPLY_AGAIN) return "more";
@@ -126,6 +128,15 @@ export class ApplyPipeline<Result> {
       if (wasLong) return "long entry";
     }
     return this.#runs.length === 0 ? "all" : "more";
+  }
+
+  #applyPart(entry: Entry): Result | typeof APPLY_AGAIN | undefined {
+    const { stateMachine, configuration, explain } = this.#setup;
+    try {
+      return applyPart(stateMachine, configuration, entry);
+    } catch (error) {
+      throw explain === undefined ? error : explain(entry.index, error);
+    }
   }
 
   #scheduleSlice(): void {

@@ -32,6 +32,7 @@ import { Mailbox } from "./mailbox.js";
 import type { Counters, DriverMetrics } from "./metrics.js";
 import { type DriverObserver, SLOW_WRITE_MS } from "./observer.js";
 import type { ReachableMembers } from "./reachable-members.js";
+import { entryFailure } from "./stored-damage.js";
 import type { TakingPart } from "./taking-part.js";
 
 export interface CoreLoopSetup<Result> {
@@ -106,7 +107,7 @@ export class CoreLoop<Result> {
   constructor(setup: CoreLoopSetup<Result>) {
     this.#setup = setup;
     this.latencies = setup.latencies;
-    const { stateMachine, configuration, clock, events, applySliceMs: sliceMs } = setup;
+    const { stateMachine, configuration, clock, events, log, applySliceMs: sliceMs } = setup;
     this.#held = new HeldMessages(setup.heldMessagesMax);
     this.#mailbox = new Mailbox(
       (event) => this.#step(event),
@@ -122,6 +123,9 @@ export class CoreLoop<Result> {
       onSlice: (upTo) => this.#applied(upTo),
       onWorked: (tookMs) => events.applyTook(tookMs),
       onError: (error) => this.fail(error),
+      // The uncommitted end of the stored log is applied here, right after the start.
+      explain: (index, error) =>
+        index <= log.recovered.last.index ? entryFailure(log, index, error) : error,
     });
   }
 

@@ -108,6 +108,17 @@ describe("recover", () => {
     expect(await started).toMatchObject({ code: "DATA_CORRUPTION" });
   });
 
+  it("does not mistake a lack of memory for damage", async () => {
+    const disk = await diskWith([add(2)], 1);
+    const error = new RangeError("Array buffer allocation failed");
+    const store = Object.assign(new KvStateMachine(), {
+      configured: () => {
+        throw error;
+      },
+    });
+    await expect(startKvNode({ ...disk, store })).rejects.toBe(error);
+  });
+
   it("follows changes that a state machine of its own durability holds already", async () => {
     const disk = await diskWith([add(2), add(3)], 2);
     const store = new KvStateMachine();

@@ -6,19 +6,25 @@ import {
   entryBytes,
   type LogIndex,
   type LogStore,
+  type MembershipConfiguration,
   type OpenedStorage,
   type RaftNodeSetup,
   type RecoveryProgress,
   type StateMachine,
 } from "@d-engine/core";
+import { decodeSystemCommand, isSystemCommand } from "../members/system-command.js";
 import { AppliedConfiguration } from "./applied-configuration.js";
 import { applyPart } from "./apply-pipeline.js";
 import { removalOf } from "./removal.js";
 import { loadNewestSnapshot } from "./snapshots/load-newest-snapshot.js";
 import type { Applied } from "./snapshots/replay-cost.js";
+import { entryFailure } from "./stored-damage.js";
+
+/** Recovery only reads, so that `d-engine repair` can run it on a directory that it examines. */
+type RecoveryLog = Pick<LogStore, "recovered" | "read" | "locationOf">;
 
 export interface RecoverySetup<Result> {
-  readonly storage: OpenedStorage;
+  readonly storage: Pick<OpenedStorage, "identity" | "snapshots"> & { readonly log: RecoveryLog };
   readonly stateMachine: StateMachine<Result>;
   readonly clock: Clock;
   readonly onProgress?: ((progress: RecoveryProgress) => void) | undefined;
@@ -47,10 +53,18 @@ export type Recovered = Pick<
  * machine to the newest commit index that the log knows of, so that the first eventual read is not older than what this node had answered before (rule R8), and reads what
  * lies behind it into memory. The configuration is the one as of what is applied.
  *
- * @throws EngineError `DATA_CORRUPTION` when log and state machine do not fit together,
- *   `VERSION_MISMATCH` for entries that this version cannot execute, `NODE_REMOVED`
+ * @throws EngineError `DATA_CORRUPTION` when log and state machine do not fit together, or the
+ *   snapshot or an entry cannot be used; `VERSION_MISMATCH` for entries that this version cannot execute, `NODE_REMOVED`
  */
 export async function recover<Result>(setup: RecoverySetup<Result>): Promise<Recovered> {
+  const recovered = await recoverState(setup);
+  const removal = removalOf(setup.storage.identity, recovered.configuration);
+  if (removal !== undefined) throw removal;
+  return recovered;
+}
+
+/** Like `recover`, but also succeeds for a node that was removed from its cluster. */
+export async function recoverState<Result>(setup: RecoverySetup<Result>): Promise<Recovered> {
   const { storage, stateMachine } = setup;
   const { base, last, hardState, termRuns } = storage.log.recovered;
   const covered = await loadNewestSnapshot(setup);
@@ -68,9 +82,8 @@ export async function recover<Result>(setup: RecoverySetup<Result>): Promise<Rec
   const applied = new AppliedConfiguration(covered.configuration);
   const replayed = await replay(setup, applied, covered.index, commitIndex);
   const configuration = applied.current;
-  const removal = removalOf(storage.identity, configuration);
-  if (removal !== undefined) throw removal;
   const tail = await readTail(setup, commitIndex, last.index);
+  checkTail(storage.log, configuration, tail);
   const appliedIndex = stateMachine.lastApplied;
   const log = { hardState, base, last, termRuns, tail };
   return { ...log, commitIndex, appliedIndex, configuration, replayed };
@@ -98,9 +111,13 @@ async function replay<Result>(
     for (let at = 0; at < entries.length; at++) {
       const entry = entries[at]!;
       bytes += entryBytes(entry);
-      if (entry.index > stateMachine.lastApplied) {
-        while (applyPart(stateMachine, configuration, entry) === APPLY_AGAIN) await turn();
-      } else configuration.follow(entry);
+      try {
+        if (entry.index > stateMachine.lastApplied) {
+          while (applyPart(stateMachine, configuration, entry) === APPLY_AGAIN) await turn();
+        } else configuration.follow(entry);
+      } catch (error) {
+        throw entryFailure(setup.storage.log, entry.index, error);
+      }
       if (at % looksAtClockEvery !== 0 || clock.nowMs() - turnMs < turnMsMax) continue;
       await turn();
       turnMs = clock.nowMs();
@@ -132,6 +149,22 @@ async function readTail<Result>(
   return tail;
 }
 
+/** A node acts on membership changes and system commands before they are committed. */
+function checkTail(log: RecoveryLog, start: MembershipConfiguration, tail: readonly Entry[]): void {
+  const configuration = new AppliedConfiguration(start);
+  for (const entry of tail) {
+    const { index, payload } = entry;
+    try {
+      configuration.follow(entry);
+      if (payload.kind === "command" && isSystemCommand(payload.command)) {
+        decodeSystemCommand(payload.command);
+      }
+    } catch (error) {
+      throw entryFailure(log, index, error);
+    }
+  }
+}
+
 /** Hands over the entries behind `after` up to `last`, reading the next chunk meanwhile. */
 async function forEachChunk<Result>(
   setup: RecoverySetup<Result>,
@@ -154,7 +187,7 @@ async function forEachChunk<Result>(
 }
 
 function readChunk(
-  log: LogStore,
+  log: RecoveryLog,
   after: LogIndex,
   last: LogIndex,
 ): Promise<readonly Entry[]> | undefined {

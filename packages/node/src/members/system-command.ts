@@ -59,6 +59,11 @@ export function wrapOpaque(command: Uint8Array): Uint8Array {
   return marked;
 }
 
+/** Whether `wrapOpaque` has marked the command. */
+export function isOpaque(command: Uint8Array): boolean {
+  return command[0] === opaqueMark;
+}
+
 /** The command as its state machine knows it; a view. */
 export function unwrapOpaque(command: Uint8Array): Uint8Array {
   return command[0] === opaqueMark ? command.subarray(1) : command;
@@ -91,9 +96,24 @@ function messageOf(command: SystemCommand) {
 
 /**
  * @throws EngineError `VERSION_MISMATCH` for a command that this build does not know: the node
- *   must stop rather than skip what others execute
+ *   must stop rather than skip what others execute; `DATA_CORRUPTION` for a malformed one
  */
 export function decodeSystemCommand(bytes: Uint8Array): SystemCommand {
+  let command: SystemCommand | undefined;
+  try {
+    command = knownCommand(bytes);
+  } catch (cause) {
+    const message = `a system command is malformed: ${(cause as Error).message}`;
+    throw new EngineError("DATA_CORRUPTION", message, { cause });
+  }
+  if (command !== undefined) return command;
+  throw new EngineError(
+    "VERSION_MISMATCH",
+    "the log holds a system command that this version does not know; install a newer version",
+  );
+}
+
+function knownCommand(bytes: Uint8Array): SystemCommand | undefined {
   const { command } = fromBinary(system.SystemCommandSchema, bytes);
   if (command.case === "registerInstance" && command.value.instanceId.length === instanceBytes) {
     const { value } = command;
@@ -111,10 +131,7 @@ export function decodeSystemCommand(bytes: Uint8Array): SystemCommand {
       zone,
     };
   }
-  throw new EngineError(
-    "VERSION_MISMATCH",
-    "the log holds a system command that this version does not know; install a newer version",
-  );
+  return undefined;
 }
 
 const instanceBytes = 16;

@@ -8,6 +8,7 @@ import {
   type SnapshotFile,
   type StateMachine,
 } from "@d-engine/core";
+import { snapshotFailure } from "../stored-damage.js";
 import { loadSnapshot } from "./state-loader.js";
 
 export interface LoadNewestSetup {
@@ -51,8 +52,9 @@ export async function loadNewestSnapshot(setup: LoadNewestSetup): Promise<Covere
     return { index, configuration: await load(setup, file, isNeeded) };
   } catch (error) {
     // What a flipped bit makes of a record is any error; that the file is damaged is the reason.
-    if (setup.signal?.aborted !== true) for await (const _ of file.pieces(pieceBytes));
-    throw error;
+    if (setup.signal?.aborted === true) throw error;
+    for await (const _ of file.pieces(pieceBytes));
+    throw snapshotFailure(file, error);
   } finally {
     await file.close();
   }
@@ -79,11 +81,21 @@ async function load(
       onProgress?.({ phase: "snapshot", done, total, unit: "bytes" });
     },
   });
+  checkMembers(configuration, lastIncluded.index);
   if (restoration !== undefined) {
     restoration.finish(lastIncluded.index);
     stateMachine.configured?.(configuration);
   }
   return configuration;
+}
+
+function checkMembers({ logId, members }: MembershipConfiguration, lastIndex: LogIndex): void {
+  if (logId.index > lastIndex) {
+    const message = `its members are those of entry ${logId.index}, but it ends with entry ${lastIndex}`;
+    throw new EngineError("DATA_CORRUPTION", message);
+  }
+  if (members.some(({ status }) => status === "active")) return;
+  throw new EngineError("DATA_CORRUPTION", "none of its members is a voter");
 }
 
 const progressEveryMs = 250;

@@ -1,0 +1,60 @@
+import { CodecError } from "@d-engine/codec";
+import {
+  EngineError,
+  InvariantViolation,
+  isEngineError,
+  type LogIndex,
+  type LogStore,
+  type SnapshotFile,
+} from "@d-engine/core";
+
+/** `DATA_CORRUPTION` for an entry or a snapshot that has valid checksums but cannot be used. */
+export class StoredDamage extends EngineError {
+  /** The entry that cannot be applied; `undefined` if the snapshot cannot be loaded. */
+  readonly index: LogIndex | undefined;
+  /** The problem, without its location and the advice. */
+  readonly what: string;
+
+  constructor(subject: string, found: Pick<StoredDamage, "index" | "what">, cause: Error) {
+    const advice = "run 'd-engine repair' to see what is lost, and what can be done";
+    super("DATA_CORRUPTION", `${subject}: ${found.what}; ${advice}`, { cause });
+    this.index = found.index;
+    this.what = found.what;
+  }
+}
+
+/** The error to report when applying the stored entry `index` threw `error`. */
+export function entryFailure(
+  log: Pick<LogStore, "locationOf">,
+  index: LogIndex,
+  error: unknown,
+): unknown {
+  const location = log.locationOf?.(index);
+  const path = location?.path ?? "the log";
+  const at = location === undefined ? "" : ` at byte ${location.offset}`;
+  if (!isCausedByData(error)) return naming(`${path}${at}, entry ${index}`, error);
+  const what = `entry ${index} cannot be applied: ${error.message}`;
+  return new StoredDamage(`${path} is damaged${at}`, { index, what }, error);
+}
+
+/** The error to report when loading `file`, whose checksum is valid, threw `error`. */
+export function snapshotFailure({ path = "the snapshot" }: SnapshotFile, error: unknown): unknown {
+  if (!isCausedByData(error)) return naming(path, error);
+  const what = `it cannot be loaded: ${error.message}`;
+  return new StoredDamage(`${path} is damaged`, { index: undefined, what }, error);
+}
+
+/**
+ * Other errors, such as a lack of memory or a bug in a custom state machine, must not count as
+ * damage: a repair would offer to discard intact data.
+ */
+function isCausedByData(error: unknown): error is Error {
+  if (error instanceof InvariantViolation || error instanceof CodecError) return true;
+  return isEngineError(error, "DATA_CORRUPTION");
+}
+
+/** Adds the location to a `VERSION_MISMATCH`, and returns other errors unchanged. */
+function naming(location: string, error: unknown): unknown {
+  if (!isEngineError(error, "VERSION_MISMATCH")) return error;
+  return new EngineError(error.code, `${location}: ${error.message}`, { cause: error });
+}
