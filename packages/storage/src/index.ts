@@ -28,9 +28,10 @@ export {
   openDirectoryRepair,
   openFileStorage,
 } from "./node/open-file-storage.js";
-export type { DirectoryFindings } from "./repair/directory-repair.js";
+export type { DirectoryFindings } from "./repair/directory-findings.js";
 export { DirectoryRepair } from "./repair/directory-repair.js";
 export type { ReadableState } from "./repair/readable-state.js";
+export type { ReadOnlyLog } from "./repair/state-log.js";
 export type { NewSha256, Sha256 } from "./sha256.js";
 export { readSmallFile, replaceSmallFile } from "./small-file.js";
 export { FileDamage } from "./storage-errors.js";

@@ -191,6 +191,17 @@ describe("a repair that is cut short", () => {
     reset: (repair: DirectoryRepair) => repair.reset(),
   };
 
+  it("keeps the new files if moving them fails, so that the next start can finish", async () => {
+    const storage = new SimulatedStorage(1);
+    await damagedBelowSnapshot(storage);
+    const repair = await DirectoryRepair.open(storage.options());
+    const isNew = /^\/data\/prepared\/log\/0+1\.log$/;
+    storage.disk.fail(({ kind, path }) => kind === "rename" && isNew.test(path), "EIO", 1);
+    await expect(repairs.mend(repair)).rejects.toMatchObject({ code: "STORAGE_IO_ERROR" });
+    await repair.close();
+    expect(await contentOf(storage)).toMatchObject({ term: 3, last: 12 });
+  });
+
   it.each(["mend", "reset"] as const)("%s is done as a whole or not at all", async (name) => {
     const act = async ({ storage }: CrashPoint): Promise<void> => {
       const repair = await DirectoryRepair.open(storage.options());

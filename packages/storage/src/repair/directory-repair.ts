@@ -1,45 +1,39 @@
 import {
   EngineError,
   type Entry,
+  invariant,
   LOG_ORIGIN,
-  type NodeIdentity,
+  type LogIndex,
   type SnapshotStore,
 } from "@d-engine/core";
 import { claimDirectory, LOG_NAME, SNAPSHOTS_NAME } from "../directory/data-directory.js";
 import { dataFiles, finishedFiles } from "../directory/data-files.js";
 import {
+  EXCHANGE_NAME,
   exchangeFiles,
-  finishExchange,
+  isOfExchange,
   newKeptName,
   PREPARED_NAME,
 } from "../directory/exchange.js";
-import { IDENTITY_NAME, readIdentity } from "../directory/identity-file.js";
+import { IDENTITY_NAME } from "../directory/identity-file.js";
 import { removeTree } from "../directory/remove-tree.js";
 import type { DirectoryLock } from "../file-system.js";
-import { refuseGap } from "../log/lay-snapshot.js";
-import { FileDamage, naming } from "../storage-errors.js";
+import { padToSector } from "../format/log-format.js";
+import { dataCorruption, type FileDamage, naming } from "../storage-errors.js";
 import {
   type FileStorageOptions,
   resolveOptions,
   type StorageContexts,
 } from "../storage-options.js";
+import { clearExchange } from "./clear-exchange.js";
+import { type DirectoryFindings, findingsOf } from "./directory-findings.js";
 import { entriesOf } from "./read-entries.js";
-import { newestReadableState, type ReadableState } from "./readable-state.js";
-import { type LogSurvey, surveyLog } from "./survey-log.js";
-import { type SnapshotSurvey, snapshotsToRead, surveySnapshots } from "./survey-snapshots.js";
+import { fromNewestSnapshot, type ReadableState } from "./readable-state.js";
+import { type ReadOnlyLog, stateLog } from "./state-log.js";
+import { surveyLog } from "./survey-log.js";
+import { type RootSurvey, surveyRoot } from "./survey-root.js";
+import { snapshotsToRead, surveySnapshots, withDamagedSnapshot } from "./survey-snapshots.js";
 import { writeLogAnew } from "./write-log-anew.js";
-
-/** What a data directory holds, right and wrong. */
-export interface DirectoryFindings {
-  /** `undefined` when its file is damaged or missing. */
-  readonly identity: NodeIdentity | undefined;
-  /** Everything that is not what was written; none: a node starts on it. */
-  readonly damages: readonly FileDamage[];
-  readonly log: LogSurvey;
-  readonly snapshots: SnapshotSurvey;
-  /** `undefined` when nothing of the state can be put together. */
-  readonly state: ReadableState | undefined;
-}
 
 /**
  * A data directory that may be damaged, taken for this caller alone. Examining changes nothing.
@@ -47,27 +41,51 @@ export interface DirectoryFindings {
  * or not at all, whatever ends the process (`exchange.ts`).
  */
 export class DirectoryRepair {
-  readonly findings: DirectoryFindings;
   /** Whether a repair that was interrupted has been finished now. */
   readonly hasFinished: boolean;
   readonly #options: FileStorageOptions;
   readonly #contexts: StorageContexts;
   readonly #lock: DirectoryLock;
+  readonly #root: RootSurvey;
+  readonly #rejectedBatches: FileDamage[] = [];
+  #findings: DirectoryFindings;
+  /** Whether `prepared/` holds only what this repair wrote, and nothing depends on it yet. */
+  #ownsPrepared = false;
 
   private constructor(
     options: FileStorageOptions,
     contexts: StorageContexts,
     parts: {
       readonly findings: DirectoryFindings;
-      readonly hasFinished: boolean;
+      readonly root: RootSurvey;
       readonly lock: DirectoryLock;
     },
   ) {
     this.#options = options;
     this.#contexts = contexts;
-    this.findings = parts.findings;
-    this.hasFinished = parts.hasFinished;
+    this.#findings = parts.findings;
+    this.#root = parts.root;
+    this.hasFinished = parts.root.finished !== undefined;
     this.#lock = parts.lock;
+  }
+
+  /** Changes with `rejectEntry` and `rejectSnapshot`. */
+  get findings(): DirectoryFindings {
+    return this.#findings;
+  }
+
+  /** `findings.state` as a start would load it: from the newest snapshot that is part of it. */
+  get stateToLoad(): ReadableState | undefined {
+    const { state, snapshots } = this.#findings;
+    return state && fromNewestSnapshot(state, snapshots.good);
+  }
+
+  /** The segment size for a replacement log: that of the largest segment, so that every entry fits. */
+  get segmentBytes(): number {
+    const segments = this.#findings.log.stretches.flatMap(({ map }) => map?.segments ?? []);
+    const sizes = segments.map(({ bytes }) => padToSector(bytes));
+    if (sizes.length === 0) return this.#contexts.log.segmentBytes;
+    return Math.max(segmentBytesMin, this.#options.segmentBytes ?? 0, ...sizes);
   }
 
   /** Absolute path of the data directory. */
@@ -86,11 +104,15 @@ export class DirectoryRepair {
     if (status?.kind !== "directory") throw noData(directory);
     const lock = await claimDirectory(fileSystem, directory);
     try {
-      const finished = await finishExchange(options);
-      if ((await dataFiles(options)).length === 0) throw noData(directory, finished?.keptIn);
-      const findings = await examine(options, contexts);
-      const hasFinished = finished !== undefined;
-      return new DirectoryRepair(options, contexts, { findings, hasFinished, lock });
+      const root = await surveyRoot(options);
+      const exchange = `${directory}/${EXCHANGE_NAME}`;
+      const isStuck = root.damages.some(({ path }) => path === exchange);
+      if (!isStuck && (await dataFiles(options)).length === 0) {
+        throw noData(directory, root.finished?.keptIn);
+      }
+      const snapshots = await surveySnapshots(contexts.snapshots);
+      const findings = await findingsOf(contexts, root, snapshots, await surveyLog(contexts.log));
+      return new DirectoryRepair(options, contexts, { findings, root, lock });
     } catch (error) {
       await lock.release();
       throw error;
@@ -105,6 +127,33 @@ export class DirectoryRepair {
   /** The entries of a state behind its snapshot, in order. */
   entries({ snapshot, parts }: ReadableState): AsyncGenerator<readonly Entry[]> {
     return entriesOf(this.#contexts.log, snapshot?.lastIncluded ?? LOG_ORIGIN, parts);
+  }
+
+  /** The same entries as a log that a node can recover from. */
+  log(state: ReadableState): ReadOnlyLog {
+    return stateLog(this.#contexts.log, this.#findings.log, state);
+  }
+
+  /**
+   * Counts the batch that holds entry `index` of `state` as damaged, because the entry cannot be
+   * applied. Reads the log again, which invalidates all earlier states.
+   */
+  async rejectEntry(state: ReadableState, index: LogIndex, what: string): Promise<void> {
+    const location = this.log(state).locationOf(index);
+    invariant(location !== undefined, `entry ${index} is not part of the state`);
+    this.#rejectedBatches.push(dataCorruption(location.path, location.offset, what));
+    const { log: before, snapshots } = this.#findings;
+    const log = await surveyLog(this.#contexts.log, this.#rejectedBatches);
+    this.#findings = await findingsOf(this.#contexts, this.#root, snapshots, log);
+    for (const { file } of before.files) await file.close();
+  }
+
+  /** Counts the snapshot that `state` begins with as damaged, because it cannot be loaded. */
+  async rejectSnapshot({ snapshot }: ReadableState, what: string): Promise<void> {
+    const { log, snapshots: before } = this.#findings;
+    invariant(snapshot !== undefined && before.good.includes(snapshot), "not a good snapshot");
+    const snapshots = withDamagedSnapshot(this.#contexts.snapshots, before, snapshot, what);
+    this.#findings = await findingsOf(this.#contexts, this.#root, snapshots, log);
   }
 
   /** Every entry that can be read, in the order in which they were written: some more than once. */
@@ -139,20 +188,21 @@ export class DirectoryRepair {
     const away = snapshots.damaged.flatMap(({ names }) =>
       names.map((name) => `${SNAPSHOTS_NAME}/${name}`),
     );
+    const keptIn = await this.#begin();
     let take: readonly string[] = [];
     if (log.damages.length > 0) {
-      const prepared = this.#prepared;
+      const prepared = { ...this.#prepared, segmentBytes: this.segmentBytes };
       await writeLogAnew(prepared, { identity, log, state, entries: this.entries(state) });
       take = (await finishedFiles(prepared)).filter((path) => path.startsWith(`${LOG_NAME}/`));
       const old = await dataFiles(this.#options);
       away.push(...old.filter((path) => path.startsWith(`${LOG_NAME}/`)));
     }
-    return this.#exchange(away, take);
+    return this.#exchange(keptIn, away, take);
   }
 
   /** Sets everything aside: the directory is as good as new. Gives the name of what was. */
   async reset(): Promise<string> {
-    return this.#exchange(await dataFiles(this.#options), []);
+    return this.#exchange(await this.#begin(), await dataFiles(this.#options), []);
   }
 
   /**
@@ -160,9 +210,10 @@ export class DirectoryRepair {
    * is given. Gives the name of what was set aside.
    */
   async replace(make: (directory: string) => Promise<void>): Promise<string> {
+    const keptIn = await this.#begin();
     const prepared = this.#prepared;
     await make(prepared.directory);
-    return this.#exchange(await dataFiles(this.#options), await finishedFiles(prepared));
+    return this.#exchange(keptIn, await dataFiles(this.#options), await finishedFiles(prepared));
   }
 
   /** Removes what was prepared for a repair that failed, and releases the directory. */
@@ -171,7 +222,7 @@ export class DirectoryRepair {
     for (const { file } of this.findings.log.files) await file.close();
     try {
       const path = this.#prepared.directory;
-      await naming("removing", path, () => removeTree(fileSystem, path));
+      if (this.#ownsPrepared) await naming("removing", path, () => removeTree(fileSystem, path));
     } finally {
       await this.#lock.release();
     }
@@ -181,57 +232,33 @@ export class DirectoryRepair {
     return { ...this.#options, directory: `${this.#options.directory}/${PREPARED_NAME}` };
   }
 
-  async #exchange(away: readonly string[], take: readonly string[]): Promise<string> {
+  /** Makes way for an exchange, and returns the name of the directory for what is set aside. */
+  async #begin(): Promise<string> {
     const keptIn = await newKeptName(this.#options, this.#options.clock.wallMs());
-    await exchangeFiles(this.#options, { away, take, keptIn });
+    await clearExchange(this.#options, this.#root, keptIn);
+    this.#ownsPrepared = !this.#root.isHalfReplaced;
+    return keptIn;
+  }
+
+  /** Also sets aside the damaged paths that hold no data. */
+  async #exchange(
+    keptIn: string,
+    data: readonly string[],
+    take: readonly string[],
+  ): Promise<string> {
+    const { log, snapshots } = this.#findings;
+    const others = [...this.#root.damages, ...snapshots.wrongKinds, ...log.wrongKinds]
+      .map(({ path }) => path.slice(this.directory.length + 1))
+      .filter((path) => path !== IDENTITY_NAME && !isOfExchange(path));
+    // Once the exchange is recorded, the next start needs these files to finish it.
+    this.#ownsPrepared = false;
+    await exchangeFiles(this.#options, { away: [...new Set([...data, ...others])], take, keptIn });
     return keptIn;
   }
 }
 
-async function examine(
-  options: FileStorageOptions,
-  contexts: StorageContexts,
-): Promise<DirectoryFindings> {
-  const damages: FileDamage[] = [];
-  const identity = await collecting(damages, () => identityOf(options));
-  const snapshots = await surveySnapshots(contexts.snapshots);
-  damages.push(...snapshots.damaged.map(({ damage }) => damage));
-  const log = await surveyLog(contexts.log);
-  damages.push(...log.damages);
-  const judged = {
-    good: snapshots.good,
-    damaged: snapshots.damaged.map(({ lastIncluded }) => lastIncluded),
-  };
-  const state = newestReadableState(log, judged);
-  const base = log.stretches[0]?.map?.base;
-  if (damages.length === 0 && base !== undefined) {
-    const newest = snapshots.good.at(-1)?.lastIncluded;
-    await collecting(damages, async () => refuseGap(contexts.log.directory, base, newest));
-  }
-  return { identity, damages, log, snapshots, state };
-}
-
-/** Runs `read`, and takes note of damage instead of failing of it. */
-async function collecting<T>(
-  damages: FileDamage[],
-  read: () => Promise<T>,
-): Promise<T | undefined> {
-  try {
-    return await read();
-  } catch (error) {
-    if (!(error instanceof FileDamage)) throw error;
-    damages.push(error);
-    return undefined;
-  }
-}
-
-async function identityOf(options: FileStorageOptions): Promise<NodeIdentity> {
-  const { directory, fileSystem, crc32 } = options;
-  const identity = await readIdentity(fileSystem, directory, crc32);
-  if (identity !== undefined) return identity;
-  const path = `${directory}/${IDENTITY_NAME}`;
-  throw new FileDamage({ path, offset: undefined, what: "it is missing" }, `${path} is missing`);
-}
+/** The lower bound of the setting. */
+const segmentBytesMin = 4096;
 
 /** `keptIn`: what was set aside by a reset that had been interrupted, and is finished now. */
 function noData(directory: string, keptIn?: string): EngineError {

@@ -43,6 +43,11 @@ export function newestReadableState(
 ): ReadableState | undefined {
   // One that took the place of the log, without which it never was the state.
   const all = [...snapshots.damaged, ...snapshots.good.map(({ lastIncluded }) => lastIncluded)];
+  // A later stretch may replace entries of an earlier one, which is a loss if they were committed.
+  for (const { map, isPlaced } of log.stretches) {
+    if (map === undefined || !isPlaced || map.replayedCommit < map.base.index) continue;
+    all.push({ index: map.replayedCommit, term: map.terms.termAt(map.replayedCommit) });
+  }
   let newest: ReadableState | undefined;
   for (const snapshot of [undefined, ...snapshots.good]) {
     const covered = snapshot?.lastIncluded ?? LOG_ORIGIN;
@@ -61,6 +66,21 @@ export function newestReadableState(
     newest = better(newest, { snapshot, ...alone });
   }
   return newest;
+}
+
+/** The same state, beginning with the newest of `snapshots` that is part of it, as a start would. */
+export function fromNewestSnapshot(
+  state: ReadableState,
+  snapshots: readonly SnapshotLabel[],
+): ReadableState {
+  const covered = state.snapshot?.lastIncluded ?? LOG_ORIGIN;
+  const snapshot = snapshots
+    .filter(({ lastIncluded }) => lastIncluded.index > covered.index)
+    .filter(({ lastIncluded }) => holds(covered, state.parts, lastIncluded))
+    .at(-1);
+  if (snapshot === undefined) return state;
+  const committed = Math.max(state.committed, snapshot.lastIncluded.index) as LogIndex;
+  return { ...state, snapshot, committed };
 }
 
 /**

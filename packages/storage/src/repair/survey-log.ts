@@ -3,13 +3,15 @@ import type { BatchHeader, Nonce } from "../format/batch-header.js";
 import { SECTOR_BYTES } from "../format/log-format.js";
 import { readBatch } from "../log/batch-reader.js";
 import type { LogContext } from "../log/log-context.js";
-import type { LogReplay } from "../log/log-replay.js";
+import { listLog } from "../log/log-files.js";
+import type { BatchCheck, LogReplay } from "../log/log-replay.js";
 import { LogRecovery, openSegment } from "../log/recover-log.js";
+import { checkRun } from "../log/run-decoder.js";
 import { type HeldSegment, Segment } from "../log/segment.js";
 import { parseSegmentName, segmentName } from "../log/segment-name.js";
 import { readBuffer, SegmentReader } from "../log/segment-reader.js";
 import { type FoundBatch, findLaterBatch } from "../log/segment-scan.js";
-import { dataCorruption, FileDamage, naming } from "../storage-errors.js";
+import { dataCorruption, FileDamage } from "../storage-errors.js";
 
 /** What can be read of a log, whatever happened to it. */
 export interface LogSurvey {
@@ -17,6 +19,8 @@ export interface LogSurvey {
   readonly stretches: readonly LogReplay[];
   /** Where each damage begins, in that order: the first is where a node refuses to start. */
   readonly damages: readonly FileDamage[];
+  /** Directories and special files with the name of a log file. They are read as missing. */
+  readonly wrongKinds: readonly FileDamage[];
   /** Whether the last damage has nothing valid behind it. */
   readonly isEndLost: boolean;
   /** A batch that was never acknowledged stands at the end; the next start cuts it. */
@@ -29,29 +33,52 @@ export interface LogSurvey {
 
 /**
  * Reads all of a log and changes nothing. What is damage and what a torn end is judged as at a
- * start; behind a damage it goes on with the next valid batch of the log.
+ * start; behind a damage it goes on with the next valid batch of the log. Unlike a start, it decodes
+ * every entry. The batches in `rejected` count as damaged although they are well-formed.
  */
-export async function surveyLog(context: LogContext): Promise<LogSurvey> {
+export async function surveyLog(
+  context: LogContext,
+  rejected: readonly FileDamage[] = [],
+): Promise<LogSurvey> {
+  const checkBatch: BatchCheck = (batch, changes) => {
+    const damage = rejected.find((other) => isSamePlace(other, batch));
+    if (damage !== undefined) throw damage;
+    for (const change of changes) if (change.kind === "run") checkRun(batch, change.run.offset);
+  };
   const files: HeldSegment[] = [];
   try {
-    for (const ordinal of await segmentsIn(context)) {
-      files.push(await openSegment(context, ordinal, "read"));
+    const listing = await listLog(context).catch((error: unknown) => {
+      if (error instanceof FileDamage) return error;
+      throw error;
+    });
+    if (listing instanceof FileDamage) return { ...noLog, damages: [listing] };
+    const { names, wrongKinds } = listing;
+    for (const name of names) {
+      const parsed = parseSegmentName(name);
+      const isFile = !wrongKinds.some(({ path }) => path === `${context.directory}/${name}`);
+      if (parsed.kind !== "segment" || !isFile) continue;
+      files.push(await openSegment(context, parsed.ordinal, "read"));
     }
-    return { ...(await new LogSurveyor(context, files).run()), files };
+    return { ...(await new LogSurveyor(context, files, checkBatch).run()), wrongKinds, files };
   } catch (error) {
     for (const { file } of files) await file.close();
     throw error;
   }
 }
 
-async function segmentsIn({ directory, fileSystem }: LogContext): Promise<readonly number[]> {
-  const status = await naming("reading", directory, () => fileSystem.stat(directory));
-  if (status === undefined) return [];
-  const names = await naming("reading", directory, () => fileSystem.readdir(directory));
-  return names
-    .map(parseSegmentName)
-    .flatMap((name) => (name.kind === "segment" ? name.ordinal : []))
-    .sort((a, b) => a - b);
+const noLog: Omit<LogSurvey, "damages"> = {
+  stretches: [],
+  wrongKinds: [],
+  isEndLost: true,
+  isTorn: false,
+  commitIndex: 0 as LogIndex,
+  files: [],
+};
+
+type FilePlace = Pick<FileDamage, "path" | "offset">;
+
+function isSamePlace(a: FilePlace, b: FilePlace): boolean {
+  return a.path === b.path && a.offset === b.offset;
 }
 
 /** Where a valid batch stands. */
@@ -69,6 +96,7 @@ type StretchEnd =
 class LogSurveyor {
   readonly #context: LogContext;
   readonly #files: readonly HeldSegment[];
+  readonly #checkBatch: BatchCheck;
   readonly #buffer: Uint8Array;
   readonly #stretches: LogReplay[] = [];
   /** Of the segments that were read, and of those that they announce. */
@@ -76,17 +104,20 @@ class LogSurveyor {
   /** The highest sequence number that was met: only what lies behind is of interest. */
   #sequence = 0;
 
-  constructor(context: LogContext, files: readonly HeldSegment[]) {
+  constructor(context: LogContext, files: readonly HeldSegment[], checkBatch: BatchCheck) {
+    this.#checkBatch = checkBatch;
     this.#context = context;
     this.#files = files;
     this.#buffer = readBuffer(Math.max(0, ...files.map((file) => file.bytes)));
   }
 
-  async run(): Promise<Omit<LogSurvey, "files">> {
+  async run(): Promise<Omit<LogSurvey, "files" | "wrongKinds">> {
     const damages: FileDamage[] = [];
     let end = await this.#readStretch(undefined);
     while (end.kind === "damage") {
-      damages.push(end.damage);
+      // Reading resumes at a refused batch if its checksums are valid, and may refuse it again.
+      const before = damages.at(-1);
+      if (before === undefined || !isSamePlace(before, end.damage)) damages.push(end.damage);
       const next = await this.#validBehind(end.damage);
       if (next === undefined) break;
       end = await this.#readStretch(next);
@@ -105,7 +136,7 @@ class LogSurveyor {
   /** Reads on from a valid batch, or from the beginning, to the next damage or the end. */
   async #readStretch(from: Place | undefined): Promise<StretchEnd> {
     const files = this.#withoutGap(from?.file ?? 0);
-    const recovery = new LogRecovery(this.#context, files, {});
+    const recovery = new LogRecovery(this.#context, files, {}, this.#checkBatch);
     let end: StretchEnd;
     try {
       const segment = from === undefined ? undefined : await this.#resumed(from);
@@ -116,10 +147,32 @@ class LogSurveyor {
       end = { kind: "damage", damage: error };
     }
     this.#take(recovery.replay, from);
+    if (end.kind === "end" && from !== undefined)
+      end = (await this.#strayBatch(recovery.replay)) ?? end;
     const last = files.at(-1);
     if (end.kind === "damage" || last === this.#files.at(-1) || last === undefined) return end;
     const path = `${this.#context.directory}/${segmentName(last.ordinal + 1)}`;
     return { kind: "damage", damage: dataCorruption(path, 0, "the file is missing") };
+  }
+
+  /**
+   * Looks for batches after the end of a resumed stretch. If it resumed at a sequence number that
+   * is too high, the rest of the log has lower ones and would go unnoticed.
+   */
+  async #strayBatch({ map, nextSequence }: LogReplay): Promise<StretchEnd | undefined> {
+    const { ordinal, end } = map!.current;
+    for (const held of this.#files) {
+      const nonce = this.#nonces.get(held.ordinal);
+      if (held.ordinal < ordinal || nonce === undefined) continue;
+      const range = { from: held.ordinal === ordinal ? end : 0, to: held.bytes };
+      const wanted = { nonce, sequence: 0 };
+      const found = await findLaterBatch(this.#reader(held), range, wanted, this.#context.crc32);
+      // The header of a torn batch has the expected number.
+      if (found === undefined || found.header.sequence === nextSequence) continue;
+      const what = `batch ${found.header.sequence} follows batch ${nextSequence! - 1}`;
+      return { kind: "damage", damage: dataCorruption(held.path, found.offset, what) };
+    }
+    return undefined;
   }
 
   #take(replay: LogReplay, from: Place | undefined): void {

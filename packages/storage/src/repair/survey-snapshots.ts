@@ -1,8 +1,10 @@
 import type { LogId, SnapshotLabel } from "@d-engine/core";
+import { wrongKind } from "../directory/file-kinds.js";
 import { FileSnapshotStore } from "../snapshots/file-snapshot-store.js";
-import { labelOf } from "../snapshots/find-snapshots.js";
+import { labelOf, listSnapshots } from "../snapshots/find-snapshots.js";
 import { SnapshotCatalog } from "../snapshots/snapshot-catalog.js";
 import type { SnapshotContext } from "../snapshots/snapshot-context.js";
+import { snapshotCorruption } from "../snapshots/snapshot-errors.js";
 import { checksumName, parseSnapshotName, snapshotName } from "../snapshots/snapshot-name.js";
 import { FileDamage, naming } from "../storage-errors.js";
 
@@ -11,6 +13,8 @@ export interface SnapshotSurvey {
   /** Oldest first. */
   readonly good: readonly SnapshotLabel[];
   readonly damaged: readonly DamagedSnapshot[];
+  /** Other paths of the wrong kind: the directory itself, or leftovers in it. */
+  readonly wrongKinds: readonly FileDamage[];
 }
 
 export interface DamagedSnapshot {
@@ -25,26 +29,56 @@ export async function surveySnapshots(given: SnapshotContext): Promise<SnapshotS
   const context = { ...given, snapshotsKept: Number.POSITIVE_INFINITY };
   const { directory, fileSystem } = context;
   const status = await naming("reading", directory, () => fileSystem.stat(directory));
-  if (status === undefined) return { good: [], damaged: [] };
-  const names = new Set(await naming("reading", directory, () => fileSystem.readdir(directory)));
+  if (status?.kind !== "directory") {
+    const damage = wrongKind(directory, status, "directory");
+    return { good: [], damaged: [], wrongKinds: damage === undefined ? [] : [damage] };
+  }
+  const listing = await listSnapshots(context);
+  const names = new Set(listing.names);
+  const wrongKinds = new Map(listing.wrongKinds.map((damage) => [damage.path, damage]));
   const good: SnapshotLabel[] = [];
   const damaged: DamagedSnapshot[] = [];
-  for (const name of [...names].sort()) {
+  for (const name of names) {
     const parsed = parseSnapshotName(name);
     if (parsed.kind !== "snapshot") continue;
     const { lastIncluded } = parsed;
+    const files = filesOf(lastIncluded).filter((file) => names.has(file));
     try {
+      const [damage] = files.flatMap((file) => wrongKinds.get(`${directory}/${file}`) ?? []);
+      if (damage !== undefined) throw damage;
       const label = await labelOf(context, lastIncluded, names);
       const store = snapshotsToRead(context, [label]);
       await store.verify(lastIncluded);
       good.push(label);
     } catch (damage) {
       if (!(damage instanceof FileDamage)) throw damage;
-      const files = [snapshotName(lastIncluded), checksumName(lastIncluded)];
-      damaged.push({ lastIncluded, damage, names: files.filter((file) => names.has(file)) });
+      damaged.push({ lastIncluded, damage, names: files });
+      for (const file of files) wrongKinds.delete(`${directory}/${file}`);
     }
   }
-  return { good, damaged };
+  // A start picks the newest by index, whereas names sort by term.
+  const { retained } = snapshotsToRead(context, good);
+  return { good: retained, damaged, wrongKinds: [...wrongKinds.values()] };
+}
+
+/** The survey with one of its good snapshots counted as damaged. */
+export function withDamagedSnapshot(
+  { directory }: SnapshotContext,
+  survey: SnapshotSurvey,
+  label: SnapshotLabel,
+  what: string,
+): SnapshotSurvey {
+  const { lastIncluded } = label;
+  const damage = snapshotCorruption(`${directory}/${snapshotName(lastIncluded)}`, what);
+  return {
+    ...survey,
+    good: survey.good.filter((other) => other !== label),
+    damaged: [...survey.damaged, { lastIncluded, damage, names: filesOf(lastIncluded) }],
+  };
+}
+
+function filesOf(lastIncluded: LogId): readonly string[] {
+  return [snapshotName(lastIncluded), checksumName(lastIncluded)];
 }
 
 /** A store of these snapshots that removes none of them; nothing is to be written to it. */

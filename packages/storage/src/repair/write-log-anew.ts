@@ -10,7 +10,7 @@ import {
 } from "@d-engine/core";
 import { FileStorage } from "../file-storage.js";
 import { withTerm } from "../log/lay-snapshot.js";
-import { type FileStorageOptions, STORAGE_DEFAULTS } from "../storage-options.js";
+import type { FileStorageOptions } from "../storage-options.js";
 import type { ReadableState } from "./readable-state.js";
 import type { LogSurvey } from "./survey-log.js";
 
@@ -29,10 +29,7 @@ export async function writeLogAnew(
   },
 ): Promise<void> {
   const { identity, log, state, entries } = old;
-  // No entry is larger than the segment it was in.
-  const largest = Math.max(...log.files.map((file) => file.bytes));
-  const segmentBytes = Math.max(largest, options.segmentBytes ?? STORAGE_DEFAULTS.segmentBytes);
-  const storage = new FileStorage({ ...options, segmentBytes });
+  const storage = new FileStorage(options);
   const opened = await storage.open({ createIdentity: () => identity });
   try {
     const write = writerOf(opened);

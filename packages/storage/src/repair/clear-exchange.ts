@@ -1,0 +1,43 @@
+import {
+  EXCHANGE_NAME,
+  type ExchangeContext,
+  isOfExchange,
+  moveAll,
+  PREPARED_NAME,
+} from "../directory/exchange.js";
+import { readSmallFile, replaceSmallFile } from "../small-file.js";
+import { naming } from "../storage-errors.js";
+import type { RootSurvey } from "./survey-root.js";
+
+/**
+ * Moves to `keptIn` what would obstruct a new exchange: the files prepared for one that cannot be
+ * finished, and paths of the wrong kind.
+ *
+ * This is not atomic. So a damaged `exchange.json` is copied instead of moved, and `prepared/` is
+ * emptied instead of removed: after a crash, a start still refuses the directory, and the next repair
+ * still knows that it may be incomplete.
+ */
+export async function clearExchange(
+  { directory, fileSystem }: ExchangeContext,
+  { damages, isHalfReplaced }: RootSurvey,
+  keptIn: string,
+): Promise<void> {
+  const kept = `${directory}/${keptIn}`;
+  const names = damages.map(({ path }) => path.slice(directory.length + 1)).filter(isOfExchange);
+  await naming("replacing files in", directory, async () => {
+    const paths: string[] = [];
+    for (const name of names) {
+      const status = await fileSystem.stat(`${directory}/${name}`);
+      if (name === EXCHANGE_NAME && status?.kind === "file") {
+        const bytes = await readSmallFile(fileSystem, `${directory}/${name}`, status.bytes);
+        await fileSystem.mkdir(kept);
+        await replaceSmallFile(fileSystem, kept, name, bytes);
+      } else paths.push(name);
+    }
+    if (isHalfReplaced && !names.includes(PREPARED_NAME)) {
+      const prepared = await fileSystem.readdir(`${directory}/${PREPARED_NAME}`);
+      paths.push(...prepared.map((name) => `${PREPARED_NAME}/${name}`));
+    }
+    await moveAll(fileSystem, paths, directory, kept);
+  });
+}

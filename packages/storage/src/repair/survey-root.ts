@@ -1,0 +1,109 @@
+import type { NodeIdentity } from "@d-engine/core";
+import { parseCheckedJson } from "../directory/checked-json.js";
+import { LOG_NAME, SNAPSHOTS_NAME } from "../directory/data-directory.js";
+import {
+  EXCHANGE_NAME,
+  type Exchange,
+  type ExchangeContext,
+  finishExchange,
+  PREPARED_NAME,
+} from "../directory/exchange.js";
+import { findWrongKinds, pathDamage } from "../directory/file-kinds.js";
+import {
+  IDENTITY_NAME,
+  IDENTITY_TEMPORARY_NAME,
+  readIdentity,
+} from "../directory/identity-file.js";
+import { STARTS_NAME } from "../directory/start-file.js";
+import { checkStartsShape } from "../directory/starts-shape.js";
+import { readSmallFile } from "../small-file.js";
+import { FileDamage, naming } from "../storage-errors.js";
+
+/** The files of a data directory besides its log and snapshots. */
+export interface RootSurvey {
+  /** `undefined` when its file is damaged or missing. */
+  readonly identity: NodeIdentity | undefined;
+  /** Each names a path that a repair sets aside, if it exists. */
+  readonly damages: readonly FileDamage[];
+  /** The interrupted repair that was finished, if there was one. */
+  readonly finished: Exchange | undefined;
+  /**
+   * Whether an interrupted repair cannot be finished although it had files to move in. What is in
+   * place may then look intact and still be only a part of the data.
+   */
+  readonly isHalfReplaced: boolean;
+}
+
+/** Finishes an interrupted repair, as a start does, and otherwise changes nothing. */
+export async function surveyRoot(context: ExchangeContext): Promise<RootSurvey> {
+  const { directory, fileSystem } = context;
+  const damages: FileDamage[] = [];
+  const finished = await collecting(damages, () => finishExchange(context));
+  const present = await naming("reading", directory, () => fileSystem.readdir(directory));
+  const check = (names: readonly string[], kind: "file" | "directory") =>
+    findWrongKinds(
+      fileSystem,
+      directory,
+      names.filter((name) => present.includes(name)),
+      kind,
+    );
+  const isDamaged = (name: string) => damages.some(({ path }) => path === `${directory}/${name}`);
+  const wrongKinds = [
+    ...(await check(fileNames, "file")),
+    ...(await check([PREPARED_NAME], "directory")),
+  ];
+  damages.push(...wrongKinds.filter(({ path }) => path !== damages[0]?.path));
+  // Only for broken links: the surveys of these two report everything else.
+  await check([LOG_NAME, SNAPSHOTS_NAME], "directory");
+  const identity = isDamaged(IDENTITY_NAME)
+    ? undefined
+    : await collecting(damages, () => identityOf(context));
+  if (present.includes(STARTS_NAME) && !isDamaged(STARTS_NAME)) {
+    await collecting(damages, () => checkStarts(context));
+  }
+  const isHalfReplaced = isDamaged(EXCHANGE_NAME) && present.includes(PREPARED_NAME);
+  return { identity, damages, finished, isHalfReplaced };
+}
+
+const fileNames = [
+  EXCHANGE_NAME,
+  `${EXCHANGE_NAME}.tmp`,
+  IDENTITY_NAME,
+  IDENTITY_TEMPORARY_NAME,
+  STARTS_NAME,
+  `${STARTS_NAME}.tmp`,
+];
+
+/** Runs `read`, and adds damage to `damages` instead of throwing it. */
+export async function collecting<T>(
+  damages: FileDamage[],
+  read: () => Promise<T>,
+): Promise<T | undefined> {
+  try {
+    return await read();
+  } catch (error) {
+    if (!(error instanceof FileDamage)) throw error;
+    damages.push(error);
+    return undefined;
+  }
+}
+
+async function identityOf({
+  directory,
+  fileSystem,
+  crc32,
+}: ExchangeContext): Promise<NodeIdentity> {
+  const identity = await readIdentity(fileSystem, directory, crc32);
+  if (identity !== undefined) return identity;
+  throw pathDamage(`${directory}/${IDENTITY_NAME}`, "it is missing");
+}
+
+/** A wrong checksum is not reported, because a start replaces such a file by itself. */
+async function checkStarts({ directory, fileSystem, crc32 }: ExchangeContext): Promise<void> {
+  const path = `${directory}/${STARTS_NAME}`;
+  const bytes = await naming("reading", path, async () =>
+    readSmallFile(fileSystem, path, (await fileSystem.stat(path))?.bytes ?? 0),
+  );
+  const fields = await collecting([], async () => parseCheckedJson(path, bytes, crc32));
+  if (fields !== undefined) checkStartsShape(path, fields);
+}
