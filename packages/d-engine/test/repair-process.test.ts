@@ -1,8 +1,18 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import {
+  chmodSync,
+  chownSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import { runCli } from "../src/cli/run-cli.js";
+import { EmbeddedEngine } from "../src/index.js";
 import { capture } from "./captured-io.js";
 import { CommandProcess } from "./node-processes.js";
 import { threeEngines } from "./three-engines.js";
@@ -55,3 +65,63 @@ it("brings a damaged member back by the commands that d-engine repair prints (I4
     rmSync(folder, { recursive: true, force: true });
   }
 }, 240_000);
+
+it("brings a removed node back by the commands that d-engine repair prints", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "repair-removed-"));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const directories = ["1", "2", "3"].map((name) => join(folder, name));
+  await using cluster = await threeEngines(directories);
+  const leader = await cluster.leader();
+  await leader.client().put("k", "v");
+  const removed = await cluster.follower();
+  const at = cluster.engines.indexOf(removed);
+  await leader.admin.removeMember(at + 1);
+  expect(await removed.closed).toMatchObject({ code: "NODE_REMOVED" });
+  await removed.close();
+
+  const dataDir = ["--data-dir", directories[at]!];
+  const examined = await run("repair", ...dataDir);
+  expect(examined).toMatchObject({ code: 3, err: "" });
+  expect(examined.out).toContain(`node ${at + 1} was removed from its cluster`);
+  const salvaged = await run("repair", ...dataDir, "--salvage", join(folder, "backup"));
+  expect(salvaged).toMatchObject({ code: 0, err: "" });
+  const [reset, start] = commandsIn(examined.out.replace("HOST:PORT", cluster.addresses[at]!));
+  expect(await run(...reset!)).toMatchObject({ code: 0, err: "" });
+  const node = new CommandProcess(start!);
+  try {
+    await node.ready();
+    const members = async () => (await leader.client().listMembers()).map(({ id }) => id);
+    await expect.poll(members).toEqual([1, 2, 3]);
+  } finally {
+    await node.kill("SIGKILL");
+  }
+}, 240_000);
+
+it.skipIf(process.platform === "win32")(
+  "reports a segment that the user cannot write",
+  async () => {
+    const dataDir = mkdtempSync(join(tmpdir(), "repair-denied-"));
+    onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }));
+    await (await EmbeddedEngine.start({ dataDir, segmentBytes: 4 << 20 })).close();
+    // File modes do not restrict root.
+    const user = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : undefined;
+    const paths = ["", ...readdirSync(dataDir, { recursive: true, encoding: "utf8" })];
+    if (user !== undefined)
+      for (const path of paths) chownSync(join(dataDir, path), user.uid, user.gid);
+    chmodSync(join(dataDir, "log", "0000000000000001.log"), 0o400);
+    const launcher = join(import.meta.dirname, "../bin/d-engine.js");
+    const repair = (...args: readonly string[]) =>
+      spawnSync(process.execPath, [launcher, "repair", "-d", dataDir, ...args], {
+        ...user,
+        encoding: "utf8",
+      });
+
+    const examined = repair();
+    expect(examined).toMatchObject({ status: 3, stderr: "" });
+    expect(examined.stdout).toMatch(/blocked {4}log\/0+1\.log: this user cannot read and write it/);
+    expect(repair("--apply")).toMatchObject({
+      status: 1,
+      stderr: expect.stringContaining("EACCES"),
+    });
+  },
+);

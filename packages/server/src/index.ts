@@ -70,6 +70,7 @@ export type {
   ReadableContent,
   Remedy,
   RepairReport,
+  StartObstacle,
 } from "./repair/repair-report.js";
 export { tuneRuntime } from "./runtime-tuning.js";
 export { isZone, ZONE_DEMAND } from "./settings/place-settings.js";

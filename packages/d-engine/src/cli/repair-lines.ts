@@ -3,6 +3,7 @@ import type { RepairReport } from "@d-engine/server";
 /** What was found, for people: one fact a line. */
 export function reportLines(report: RepairReport): readonly string[] {
   const { damages, snapshots, readable, state, lost, commitIndex, hasFinished } = report;
+  const { obstacles = [] } = report;
   const lines = [`data       ${report.dataDir}, ${ownerOf(report)}`];
   if (hasFinished) lines.push("note       a repair that had been interrupted is finished now");
   for (const { file, offset, what } of shortened(damages)) {
@@ -10,6 +11,13 @@ export function reportLines(report: RepairReport): readonly string[] {
     lines.push(`damaged    ${place}: ${what}`.replaceAll(`${report.dataDir}/`, ""));
   }
   if (damages.length > shownMax) lines.push(`           and ${damages.length - shownMax} more`);
+  for (const { file, what } of shortened(obstacles)) {
+    const place = file.replace(`${report.dataDir}/`, "");
+    lines.push(`blocked    ${place}: ${what}`);
+  }
+  if (obstacles.length > shownMax) lines.push(`           and ${obstacles.length - shownMax} more`);
+  if (report.isCustom)
+    lines.push("note       the data of its custom state machine was not checked");
   for (const { lastIncluded, isDamaged } of snapshots) {
     const { index, term } = lastIncluded;
     lines.push(`snapshot   up to entry ${index} of term ${term}, ${isDamaged ? "damaged" : "ok"}`);
@@ -24,6 +32,12 @@ export function reportLines(report: RepairReport): readonly string[] {
       certain < lost.from ? "some may have been" : `up to ${certain} they certainly were`;
     lines.push(`lost       entries from ${lost.from} on; acknowledged: ${known}`);
   }
+  if (report.hasConflict) {
+    lines.push(
+      "conflict   the data contradicts itself, as when two processes have written to one directory;",
+      "           writes that were acknowledged earlier may be missing too",
+    );
+  }
   if (state !== undefined) {
     const { last, revision, keys } = state;
     lines.push(`left       ${keys} keys at revision ${revision}, up to entry ${last.index}`);
@@ -33,6 +47,16 @@ export function reportLines(report: RepairReport): readonly string[] {
 
 /** The ways out, with what each costs and its commands. */
 export function waysOut(report: RepairReport, dataDir: string): readonly string[] {
+  const blocked = report.obstacles?.some(({ code }) => code !== "NODE_REMOVED");
+  if (blocked !== true) return remedyLines(report, dataDir);
+  return [
+    "",
+    "What is listed as blocked is not damage, but the node cannot start with it. Correct it, for example",
+    "by giving the user of the node write access, and run d-engine repair again.",
+  ];
+}
+
+function remedyLines(report: RepairReport, dataDir: string): readonly string[] {
   const directory = shellWord(dataDir);
   const repair = `  d-engine repair --data-dir ${directory}`;
   const salvage = [
@@ -60,7 +84,9 @@ export function waysOut(report: RepairReport, dataDir: string): readonly string[
       return [
         "",
         ...rejoin(report, directory, repair),
-        "If the others are lost as well:",
+        isRemoved(report) || hasQuorumWithout(report)
+          ? "If the others are lost as well:"
+          : "If the others have no quorum, make a new cluster from the member with the most entries:",
         ...salvage.slice(1),
       ];
     case "salvage":
@@ -80,21 +106,45 @@ export function waysOut(report: RepairReport, dataDir: string): readonly string[
 }
 
 /** Its log is shorter than what it acknowledged: as a voter it could elect a leader without that. */
-function rejoin(
-  { nodeId, members }: RepairReport,
-  directory: string,
-  repair: string,
-): readonly string[] {
+function rejoin(report: RepairReport, directory: string, repair: string): readonly string[] {
+  const { nodeId, members } = report;
   const others = members.filter(({ id }) => id !== nodeId).map(({ address }) => address);
   const own = members.find(({ id }) => id === nodeId)?.address || "HOST:PORT";
   const joining = `--listen ${own} --join ${others.join(",")}`;
+  const start = `  d-engine start --data-dir ${directory} --node-id ${nodeId} ${joining}`;
+  if (isRemoved(report)) {
+    return [
+      "A node that was removed does not start again. To add it as a new member, start it with its other",
+      "settings unchanged:",
+      `${repair} --reset`,
+      start,
+    ];
+  }
+  const advice = hasQuorumWithout(report)
+    ? [
+        "The other members have everything. This one lacks what it has acknowledged, so it has to join",
+        "them anew; start it with its other settings as ever:",
+      ]
+    : [
+        "As far as the log can be read, the other members have no quorum without this one, and may lack",
+        "what it has lost. It can join them again only if more voters were added later:",
+      ];
   return [
-    "The other members have everything. This one lacks what it has acknowledged, so it has to join",
-    "them anew; start it with its other settings as ever:",
+    ...advice,
     `  d-engine member remove ${nodeId} --endpoints ${others.join(",")}`,
     `${repair} --reset`,
-    `  d-engine start --data-dir ${directory} --node-id ${nodeId} ${joining}`,
+    start,
   ];
+}
+
+function isRemoved({ obstacles }: RepairReport): boolean {
+  return obstacles?.some(({ code }) => code === "NODE_REMOVED") === true;
+}
+
+/** Removing this node and adding it again takes a majority of the voters. */
+function hasQuorumWithout({ nodeId, members }: RepairReport): boolean {
+  const voters = members.filter(({ status }) => status === "active");
+  return voters.filter(({ id }) => id !== nodeId).length > voters.length / 2;
 }
 
 function ownerOf({ nodeId, members }: RepairReport): string {

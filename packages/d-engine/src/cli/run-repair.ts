@@ -44,15 +44,19 @@ export async function repairData(options: RepairCommandOptions, io: CliIo): Prom
   const done = await act(repair, options);
   if (options.json) io.out(`${JSON.stringify(jsonReport(report, done))}\n`);
   else io.out(lines(outcome(report, done, options)));
-  const isLeft = report.remedy !== "none" && done.keptIn === undefined;
+  const isLeft = !wouldStart(report) && done.keptIn === undefined;
   return isLeft && done.salvaged === undefined ? EXIT.negative : EXIT.ok;
+}
+
+function wouldStart({ remedy, obstacles }: RepairReport): boolean {
+  return remedy === "none" && obstacles === undefined;
 }
 
 async function act(repair: DataRepair, options: RepairCommandOptions): Promise<Done> {
   const { salvage, apply, reset } = options;
   if (salvage !== undefined) await writeNewFile(salvage, repair.salvage(), verifyBackup);
   // Who repeats a repair that had come to its end is told that all is well.
-  const isDue = repair.report.remedy !== "none";
+  const isDue = !wouldStart(repair.report);
   const repaired =
     isDue && apply
       ? await repair.apply(options)
@@ -68,7 +72,7 @@ function outcome(
   { dataDir, reset }: RepairCommandOptions,
 ): readonly string[] {
   const saved = salvaged === undefined ? [] : [`ok, ${salvaged} is a backup of what can be read`];
-  if (report.remedy === "none") return [...saved, "ok, nothing is damaged"];
+  if (wouldStart(report)) return [...saved, "ok, nothing is damaged"];
   if (keptIn === undefined) return [...saved, ...waysOut(report, dataDir)];
   const done = reset ? "everything was set aside" : "repaired";
   return [...saved, `ok, ${done}; what was taken away is in ${dataDir}/${keptIn}`];

@@ -7,7 +7,9 @@ import { inspectSnapshot } from "../snapshots/inspect-snapshot.js";
 import { restoreBackup } from "../snapshots/restore-backup.js";
 import { makeRestored } from "../snapshots/restore-directory.js";
 import { snapshotPieces } from "../snapshots/snapshot-pieces.js";
-import { type LoadedState, loadState } from "./load-state.js";
+import { findObstacles } from "./find-obstacles.js";
+import { loadNewest, type NewestState } from "./load-newest.js";
+import type { LoadedState } from "./load-state.js";
 import type { LostEntries, ReadableContent, Remedy, RepairReport } from "./repair-report.js";
 
 /** What a repair has done. */
@@ -27,7 +29,7 @@ export interface Repaired {
 export class DataRepair implements AsyncDisposable {
   readonly report: RepairReport;
   readonly #repair: DirectoryRepair;
-  #loaded: LoadedState | undefined;
+  readonly #loaded: LoadedState | undefined;
 
   private constructor(repair: DirectoryRepair, report: RepairReport, loaded?: LoadedState) {
     this.#repair = repair;
@@ -36,17 +38,18 @@ export class DataRepair implements AsyncDisposable {
   }
 
   /**
-   * Takes a data directory and reads all of it.
+   * Takes a data directory, reads all of it and tries a start on it in memory.
    *
    * @throws EngineError `DATA_DIR_LOCKED` while a node runs on it, `INVALID_REQUEST` where there is
-   *   no data, `VERSION_MISMATCH` for that of a newer version
+   *   no data, `VERSION_MISMATCH` for that of a newer version, `STORAGE_PERMISSION_DENIED` for a
+   *   file that this user cannot read
    */
   static async open(dataDir: string): Promise<DataRepair> {
     const repair = await openDirectoryRepair(dataDir);
     try {
-      const { damages } = repair.findings;
-      const loaded = damages.length === 0 ? undefined : await loadNewest(repair);
-      return new DataRepair(repair, await reportOf(repair, loaded), loaded?.state);
+      const loaded = await loadNewest(repair);
+      const state = loaded?.isCustom === false ? loaded.state : undefined;
+      return new DataRepair(repair, await reportOf(repair, loaded), state);
     } catch (error) {
       await repair.close();
       throw error;
@@ -58,7 +61,6 @@ export class DataRepair implements AsyncDisposable {
    * cluster up to the newest entry that it knows to be committed.
    */
   async *salvage(): AsyncGenerator<Uint8Array, void> {
-    this.#loaded ??= (await loadNewest(this.#repair))?.state;
     if (this.#loaded === undefined) throw this.#refusal("no state can be read in it");
     yield* sealedBackup(snapshotPieces(this.#loaded), undefined);
   }
@@ -70,6 +72,7 @@ export class DataRepair implements AsyncDisposable {
    */
   async apply({ acceptDataLoss }: { readonly acceptDataLoss: boolean }): Promise<Repaired> {
     const { remedy, members } = this.report;
+    this.#refuseObstacles();
     switch (remedy) {
       case "none":
         throw this.#refusal("nothing in it is damaged");
@@ -79,6 +82,8 @@ export class DataRepair implements AsyncDisposable {
         if (acceptDataLoss) return { keptIn: await this.#goBack() };
         throw this.#refusal("acknowledged writes would be lost: say that you accept that");
       case "rejoin":
+        if (this.#isRemoved)
+          throw this.#refusal("a node that was removed has to join its cluster again");
         throw this.#refusal("a member of a cluster that has lost entries has to join it anew");
       case "salvage":
         throw this.#refusal("nobody knows who else was a member: salvage it, and restore that");
@@ -95,8 +100,9 @@ export class DataRepair implements AsyncDisposable {
    */
   async reset({ acceptDataLoss }: { readonly acceptDataLoss: boolean }): Promise<Repaired> {
     const { remedy, members, dataDir } = this.report;
+    this.#refuseObstacles();
     if (remedy === "none") throw this.#refusal("nothing in it is damaged");
-    if (members.length < 2 && !acceptDataLoss) {
+    if (members.length < 2 && !this.#isRemoved && !acceptDataLoss) {
       throw this.#refusal(
         "no other member is known that has the data: say that you accept the loss",
       );
@@ -123,9 +129,23 @@ export class DataRepair implements AsyncDisposable {
     const own = state?.configuration.members[0];
     if (state === undefined || own === undefined) throw this.#refusal("no state can be read in it");
     const identity = bootstrapIdentity({ nodeId: own.id, address: own.address });
+    const { segmentBytes } = this.#repair;
     return this.#repair.replace((dataDir) =>
-      makeRestored(dataDir, identity, () => snapshotPieces(state)),
+      makeRestored(dataDir, identity, () => snapshotPieces(state), { segmentBytes }),
     );
+  }
+
+  get #isRemoved(): boolean {
+    return this.report.obstacles?.some(({ code }) => code === "NODE_REMOVED") === true;
+  }
+
+  /** The repair could fail halfway, and the node would not start after it anyway. */
+  #refuseObstacles(): void {
+    const { dataDir, obstacles } = this.report;
+    const obstacle = obstacles?.find(({ code }) => code !== "NODE_REMOVED");
+    if (obstacle === undefined) return;
+    const { code, file, what } = obstacle;
+    throw new EngineError(code, `${dataDir} was not changed: ${file}: ${what}`);
   }
 
   #refusal(why: string): EngineError {
@@ -133,50 +153,11 @@ export class DataRepair implements AsyncDisposable {
   }
 }
 
-interface Loaded {
-  readonly state: LoadedState;
-  readonly isAlone: boolean;
-}
-
-/** The newest state that was certainly one of this node. */
-async function loadNewest(repair: DirectoryRepair): Promise<Loaded | undefined> {
-  const { state, identity } = repair.findings;
-  if (state === undefined || state.last.index === 0) return undefined;
-  const committed = await loadState(repair, state, state.committed);
-  if (identity === undefined || !(await isAlone(repair, committed, identity))) {
-    return { state: committed, isAlone: false };
-  }
-  // Whoever is alone has committed whatever it has.
-  if (state.last.index === state.committed) return { state: committed, isAlone: true };
-  return { state: await loadState(repair, state, state.last.index), isAlone: true };
-}
-
-/**
- * Whether the node is the only member, as far as anything tells: a change of the members, also one
- * behind the damage, or a vote for somebody else.
- */
-async function isAlone(
-  repair: DirectoryRepair,
-  { configuration }: LoadedState,
-  { nodeId }: NodeIdentity,
-): Promise<boolean> {
-  const { members, outgoingVoters, logId } = configuration;
-  const isOnly = members.length === 1 && members[0]?.id === nodeId && outgoingVoters === undefined;
-  const vote = repair.findings.log.stretches.at(-1)?.hardState?.votedFor;
-  if (!isOnly || (vote !== undefined && vote !== nodeId)) return false;
-  for await (const entries of repair.everyEntry()) {
-    if (entries.some(({ index, payload }) => payload.kind === "config" && index > logId.index)) {
-      return false;
-    }
-  }
-  return true;
-}
-
 async function reportOf(
   repair: DirectoryRepair,
-  loaded: Loaded | undefined,
+  loaded: NewestState | undefined,
 ): Promise<RepairReport> {
-  const { identity, damages, log, snapshots } = repair.findings;
+  const { identity, damages, hasConflict, log, snapshots } = repair.findings;
   const judged = [
     ...snapshots.good.map(({ lastIncluded }) => ({ lastIncluded, isDamaged: false })),
     ...snapshots.damaged.map(({ lastIncluded }) => ({ lastIncluded, isDamaged: true })),
@@ -186,6 +167,8 @@ async function reportOf(
     return { first: (map.base.index + 1) as LogIndex, last: map.last };
   });
   const remedy = remedyOf(repair, loaded);
+  const obstacles = await findObstacles(repair, loaded);
+  const isSound = damages.length === 0;
   const newest = Math.max(
     log.commitIndex,
     ...judged.map(({ lastIncluded }) => lastIncluded.index),
@@ -200,23 +183,27 @@ async function reportOf(
     snapshots: judged,
     readable,
     commitIndex: log.commitIndex,
-    state: loaded === undefined ? undefined : await contentOf(loaded.state),
-    lost: remedy === "none" || remedy === "mend" ? undefined : lostBehind(loaded, newest),
+    state: isSound || loaded?.isCustom !== false ? undefined : await contentOf(loaded.state),
+    lost: isSound || remedy === "mend" ? undefined : lostBehind(loaded, newest),
     remedy,
+    ...(obstacles.length > 0 && { obstacles }),
+    ...(hasConflict && { hasConflict }),
+    ...(loaded?.isCustom === true && { isCustom: true }),
   };
 }
 
-function remedyOf(repair: DirectoryRepair, loaded: Loaded | undefined): Remedy {
+function remedyOf(repair: DirectoryRepair, loaded: NewestState | undefined): Remedy {
   const { damages, identity } = repair.findings;
+  if (loaded?.state.isRemoved === true) return "rejoin";
   if (damages.length === 0) return "none";
   if (repair.canMend(loaded?.isAlone === true)) return "mend";
-  if (loaded?.isAlone === true) return "goBack";
+  if (loaded?.isAlone === true) return loaded.isCustom ? "nothingLeft" : "goBack";
   if (identity !== undefined && membersOf(loaded, identity).length > 1) return "rejoin";
-  return loaded === undefined ? "nothingLeft" : "salvage";
+  return loaded === undefined || loaded.isCustom ? "nothingLeft" : "salvage";
 }
 
 function membersOf(
-  loaded: Loaded | undefined,
+  loaded: NewestState | undefined,
   identity: NodeIdentity | undefined,
 ): readonly Member[] {
   if (loaded?.state.knowsMembers === true) return loaded.state.configuration.members;
@@ -228,7 +215,7 @@ function membersOf(
   return [...first.filter(({ id }) => id !== own.id), own];
 }
 
-function lostBehind(loaded: Loaded | undefined, newest: LogIndex): LostEntries {
+function lostBehind(loaded: NewestState | undefined, newest: LogIndex): LostEntries {
   const from = ((loaded?.state.meta.lastIncluded.index ?? 0) + 1) as LogIndex;
   return { from, to: Math.max(from, newest) as LogIndex };
 }

@@ -1,61 +1,70 @@
 import {
   type Entry,
   LOG_ORIGIN,
-  type LogIndex,
+  type MembershipConfiguration,
   type NodeId,
   type NodeIdentity,
+  type StateMachine,
 } from "@d-engine/core";
 import { KvStateMachine } from "@d-engine/kv";
+import { SystemStateMachine, trialStart } from "@d-engine/node";
 import {
-  AppliedConfiguration,
-  applyEntry,
-  loadNewestSnapshot,
-  SystemStateMachine,
-} from "@d-engine/node";
-import { type DirectoryRepair, nodeClock, type ReadableState } from "@d-engine/storage";
+  type DirectoryRepair,
+  nodeClock,
+  type ReadableState,
+  type ReadOnlyLog,
+} from "@d-engine/storage";
 import type { StandingState } from "../snapshots/snapshot-pieces.js";
+import { ignoringMachine } from "./custom-state.js";
 
 /** A state in memory, as a node would have it that had applied so much. */
 export interface LoadedState extends StandingState {
   /** Whether all changes of the members are known: the first members are in the identity alone. */
   readonly knowsMembers: boolean;
+  /** The members as of the last entry known to be committed. */
+  readonly committedConfiguration: MembershipConfiguration;
+  /** Whether a committed entry removed this node from its cluster. */
+  readonly isRemoved: boolean;
 }
 
 /**
- * Builds a state from the snapshot and the entries that can be read, up to `upTo`.
+ * Builds a state by a trial start: up to the last committed entry, or `withTail` up to the last one.
  *
- * @throws EngineError `DATA_CORRUPTION`, `VERSION_MISMATCH` for what a newer version wrote
+ * @throws StoredDamage for an entry or a snapshot that cannot be used
+ * @throws EngineError `VERSION_MISMATCH` for what a newer version wrote
  */
 export async function loadState(
   repair: DirectoryRepair,
   state: ReadableState,
-  upTo: LogIndex,
+  { isCustom, withTail }: { readonly isCustom: boolean; readonly withTail: boolean },
 ): Promise<LoadedState> {
   const { identity } = repair.findings;
-  const stateMachine = new SystemStateMachine(new KvStateMachine(), identity?.bootstrap);
-  const snapshots = repair.snapshots(state);
-  const storage = { identity: identity ?? nobody, snapshots };
-  const covered = await loadNewestSnapshot({ storage, stateMachine, clock: nodeClock });
-  const configuration = new AppliedConfiguration(covered.configuration);
-  const knowsMembers = identity !== undefined || covered.index > 0;
-  let lastIncluded = state.snapshot?.lastIncluded ?? LOG_ORIGIN;
-  for await (const entries of repair.entries(state)) {
-    for (const entry of entries) {
-      if (entry.index > upTo) break;
-      applyEntry(stateMachine, configuration, knowsMembers ? entry : withoutChange(entry));
-      lastIncluded = { term: entry.term, index: entry.index };
-    }
-  }
+  const inner: StateMachine = isCustom ? ignoringMachine() : new KvStateMachine();
+  const stateMachine = new SystemStateMachine(inner, identity?.bootstrap);
+  const knowsMembers = identity !== undefined || state.snapshot !== undefined;
+  const log = knowsMembers ? repair.log(state) : withoutChanges(repair.log(state));
+  const storage = { identity: identity ?? nobody, snapshots: repair.snapshots(state), log };
+  const trial = await trialStart({ storage, stateMachine, clock: nodeClock });
+  const configuration = withTail ? trial.applyTail() : trial.configuration;
+  const index = stateMachine.lastApplied;
+  const { base, termRuns } = log.recovered;
+  const { term } = termRuns.filter((run) => run.index <= index).at(-1) ?? base;
   return {
     meta: {
       createdAtMs: Math.floor(nodeClock.wallMs()),
       authorId: storage.identity.nodeId,
-      lastIncluded,
+      lastIncluded: { term, index },
     },
-    configuration: configuration.current,
+    configuration,
     stateMachine: stateMachine as StandingState["stateMachine"],
     knowsMembers,
+    committedConfiguration: trial.configuration,
+    isRemoved: identity !== undefined && trial.removal !== undefined,
   };
+}
+
+function withoutChanges(log: ReadOnlyLog): ReadOnlyLog {
+  return { ...log, read: async (...range) => (await log.read(...range)).map(withoutChange) };
 }
 
 /** A change of members that are not known changes nothing that could be told. */

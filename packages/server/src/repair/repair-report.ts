@@ -1,13 +1,13 @@
-import type { LogId, LogIndex, Member, NodeId } from "@d-engine/core";
+import type { EngineErrorCode, LogId, LogIndex, Member, NodeId } from "@d-engine/core";
 
 /**
  * The way out that loses least.
  *
- * - `none`: nothing is damaged;
+ * - `none`: nothing is damaged; `obstacles` may still keep the node from starting;
  * - `mend`: what is damaged is not needed, and nothing is lost;
  * - `goBack`: a node that is alone goes back to the newest state that can be read;
  * - `rejoin`: a member of a cluster joins it again as a new one: with a shortened log it could elect
- *   a leader that lacks what it had acknowledged (I4);
+ *   a leader that lacks what it had acknowledged (I4). Also for a node that was removed;
  * - `salvage`: who else was a member cannot be told; a backup can be made of what is left;
  * - `nothingLeft`: no state can be read.
  */
@@ -39,6 +39,23 @@ export interface RepairReport {
   /** Entries that are not in that state; `undefined` when none is lost. */
   readonly lost: LostEntries | undefined;
   readonly remedy: Remedy;
+  /** Problems other than damage that would stop a start. Absent if there are none. */
+  readonly obstacles?: readonly StartObstacle[];
+  /**
+   * Present if intact data contradicts other intact data, as when two processes wrote to the
+   * directory. Acknowledged writes may then be missing even before `lost.from`.
+   */
+  readonly hasConflict?: true;
+  /** Present if the data is that of a custom state machine, whose commands were not checked. */
+  readonly isCustom?: true;
+}
+
+export interface StartObstacle {
+  /** Such as `NODE_REMOVED` or `STORAGE_PERMISSION_DENIED`. */
+  readonly code: EngineErrorCode;
+  /** The file or directory concerned. */
+  readonly file: string;
+  readonly what: string;
 }
 
 export interface DamagedPlace {

@@ -11,7 +11,7 @@ import {
   type OpenedStorage,
   type Term,
 } from "@d-engine/core";
-import { fillDataDirectory, nodeFileStorage } from "@d-engine/storage";
+import { type FileStorageTuning, fillDataDirectory, nodeFileStorage } from "@d-engine/storage";
 import {
   bootstrapIdentity,
   type InitialCluster,
@@ -95,10 +95,11 @@ export async function makeRestored(
   dataDir: string,
   identity: NodeIdentity,
   pieces: () => AsyncIterable<Uint8Array>,
+  tuning: FileStorageTuning = {},
 ): Promise<void> {
   const lastIncluded = await lastIncludedOf(pieces());
   const { members } = identity.bootstrap;
-  await makeFilled(dataDir, identity, lastIncluded, restoreBackup(pieces(), { members }));
+  await makeFilled(dataDir, identity, lastIncluded, restoreBackup(pieces(), { members }), tuning);
 }
 
 /** The same from a snapshot that is of the new cluster already. */
@@ -107,8 +108,9 @@ export async function makeFilled(
   identity: NodeIdentity,
   lastIncluded: LogId,
   snapshot: AsyncIterable<Uint8Array>,
+  tuning: FileStorageTuning = {},
 ): Promise<void> {
-  const storage = await nodeFileStorage(dataDir).open({ createIdentity: () => identity });
+  const storage = await nodeFileStorage(dataDir, tuning).open({ createIdentity: () => identity });
   try {
     await fill(storage, lastIncluded, snapshot);
   } finally {

@@ -5,7 +5,8 @@ import type { RepairCommandOptions } from "../run-repair.js";
 
 const EXAMPLES = `
 Without --apply or --reset, this only reads the data. It lists what is damaged and what a repair would
-lose, and prints the commands to run next. The exit code is 3 if there is damage.
+lose, and prints the commands to run next. The exit code is 3 if there is damage, or if something
+else in the directory would stop a start.
 
 Examples:
   d-engine repair --data-dir ./data

@@ -1,0 +1,81 @@
+import {
+  isEngineError,
+  type LogIndex,
+  SNAPSHOT_NAMESPACE,
+  type SnapshotRecord,
+  type StateMachine,
+} from "@d-engine/core";
+import { KV_NAMESPACE, KvSnapshotReader } from "@d-engine/kv";
+import { isOpaque, isSystemCommand } from "@d-engine/node";
+import type { DirectoryRepair, ReadableState } from "@d-engine/storage";
+import { readSnapshot } from "../snapshots/read-snapshot.js";
+
+/**
+ * Whether the directory belongs to a custom state machine, whose data the key-value store would
+ * mistake for damage. Nothing records this, so it is inferred from the commands, or from the
+ * snapshot if the log has none.
+ */
+export async function hasCustomState(
+  repair: DirectoryRepair,
+  state: ReadableState,
+): Promise<boolean> {
+  let hasOpaque = false;
+  for await (const entries of repair.everyEntry()) {
+    for (const { payload } of entries) {
+      if (payload.kind !== "command" || isSystemCommand(payload.command)) continue;
+      if (!isOpaque(payload.command)) return false;
+      hasOpaque = true;
+    }
+  }
+  if (hasOpaque || state.snapshot === undefined) return hasOpaque;
+  const file = await repair.snapshots(state).open(state.snapshot.lastIncluded);
+  try {
+    for await (const { records } of readSnapshot(file.pieces(pieceBytes))) {
+      if (records.some(isKvBoundary)) return false;
+    }
+    return true;
+  } catch (error) {
+    if (isUnreadable(error)) return false;
+    throw error;
+  } finally {
+    await file.close();
+  }
+}
+
+/** Whether the record is the first or the last of a key-value snapshot. */
+function isKvBoundary(record: SnapshotRecord): boolean {
+  const [namespace = 0] = record.key;
+  if (record.key.length !== 1 || namespace < SNAPSHOT_NAMESPACE.stateMachineFrom) return false;
+  try {
+    return namespace === KV_NAMESPACE.end || new KvSnapshotReader().read(record).kind === "state";
+  } catch (error) {
+    if (isUnreadable(error)) return false;
+    throw error;
+  }
+}
+
+/** Whether `error` says that stored bytes are not what this version expects. */
+export function isUnreadable(error: unknown): boolean {
+  return isEngineError(error, "DATA_CORRUPTION") || isEngineError(error, "VERSION_MISMATCH");
+}
+
+/** Stands in for a custom state machine, so that everything around it can still be checked. */
+export function ignoringMachine(): StateMachine<void> {
+  let lastApplied = 0 as LogIndex;
+  const advance = (index: LogIndex): void => {
+    lastApplied = index;
+  };
+  const ignore = (): void => undefined;
+  return {
+    get lastApplied() {
+      return lastApplied;
+    },
+    validate: ignore,
+    apply: advance,
+    skip: advance,
+    snapshot: () => ({ lastApplied, next: () => [], release: ignore }),
+    restore: () => ({ add: ignore, finish: advance }),
+  };
+}
+
+const pieceBytes = 256 * 1024;

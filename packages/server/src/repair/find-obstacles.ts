@@ -1,0 +1,46 @@
+import { access, constants, readdir, stat } from "node:fs/promises";
+import type { DirectoryRepair } from "@d-engine/storage";
+import { PENDING_JOIN_NAME } from "../join/pending-join.js";
+import type { NewestState } from "./load-newest.js";
+import type { StartObstacle } from "./repair-report.js";
+
+/** Finds what is not damage but would still stop a start by this user. */
+export async function findObstacles(
+  { directory, findings }: DirectoryRepair,
+  newest: NewestState | undefined,
+): Promise<readonly StartObstacle[]> {
+  const obstacles: StartObstacle[] = [];
+  for (const file of await writtenPaths(directory)) {
+    const errno = await access(file, constants.R_OK | constants.W_OK).then(
+      () => undefined,
+      (error: NodeJS.ErrnoException) => error.code,
+    );
+    if (errno !== "EACCES" && errno !== "EPERM" && errno !== "EROFS") continue;
+    const what = `this user cannot read and write it (${errno})`;
+    obstacles.push({ code: "STORAGE_PERMISSION_DENIED", file, what });
+  }
+  const pending = `${directory}/${PENDING_JOIN_NAME}`;
+  if ((await stat(pending).catch(() => undefined))?.isDirectory() === true) {
+    obstacles.push({
+      code: "INVALID_REQUEST",
+      file: pending,
+      what: "it is a directory; remove it",
+    });
+  }
+  if (newest?.state.isRemoved === true) {
+    const { index } = newest.state.committedConfiguration.logId;
+    const what = `node ${findings.identity?.nodeId} was removed from its cluster by entry ${index} or earlier`;
+    obstacles.push({ code: "NODE_REMOVED", file: directory, what });
+  }
+  return obstacles;
+}
+
+/** The directories and files that a node changes in place, whether or not they exist. */
+async function writtenPaths(directory: string): Promise<readonly string[]> {
+  const log = `${directory}/log`;
+  // A log directory that cannot be listed has been reported already.
+  const names = await readdir(log).catch(() => []);
+  const segments = names.filter((name) => /\.(?:log|spare)$/.test(name)).sort();
+  const others = [`${directory}/.starts.json.tmp`, `${directory}/snapshots`];
+  return [directory, ...others, log, ...segments.map((name) => `${log}/${name}`)];
+}

@@ -1,0 +1,80 @@
+import type { MembershipConfiguration, NodeIdentity } from "@d-engine/core";
+import { StoredDamage } from "@d-engine/node";
+import type { DirectoryRepair, ReadableState } from "@d-engine/storage";
+import { hasCustomState, isUnreadable } from "./custom-state.js";
+import { type LoadedState, loadState } from "./load-state.js";
+
+/** The newest state of a directory that a node could start from. */
+export interface NewestState {
+  /** With every entry of a lone node, and with the committed entries of any other. */
+  readonly state: LoadedState;
+  readonly isAlone: boolean;
+  /** The directory belongs to a custom state machine, so `state` has only the members. */
+  readonly isCustom: boolean;
+}
+
+/**
+ * Runs trial starts until one succeeds. Each entry or snapshot that fails a trial is added to the
+ * findings of `repair`, and the next trial does without it. Returns `undefined` if no state is left.
+ *
+ * @throws EngineError `VERSION_MISMATCH` for what a newer version wrote
+ */
+export async function loadNewest(repair: DirectoryRepair): Promise<NewestState | undefined> {
+  let isCustom: boolean | undefined;
+  for (;;) {
+    const state = repair.stateToLoad;
+    if (state === undefined || state.last.index === 0) return undefined;
+    try {
+      return await tryState(repair, state, isCustom === true);
+    } catch (error) {
+      if (isCustom === undefined && isUnreadable(error)) {
+        isCustom = await hasCustomState(repair, state);
+        if (isCustom) continue;
+      }
+      if (!(error instanceof StoredDamage)) throw error;
+      if (error.index === undefined) await repair.rejectSnapshot(state, error.what);
+      else await repair.rejectEntry(state, error.index, error.what);
+    }
+  }
+}
+
+async function tryState(
+  repair: DirectoryRepair,
+  readable: ReadableState,
+  isCustom: boolean,
+): Promise<NewestState> {
+  const { identity } = repair.findings;
+  // The uncommitted entries of a member are tried too: it would stop when they are committed.
+  let state: LoadedState | undefined = await loadState(repair, readable, {
+    isCustom,
+    withTail: true,
+  });
+  const isAlone =
+    identity !== undefined && (await isOnlyMember(repair, state.committedConfiguration, identity));
+  // A lone node has committed whatever it has.
+  if (isAlone || readable.last.index === readable.committed) return { state, isAlone, isCustom };
+  // Dropped first, because two copies of a large store may not fit into memory.
+  state = undefined;
+  state = await loadState(repair, readable, { isCustom, withTail: false });
+  return { state, isAlone, isCustom };
+}
+
+/**
+ * Whether the node is the only member, as far as anything tells: a change of the members, also one
+ * behind the damage, or a vote for somebody else.
+ */
+async function isOnlyMember(
+  repair: DirectoryRepair,
+  { members, outgoingVoters, logId }: MembershipConfiguration,
+  { nodeId }: NodeIdentity,
+): Promise<boolean> {
+  const isOnly = members.length === 1 && members[0]?.id === nodeId && outgoingVoters === undefined;
+  const vote = repair.findings.log.stretches.at(-1)?.hardState?.votedFor;
+  if (!isOnly || (vote !== undefined && vote !== nodeId)) return false;
+  for await (const entries of repair.everyEntry()) {
+    if (entries.some(({ index, payload }) => payload.kind === "config" && index > logId.index)) {
+      return false;
+    }
+  }
+  return true;
+}

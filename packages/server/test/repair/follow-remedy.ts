@@ -1,0 +1,28 @@
+import { DataRepair } from "../../src/repair/data-repair.js";
+import type { RepairReport } from "../../src/repair/repair-report.js";
+import { withoutSeal } from "../../src/snapshots/backup-file.js";
+import { loadBackup } from "../../src/snapshots/load-backup.js";
+import { tryStart } from "./offline-node.js";
+
+export async function examine(dataDir: string): Promise<RepairReport> {
+  await using repair = await DataRepair.open(dataDir);
+  return repair.report;
+}
+
+/** The number of keys in a salvaged backup. */
+export async function salvagedKeys(dataDir: string): Promise<number> {
+  await using repair = await DataRepair.open(dataDir);
+  const view = await loadBackup(withoutSeal(repair.salvage()));
+  return view.scanPrefix(new Uint8Array(0)).entries.length;
+}
+
+/** Repairs in place if the report allows it, and resets otherwise. Returns what a start then finds. */
+export async function repairAndStart(dataDir: string) {
+  const repair = await DataRepair.open(dataDir);
+  const { report } = repair;
+  const isInPlace = report.remedy === "mend" || report.remedy === "goBack";
+  const accepted = { acceptDataLoss: report.remedy !== "mend" };
+  const done = isInPlace ? repair.apply(accepted) : repair.reset(accepted);
+  const { keptIn } = await done.finally(() => repair.close());
+  return { report, keptIn, started: await tryStart(dataDir) };
+}

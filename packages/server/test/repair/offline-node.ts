@@ -1,0 +1,90 @@
+import { crc32 } from "node:zlib";
+import { type NodeIdentity, RAFT_DEFAULTS, type StateMachine, silentLogger } from "@d-engine/core";
+import { KvStateMachine } from "@d-engine/kv";
+import {
+  DRIVER_DEFAULTS,
+  type Driver,
+  EmbeddedClient,
+  KvNode,
+  kvStamps,
+  NullTransport,
+  PeerAdmission,
+  type StampSource,
+  startMember,
+} from "@d-engine/node";
+import { nodeClock, openFileStorage } from "@d-engine/storage";
+import { testIdentity } from "@d-engine/storage/testing";
+
+/** Small segments, and no seal before the close, so that each run writes the same batches. */
+export const tuning = { segmentBytes: 8192, sealAfterMs: 60_000 };
+
+export function openStorage(dataDir: string, identity: NodeIdentity = testIdentity) {
+  return openFileStorage(dataDir, { ...tuning, createIdentity: () => identity });
+}
+
+/** Starts a member on real files but without a network, since damaged data may name any address. */
+export async function startOffline<Result>(
+  dataDir: string,
+  stateMachine: StateMachine<Result>,
+  stamps?: StampSource,
+) {
+  return await startMember({
+    storage: await openStorage(dataDir),
+    stateMachine,
+    stamps,
+    connect: (parts) => {
+      const metrics = { peersRefused: 0 };
+      const admission = new PeerAdmission({ ...parts, logger: silentLogger, metrics });
+      return Object.assign(new NullTransport(), { admission });
+    },
+    greet: async () => "unreachable",
+    clock: nodeClock,
+    crc32,
+    random: { next: () => 0.5 },
+    raftOptions: RAFT_DEFAULTS,
+    options: DRIVER_DEFAULTS,
+  });
+}
+
+export interface OfflineNode {
+  readonly driver: Driver<unknown>;
+  readonly store: KvStateMachine;
+  readonly client: EmbeddedClient;
+}
+
+/** Runs `use` on a started node. A lone node has applied its whole log by then. */
+export async function withNode<T>(
+  dataDir: string,
+  use: (node: OfflineNode) => Promise<T>,
+): Promise<T> {
+  const store = new KvStateMachine();
+  const { driver, features } = await startOffline(dataDir, store, kvStamps(store));
+  try {
+    const client = new EmbeddedClient(new KvNode(driver, store, features));
+    const { members } = driver.status().configuration;
+    const isAlone = members.length === 1 && members[0]?.id === driver.identity.nodeId;
+    if (isAlone) await leading(driver);
+    return await use({ driver: driver as Driver<unknown>, store, client });
+  } finally {
+    await driver.close();
+  }
+}
+
+/** Resolves once the node can serve as leader; rejects with the error that stops it before. */
+export function leading<Result>(driver: Driver<Result>): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const check = (): void => {
+      if (driver.readyLeader.current !== undefined) resolve();
+    };
+    driver.readyLeader.subscribe(check);
+    void driver.closed.then(reject);
+    check();
+  });
+}
+
+/** The keys that a node has after it started, or the error that stopped it. */
+export function tryStart(dataDir: string): Promise<readonly string[] | Error> {
+  return withNode(dataDir, async ({ store }) =>
+    store.scanPrefix(new Uint8Array(0)).entries.map(({ key }) => Buffer.from(key).toString()),
+  ).catch((error: Error) => error);
+}

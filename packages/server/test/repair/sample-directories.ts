@@ -1,0 +1,54 @@
+import { type OfflineNode, withNode } from "./offline-node.js";
+import { type Image, imageOf, withDirectory } from "./stored-files.js";
+
+/** Data directories of a lone node. Each put is a batch of its own, and `kN` has the value `value-N.`. */
+export interface Samples {
+  /** Keys 1 to 24 in three segments, written in terms 1 and 2 (from key 9 on). */
+  readonly plain: Image;
+  /** The same, with snapshots after keys 6 and 16. */
+  readonly withSnapshots: Image;
+  /** What each of two processes would have left, had the other not written into the same files. */
+  readonly twoWriters: readonly [Image, Image];
+}
+
+export const SAMPLE_KEYS = 24;
+
+export async function makeSamples(): Promise<Samples> {
+  const [plain, withSnapshots] = [await fill([]), await fill([6, 16])];
+  let shared = plain;
+  const first = await extend(plain, async (node, dataDir) => {
+    await put(node, 25, 26);
+    // The next segment may be in preparation, and is not part of the log yet.
+    shared = new Map([...imageOf(dataDir)].filter(([path]) => !path.endsWith(".tmp")));
+    await put(node, 27, 38, [33]);
+  });
+  const second = await extend(shared, (node) => put(node, 101, 110));
+  return { plain, withSnapshots, twoWriters: [first, second] };
+}
+
+async function fill(snapshotsAfter: readonly number[]): Promise<Image> {
+  const begun = await extend(new Map(), (node) => put(node, 1, 8, snapshotsAfter));
+  return extend(begun, (node) => put(node, 9, SAMPLE_KEYS, snapshotsAfter));
+}
+
+function extend(
+  image: Image,
+  use: (node: OfflineNode, dataDir: string) => Promise<void>,
+): Promise<Image> {
+  return withDirectory(image, async (dataDir) => {
+    await withNode(dataDir, (node) => use(node, dataDir));
+    return imageOf(dataDir);
+  });
+}
+
+async function put(
+  { client, driver }: OfflineNode,
+  first: number,
+  last: number,
+  snapshotsAfter: readonly number[] = [],
+): Promise<void> {
+  for (let key = first; key <= last; key++) {
+    await client.put(`k${key}`, `value-${key}.`);
+    if (snapshotsAfter.includes(key)) await driver.saveSnapshot();
+  }
+}
