@@ -208,4 +208,28 @@ export const storageMutations: readonly Mutation[] = [
     replace: "",
     tests: ["packages/storage/src/directory"],
   },
+  {
+    name: "conflicting-batch-replayed",
+    breaks: "I3: the batches of two writers are read as one log",
+    file: `${log}/log-replay.ts`,
+    find: "if (conflict !== undefined) throw logConflict(path, offset, conflict);",
+    replace: "",
+    tests: ["packages/server/src/repair"],
+  },
+  {
+    name: "snapshot-replaces-committed-entries",
+    breaks: "I7, R9: a start resets the log to a snapshot that contradicts it",
+    file: `${log}/lay-snapshot.ts`,
+    find: "if (conflict !== undefined) throw conflict;",
+    replace: "",
+    tests: ["packages/server/src/repair"],
+  },
+  {
+    name: "repair-skips-uncommitted-entries",
+    breaks: "R8: repair finds nothing, and a lone node stops on its last entry",
+    file: "packages/node/src/driver/trial-start.ts",
+    find: "applyEntry(stateMachine, applied, entry);",
+    replace: "stateMachine.skip(entry.index);",
+    tests: ["packages/server/src/repair"],
+  },
 ];
