@@ -232,8 +232,8 @@ export const LOG_FAULTS: readonly StoredFault[] = [
     name: "a sequence number that is too high",
     what: /is not valid, but batch 99/,
     remedy: "goBack",
-    keys: 20,
-    cause: editPut(20, setField(FIELD.sequence, 99n)),
+    keys: 23,
+    cause: editPut(23, setField(FIELD.sequence, 99n)),
   },
   {
     name: "an entry with index 0",
