@@ -82,8 +82,8 @@ export const storageMutations: readonly Mutation[] = [
     name: "hard-state-not-replayed",
     breaks: "I6, R9",
     file: `${log}/log-replay.ts`,
-    find: "this.#hardState = records.hardState;",
-    replace: "",
+    find: "if (hardState !== undefined) {\n        this.#hardState = hardState;",
+    replace: "if (hardState !== undefined) {",
     tests: ["packages/storage/src/testing"],
   },
   {

@@ -80,7 +80,7 @@ async function exampleFiles(): Promise<MemoryFiles> {
     const done = new Promise<void>((resolve) => persisted.set(batch, resolve));
     storage.log.write({
       batch,
-      hardState: { term: term as Term, votedFor: 1 },
+      hardState: { term: term as Term, votedFor: 1, minElectionTimeoutMs: 0 },
       reset: undefined,
       entries,
       commitIndex: Math.max(0, from - 2),

@@ -360,6 +360,18 @@ export const SNAPSHOT_FAULTS: readonly StoredFault[] = (
       cause: (dataDir) => toDirectory(filesIn(dataDir, ".pb").at(-1)!),
     },
     {
+      name: "a directory in place of a checksum file",
+      what: /a directory, not a file/,
+      remedy: "mend",
+      cause: (dataDir) => toDirectory(`${filesIn(dataDir, ".pb").at(-1)}.sha256`),
+    },
+    {
+      name: "a directory in place of an unfinished snapshot",
+      what: /a directory, not a file/,
+      remedy: "mend",
+      cause: atPath("snapshots/snapshot-1.tmp", toDirectory),
+    },
+    {
       name: "a file in place of the snapshot directory",
       what: /a file, not a directory/,
       remedy: "mend",

@@ -3,7 +3,7 @@ import type { FileSystem } from "../file-system.js";
 import { readSmallFile, replaceSmallFile } from "../small-file.js";
 import { dataCorruption, naming } from "../storage-errors.js";
 import { formatCheckedJson, parseCheckedJson } from "./checked-json.js";
-import { checkDirectory, pathDamage, wrongKind } from "./file-kinds.js";
+import { checkDirectory, pathDamage, refuseWrongKind } from "./file-kinds.js";
 import { removeTree } from "./remove-tree.js";
 
 /**
@@ -91,8 +91,7 @@ async function readExchange(context: ExchangeContext): Promise<Exchange | undefi
   return naming("reading", path, async () => {
     const status = await fileSystem.stat(path);
     if (status === undefined) return undefined;
-    const damage = wrongKind(path, status, "file");
-    if (damage !== undefined) throw damage;
+    refuseWrongKind(path, status, "file");
     const bytes = await readSmallFile(fileSystem, path, status.bytes);
     // Whoever wrote it may have been killed before it synced the name.
     await fileSystem.syncDirectory(directory);

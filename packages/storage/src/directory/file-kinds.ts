@@ -21,11 +21,38 @@ export function wrongKind(
   return pathDamage(path, `it is ${kindNames[status.kind]}, not ${kindNames[expected]}`);
 }
 
+/** Throws `DATA_CORRUPTION` if `status` is not of the `expected` kind. */
+export function refuseWrongKind(
+  path: string,
+  status: FileStatus | undefined,
+  expected: "file" | "directory",
+): void {
+  const damage = wrongKind(path, status, expected);
+  if (damage !== undefined) throw damage;
+}
+
+/**
+ * Runs `operation`, and turns its failure into `DATA_CORRUPTION` if `path` is of the wrong kind. The
+ * path is checked only then, so a normal start does no extra I/O.
+ */
+export async function expectingKind<T>(
+  fileSystem: FileSystem,
+  path: string,
+  expected: "file" | "directory",
+  operation: () => Promise<T>,
+): Promise<T> {
+  try {
+    return await operation();
+  } catch (error) {
+    const status = await fileSystem.stat(path).catch(() => undefined);
+    throw wrongKind(path, status, expected) ?? error;
+  }
+}
+
 /** Returns whether `directory` exists. Throws `DATA_CORRUPTION` if it is not a directory. */
 export async function checkDirectory(fileSystem: FileSystem, directory: string): Promise<boolean> {
   const status = await naming("reading", directory, () => fileSystem.stat(directory));
-  const damage = wrongKind(directory, status, "directory");
-  if (damage !== undefined) throw damage;
+  refuseWrongKind(directory, status, "directory");
   return status !== undefined;
 }
 

@@ -1,5 +1,5 @@
-import { checkDirectory, findWrongKinds, pathDamage } from "../directory/file-kinds.js";
-import { dataCorruption, type FileDamage, naming } from "../storage-errors.js";
+import { expectingKind, pathDamage } from "../directory/file-kinds.js";
+import { dataCorruption, errnoOf, naming } from "../storage-errors.js";
 import type { LogContext } from "./log-context.js";
 import { parseSegmentName, segmentName, spareName } from "./segment-name.js";
 
@@ -20,8 +20,7 @@ export async function findLogFiles(
   onNotice: (notice: string) => void,
 ): Promise<LogFiles> {
   const { directory, fileSystem } = context;
-  const { names, wrongKinds } = await listLog(context);
-  if (wrongKinds[0] !== undefined) throw wrongKinds[0];
+  const names = await listLog(context);
   const segments: number[] = [];
   const spares: number[] = [];
   for (const name of names) {
@@ -39,20 +38,16 @@ export async function findLogFiles(
   return { segments, spares: usable };
 }
 
-/**
- * The sorted names in a log directory, and damage for those that should be files but are not.
- * Throws `DATA_CORRUPTION` if there is no such directory.
- */
-export async function listLog({ directory, fileSystem }: LogContext): Promise<{
-  readonly names: readonly string[];
-  readonly wrongKinds: readonly FileDamage[];
-}> {
-  if (!(await checkDirectory(fileSystem, directory))) throw pathDamage(directory, "it is missing");
-  const names = [
-    ...(await naming("reading", directory, () => fileSystem.readdir(directory))),
-  ].sort();
-  const own = names.filter((name) => parseSegmentName(name).kind !== "foreign");
-  return { names, wrongKinds: await findWrongKinds(fileSystem, directory, own, "file") };
+/** The sorted names in a log directory. Throws `DATA_CORRUPTION` if there is no such directory. */
+export function listLog({ directory, fileSystem }: LogContext): Promise<readonly string[]> {
+  return naming("reading", directory, async () => {
+    try {
+      const list = () => fileSystem.readdir(directory);
+      return [...(await expectingKind(fileSystem, directory, "directory", list))].sort();
+    } catch (error) {
+      throw errnoOf(error) === "ENOENT" ? pathDamage(directory, "it is missing") : error;
+    }
+  });
 }
 
 function checkContiguous(directory: string, segments: readonly number[]): void {
@@ -86,5 +81,8 @@ async function usableSpares(
 
 async function remove(context: LogContext, name: string): Promise<void> {
   const path = `${context.directory}/${name}`;
-  await naming("removing", path, () => context.fileSystem.unlink(path));
+  const { fileSystem } = context;
+  await naming("removing", path, () =>
+    expectingKind(fileSystem, path, "file", () => fileSystem.unlink(path)),
+  );
 }

@@ -1,4 +1,5 @@
 import { invariant, type LogIndex, type OpenStorageOptions } from "@d-engine/core";
+import { refuseWrongKind } from "../directory/file-kinds.js";
 import { dataCorruption, naming } from "../storage-errors.js";
 import type { LogContext } from "./log-context.js";
 import { findLogFiles } from "./log-files.js";
@@ -64,6 +65,7 @@ export async function openSegment(
   const { directory, fileSystem } = context;
   const path = `${directory}/${segmentName(ordinal)}`;
   const status = await naming("reading", path, () => fileSystem.stat(path));
+  refuseWrongKind(path, status, "file");
   const file = await naming("opening", path, () =>
     fileSystem.open(path, { access, durable: true }),
   );

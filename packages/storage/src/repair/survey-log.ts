@@ -1,4 +1,5 @@
 import { LOG_ORIGIN, type LogIndex } from "@d-engine/core";
+import { findWrongKinds } from "../directory/file-kinds.js";
 import type { BatchHeader, Nonce } from "../format/batch-header.js";
 import { SECTOR_BYTES } from "../format/log-format.js";
 import { readBatch } from "../log/batch-reader.js";
@@ -47,12 +48,13 @@ export async function surveyLog(
   };
   const files: HeldSegment[] = [];
   try {
-    const listing = await listLog(context).catch((error: unknown) => {
+    const names = await listLog(context).catch((error: unknown) => {
       if (error instanceof FileDamage) return error;
       throw error;
     });
-    if (listing instanceof FileDamage) return { ...noLog, damages: [listing] };
-    const { names, wrongKinds } = listing;
+    if (names instanceof FileDamage) return { ...noLog, damages: [names] };
+    const own = names.filter((name) => parseSegmentName(name).kind !== "foreign");
+    const wrongKinds = await findWrongKinds(context.fileSystem, context.directory, own, "file");
     for (const name of names) {
       const parsed = parseSegmentName(name);
       const isFile = !wrongKinds.some(({ path }) => path === `${context.directory}/${name}`);

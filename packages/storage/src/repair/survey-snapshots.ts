@@ -1,7 +1,7 @@
 import type { LogId, SnapshotLabel } from "@d-engine/core";
-import { wrongKind } from "../directory/file-kinds.js";
+import { findWrongKinds, wrongKind } from "../directory/file-kinds.js";
 import { FileSnapshotStore } from "../snapshots/file-snapshot-store.js";
-import { labelOf, listSnapshots } from "../snapshots/find-snapshots.js";
+import { labelOf } from "../snapshots/find-snapshots.js";
 import { SnapshotCatalog } from "../snapshots/snapshot-catalog.js";
 import type { SnapshotContext } from "../snapshots/snapshot-context.js";
 import { snapshotCorruption } from "../snapshots/snapshot-errors.js";
@@ -33,9 +33,10 @@ export async function surveySnapshots(given: SnapshotContext): Promise<SnapshotS
     const damage = wrongKind(directory, status, "directory");
     return { good: [], damaged: [], wrongKinds: damage === undefined ? [] : [damage] };
   }
-  const listing = await listSnapshots(context);
-  const names = new Set(listing.names);
-  const wrongKinds = new Map(listing.wrongKinds.map((damage) => [damage.path, damage]));
+  const listed = await naming("reading", directory, () => fileSystem.readdir(directory));
+  const names = new Set(listed.filter((name) => parseSnapshotName(name).kind !== "foreign").sort());
+  const found = await findWrongKinds(fileSystem, directory, [...names], "file");
+  const wrongKinds = new Map(found.map((damage) => [damage.path, damage]));
   const good: SnapshotLabel[] = [];
   const damaged: DamagedSnapshot[] = [];
   for (const name of names) {

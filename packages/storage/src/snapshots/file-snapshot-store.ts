@@ -6,7 +6,7 @@ import type {
   SnapshotStore,
   SnapshotWriter,
 } from "@d-engine/core";
-import { checkDirectory } from "../directory/file-kinds.js";
+import { expectingKind } from "../directory/file-kinds.js";
 import { naming } from "../storage-errors.js";
 import { FileSnapshot } from "./file-snapshot.js";
 import { FileSnapshotWriter, type WriterTarget } from "./file-snapshot-writer.js";
@@ -100,8 +100,11 @@ export class FileSnapshotStore implements SnapshotStore {
   async verify(lastIncluded: LogId): Promise<void> {
     const snapshot = await this.open(lastIncluded);
     try {
-      for await (const _ of snapshot.pieces(PIECE_BYTES));
-      const { index, term } = positionIn(await snapshot.read(0, metaBytesMax)) ?? lastIncluded;
+      let claimed: LogId | undefined;
+      for await (const piece of snapshot.pieces(PIECE_BYTES)) {
+        claimed ??= positionIn(piece.subarray(0, metaBytesMax)) ?? lastIncluded;
+      }
+      const { index, term } = claimed ?? lastIncluded;
       if (index === lastIncluded.index && term === lastIncluded.term) return;
       const path = `${this.#context.directory}/${snapshotName(lastIncluded)}`;
       throw snapshotCorruption(
@@ -194,8 +197,9 @@ export async function openSnapshotStore(
   onNotice: (notice: string) => void,
 ): Promise<FileSnapshotStore> {
   const { directory, fileSystem } = context;
-  await checkDirectory(fileSystem, directory);
-  await naming("creating", directory, () => fileSystem.mkdir(directory));
+  await naming("creating", directory, () =>
+    expectingKind(fileSystem, directory, "directory", () => fileSystem.mkdir(directory)),
+  );
   const found = await findSnapshots(context, onNotice);
   const catalog = new SnapshotCatalog(context, found.complete);
   await catalog.removeSurplus();

@@ -1,6 +1,6 @@
 import type { LogId, SnapshotLabel } from "@d-engine/core";
-import { findWrongKinds } from "../directory/file-kinds.js";
-import { type FileDamage, naming } from "../storage-errors.js";
+import { expectingKind, refuseWrongKind } from "../directory/file-kinds.js";
+import { naming } from "../storage-errors.js";
 import { readChecksum } from "./checksum-file.js";
 import { removeFile } from "./snapshot-catalog.js";
 import type { SnapshotContext } from "./snapshot-context.js";
@@ -31,13 +31,12 @@ export async function findSnapshots(
   onNotice: (notice: string) => void,
 ): Promise<FoundSnapshots> {
   const { directory, fileSystem } = context;
-  const { names, wrongKinds } = await listSnapshots(context);
-  if (wrongKinds[0] !== undefined) throw wrongKinds[0];
+  const names = await naming("reading", directory, () => fileSystem.readdir(directory));
   const present = new Set(names);
   const complete: LogId[] = [];
   const partials: SnapshotLabel[] = [];
   const leftovers: string[] = [];
-  for (const name of names) {
+  for (const name of [...names].sort()) {
     const parsed = parseSnapshotName(name);
     switch (parsed.kind) {
       case "snapshot":
@@ -66,23 +65,14 @@ export async function findSnapshots(
   for (const other of partials) {
     if (other !== partial) leftovers.push(partialName(other), markName(other));
   }
-  for (const name of leftovers) await removeFile(context, `${directory}/${name}`);
+  for (const name of leftovers) {
+    const path = `${directory}/${name}`;
+    await expectingKind(fileSystem, path, "file", () => removeFile(context, path));
+  }
   // Whoever named these files may have been killed before it synced that, and from now on the log
   // may be purged because of them (scenario 58).
   await naming("syncing", directory, () => fileSystem.syncDirectory(directory));
   return { complete: labels, partial };
-}
-
-/** The sorted names in the directory, and damage for those that should be files but are not. */
-export async function listSnapshots({ directory, fileSystem }: SnapshotContext): Promise<{
-  readonly names: readonly string[];
-  readonly wrongKinds: readonly FileDamage[];
-}> {
-  const names = [
-    ...(await naming("reading", directory, () => fileSystem.readdir(directory))),
-  ].sort();
-  const own = names.filter((name) => parseSnapshotName(name).kind !== "foreign");
-  return { names, wrongKinds: await findWrongKinds(fileSystem, directory, own, "file") };
 }
 
 /** What a snapshot should be; its content is not read. Throws `DATA_CORRUPTION`. */
@@ -98,8 +88,11 @@ export async function labelOf(
     throw snapshotCorruption(path, `its checksum ${checksumFile} is missing`);
   }
   return naming("reading", path, async () => {
-    const checksum = await readChecksum(context, lastIncluded);
+    const checksum = await expectingKind(fileSystem, `${directory}/${checksumFile}`, "file", () =>
+      readChecksum(context, lastIncluded),
+    );
     const status = await fileSystem.stat(path);
+    refuseWrongKind(path, status, "file");
     return { lastIncluded, checksum, bytes: status?.bytes ?? 0 };
   });
 }
