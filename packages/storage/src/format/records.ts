@@ -113,6 +113,11 @@ export function getRunHead(bytes: Uint8Array, at: number): RunHead {
   };
 }
 
+/** Reads only the term of the run at `at`. */
+export function getRunTerm(bytes: Uint8Array, at: number): Term {
+  return getUint64(bytes, at + 16) as Term;
+}
+
 /** A reset of the log to `base`. */
 export function putReset(bytes: Uint8Array, at: number, base: LogId): void {
   putUint32(bytes, at, RESET_RECORD);

@@ -1,7 +1,7 @@
-import { Slab } from "@d-engine/codec";
+import { plainEntry, Slab } from "@d-engine/codec";
 import { countWork, EngineError, type Entry, entryBytes, type LogIndex } from "@d-engine/core";
 import { getUint32 } from "../format/little-endian.js";
-import { ENTRY_LENGTH_BYTES, RUN_HEAD_BYTES } from "../format/records.js";
+import { ENTRY_LENGTH_BYTES, getRunTerm, RUN_HEAD_BYTES } from "../format/records.js";
 import { dataCorruption } from "../storage-errors.js";
 import { Turns } from "../turns.js";
 import { readBatch } from "./batch-reader.js";
@@ -188,13 +188,17 @@ export class LogReader {
     let index = isMarked ? mark.index : place.first;
     let at = isMarked ? mark.at : place.runOffset + RUN_HEAD_BYTES;
     for (; index < from; index++) at += ENTRY_LENGTH_BYTES + getUint32(batch, at);
-    const stored = { path: segment.path, offset: place.batchOffset, bytes: batch };
-    const decoder = new RunDecoder(stored, place.runOffset);
+    const term = getRunTerm(batch, place.runOffset);
     let left = room;
     for (; index < to; index++) {
       const start = at + ENTRY_LENGTH_BYTES;
       const end = start + getUint32(batch, at);
-      const entry = decoder.decode(index, start, end, this.#slab);
+      let entry = plainEntry(batch, start, end, this.#slab);
+      // A start reads most runs before V8 has optimized anything, so plain entries take a shortcut.
+      if (entry?.index !== index || entry.term !== term) {
+        const stored = { path: segment.path, offset: place.batchOffset, bytes: batch };
+        entry = new RunDecoder(stored, place.runOffset).decode(index, start, end, this.#slab);
+      }
       left -= entryBytes(entry);
       if (left < 0 && entries.length > 0) break;
       entries.push(entry);

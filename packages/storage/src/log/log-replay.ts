@@ -9,7 +9,13 @@ import { type DataRecords, readDataRecords } from "./data-records.js";
 import { logConflict } from "./log-conflict.js";
 import type { LogContext } from "./log-context.js";
 import { LogMap } from "./log-map.js";
-import { conflictIn, hardStateConflict, invalidPosition, invalidValueIn } from "./log-rules.js";
+import {
+  conflictIn,
+  hardStateConflict,
+  invalidPosition,
+  invalidValueIn,
+  onlyAppends,
+} from "./log-rules.js";
 import type { StoredBatch } from "./run-decoder.js";
 import { type HeldSegment, Segment } from "./segment.js";
 import type { SegmentHead } from "./segment-heads.js";
@@ -230,12 +236,14 @@ export class LogReplay {
     const records = readDataRecords(bytes, header.payloadBytes);
     if (records === undefined) throw dataCorruption(path, offset, "its records do not add up");
     const { changes, hardState } = records;
-    const invalid = invalidValueIn(header, changes, hardState);
-    if (invalid !== undefined) throw dataCorruption(path, offset, invalid);
-    const conflict =
-      conflictIn(changes, this.#isPlaced ? this.#map : undefined) ??
-      (hardState && hardStateConflict(this.#hardState, hardState));
-    if (conflict !== undefined) throw logConflict(path, offset, conflict);
+    const log = this.#isPlaced ? this.#map : undefined;
+    if (hardState !== undefined || !onlyAppends(changes, log)) {
+      const invalid = invalidValueIn(header, changes, hardState);
+      if (invalid !== undefined) throw dataCorruption(path, offset, invalid);
+      const conflict =
+        conflictIn(changes, log) ?? (hardState && hardStateConflict(this.#hardState, hardState));
+      if (conflict !== undefined) throw logConflict(path, offset, conflict);
+    }
     this.#checkBatch?.({ path, offset, bytes }, changes);
     return records;
   }

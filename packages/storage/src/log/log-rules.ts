@@ -8,6 +8,15 @@ import type { LogMap } from "./log-map.js";
  * what some process wrote. Each function describes the first violation, or returns `undefined`.
  */
 
+/** Whether a batch just adds entries of the last term, as nearly all do. That breaks no rule. */
+export function onlyAppends(changes: readonly LogChange[], log: LogMap | undefined): boolean {
+  const change = changes[0];
+  if (log === undefined || changes.length !== 1 || change?.kind !== "run") return false;
+  const { index, term } = log.last;
+  const { run } = change;
+  return run.first === index + 1 && run.term === term && run.previousTerm === term;
+}
+
 /** Checks the values in a batch, without regard to the rest of the log. */
 export function invalidValueIn(
   header: BatchHeader,
