@@ -12,7 +12,35 @@ export function isNoSpace(error: unknown): boolean {
   return errno === "ENOSPC" || errno === "EDQUOT";
 }
 
+/** Whether the process or the system is short of descriptors or memory, which usually passes. */
+export function isResourceShortage(error: unknown): boolean {
+  const errno = errnoOf(error);
+  return errno === "EMFILE" || errno === "ENFILE" || errno === "ENOMEM";
+}
+
+/** Whether a path, or a directory on the way to it, does not exist. */
+export function isMissing(error: unknown): boolean {
+  const errno = errnoOf(error);
+  return errno === "ENOENT" || errno === "ENOTDIR";
+}
+
 const unreliable = "the node stops because the disk cannot be trusted";
+const noRoom = "the disk is full: free some space";
+
+/** Advice by error name. Only errors that come from the device or its file system blame the disk. */
+const adviceByErrno: ReadonlyMap<string, string> = new Map([
+  ...["EIO", "ENXIO", "ENODEV", "EBADMSG", "EUCLEAN", "EREMOTEIO"].map(
+    (errno) => [errno, unreliable] as const,
+  ),
+  ["EMFILE", "this process has run out of file descriptors: close some, or raise ulimit -n"],
+  ["ENFILE", "the system has run out of file descriptors: close some, or raise its limit"],
+  ["ENOMEM", "the system has run out of memory"],
+  ["EFBIG", "the file would exceed the size limit of this process: raise ulimit -f"],
+  ["ENOENT", "another program has deleted or moved it"],
+  ["EISDIR", "a directory is where a file should be"],
+  ["ENOTDIR", "a file is where a directory should be"],
+  ["EBUSY", "another program is using it"],
+]);
 
 /** Of a write whose room was reserved. */
 export const noRoomToOverwrite =
@@ -21,18 +49,25 @@ export const noRoomToOverwrite =
   "docs/deployment.md says how to avoid it";
 
 /**
- * What a failed operation on the disk means to the caller. Missing rights are told apart, because
- * only a person can grant them; everything else is a disk that cannot be relied on. `withoutSpace` is
- * said of a full one instead.
+ * Turns a failed file operation into an error that names its likely cause. `withoutSpace` is the
+ * advice for a full disk.
  */
 export function storageError(
   doing: string,
   path: string,
   error: unknown,
-  withoutSpace = unreliable,
+  withoutSpace = noRoom,
 ): Error {
   if (error instanceof EngineError || error instanceof InvariantViolation) return error;
   const errno = errnoOf(error) ?? String(error);
+  if (errno === "ERR_ACCESS_DENIED") {
+    return new EngineError(
+      "STORAGE_PERMISSION_DENIED",
+      `${doing} ${path} was denied by the permission model of Node.js (${(error as Error).message}); ` +
+        "durable writes need fsync: run without --permission, or connect to a server with d-engine/client",
+      { cause: error },
+    );
+  }
   if (errno === "EACCES" || errno === "EPERM" || errno === "EROFS") {
     return new EngineError(
       "STORAGE_PERMISSION_DENIED",
@@ -47,11 +82,9 @@ export function storageError(
       { cause: error },
     );
   }
-  return new EngineError(
-    "STORAGE_IO_ERROR",
-    `${doing} ${path} failed: ${errno}; ${isNoSpace(error) ? withoutSpace : unreliable}`,
-    { cause: error },
-  );
+  const advice = isNoSpace(error) ? withoutSpace : adviceByErrno.get(errno);
+  const message = `${doing} ${path} failed: ${errno}${advice === undefined ? "" : `; ${advice}`}`;
+  return new EngineError("STORAGE_IO_ERROR", message, { cause: error });
 }
 
 /** What the system says of a path at which there can be no directory; the disk is well. */

@@ -1,0 +1,25 @@
+import { expect, it } from "vitest";
+import { storageError } from "./storage-errors.js";
+
+it.each([
+  { errno: "EIO", blamesDisk: true },
+  ...[
+    "EMFILE",
+    "ENFILE",
+    "ENOMEM",
+    "EFBIG",
+    "ENOENT",
+    "EISDIR",
+    "EBUSY",
+    "ENOSYS",
+    "ERR_ACCESS_DENIED",
+  ].map((errno) => ({ errno, blamesDisk: false })),
+])("$errno blames the disk: $blamesDisk", ({ errno, blamesDisk }) => {
+  const { message } = storageError(
+    "writing",
+    "/data/log",
+    Object.assign(new Error(errno), { code: errno }),
+  );
+  expect(message).toMatch(/^writing \/data\/log /);
+  expect(message.includes("disk")).toBe(blamesDisk);
+});
