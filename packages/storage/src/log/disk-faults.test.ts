@@ -10,6 +10,8 @@ import {
 } from "../testing/log-session.js";
 import { SimulatedStorage, settled } from "../testing/simulated-storage.js";
 
+import type { FileLog } from "./file-log.js";
+
 const tuning = { segmentBytes: 8192, batchBytesMax: 2048 };
 
 describe("a log on a failing disk", () => {
@@ -41,6 +43,42 @@ describe("a log on a failing disk", () => {
       expect(again.log.recovered.last.index).toBeGreaterThanOrEqual(2);
     },
   );
+
+  it.each(["EMFILE", "ENFILE", "ENOMEM"])(
+    "waits out %s while it prepares a segment",
+    async (errno) => {
+      const storage = new SimulatedStorage(1, tuning);
+      const session = await storage.open();
+      await settled();
+      storage.disk.fail(({ kind }) => kind === "open", errno, 3);
+      for (let index = 1; index < 40; index++) {
+        session.write({ entries: commandEntries(index, index + 1) });
+        await storage.idle();
+      }
+      expect([session.persistedTo, session.failures, session.room]).toEqual([39, [], []]);
+    },
+  );
+
+  it("purges again after the directory could not be synced", async () => {
+    const storage = new SimulatedStorage(1, tuning);
+    const session = await storage.open();
+    for (let index = 1; index < 40; index++)
+      await session.persist({ entries: commandEntries(index, index + 1) });
+    await session.cover(39, 1);
+    await settled();
+    const base = session.log.purgePoint(39 as LogIndex, 0)!;
+    storage.disk.fail(({ kind }) => kind === "syncDirectory", "EMFILE", 1);
+    await expect(session.log.purge(base)).rejects.toThrow("raise ulimit -n");
+    await session.log.purge(base);
+  });
+
+  it("reports a failure that came before the listener", async () => {
+    const opened = await new FileStorage(new SimulatedStorage(1).options()).open(openOptions());
+    (opened.log as FileLog).fail(new Error("the directory is gone"));
+    await settled();
+    const session = new LogSession(opened);
+    await expect(session.until(1)).rejects.toThrow("the directory is gone");
+  });
 
   it("acknowledges nothing that was under way when another part of the log failed", async () => {
     const underWay: (() => void)[] = [];

@@ -1,5 +1,6 @@
 import type {
   Entry,
+  EntryLocation,
   HardState,
   LogId,
   LogIndex,
@@ -77,12 +78,21 @@ export class FileLog implements LogStore {
     this.#writer.write(write);
   }
 
+  /** Stops the log for a reason outside of it, as if a write had failed. */
+  fail(error: Error): void {
+    this.#writer.fail(error);
+  }
+
   committed(index: LogIndex): void {
     this.#queue.committed(index);
   }
 
   read(from: LogIndex, to: LogIndex, bytesMax: number): Promise<readonly Entry[]> {
     return this.#reader.read(from, to, bytesMax);
+  }
+
+  locationOf(index: LogIndex): EntryLocation | undefined {
+    return this.#map.locationOf(index);
   }
 
   purgePoint(upTo: LogIndex, tailBytes: number): LogId | undefined {

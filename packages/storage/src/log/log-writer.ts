@@ -30,6 +30,7 @@ export class LogWriter {
   readonly #parts: WriterParts;
   #listener: LogStoreListener | undefined;
   #state: "open" | "closing" | "failed" = "open";
+  #failure: Error | undefined;
   #isRunning = false;
   /** Ends with the newest loop of `#run`. */
   #run: Promise<void> = Promise.resolve();
@@ -44,6 +45,7 @@ export class LogWriter {
   start(listener: LogStoreListener): void {
     invariant(this.#listener === undefined, "a log store is started once");
     this.#listener = listener;
+    this.#reportFailure();
   }
 
   /**
@@ -63,9 +65,14 @@ export class LogWriter {
     if (this.#state === "failed") return;
     this.#state = "failed";
     this.#sealTimer?.cancel();
-    const listener = this.#listener;
-    const reason = error instanceof Error ? error : new Error(String(error));
-    this.#parts.context.clock.defer(() => listener?.failed(reason));
+    this.#failure = error instanceof Error ? error : new Error(String(error));
+    this.#reportFailure();
+  }
+
+  #reportFailure(): void {
+    const [listener, failure] = [this.#listener, this.#failure];
+    if (listener === undefined || failure === undefined) return;
+    this.#parts.context.clock.defer(() => listener.failed(failure));
   }
 
   /** Writes what is queued and a seal. After that, and after a failure, there is nothing to do. */

@@ -1,5 +1,5 @@
 import { EngineError, type Timer } from "@d-engine/core";
-import { errnoOf, isNoSpace, naming, storageError } from "../storage-errors.js";
+import { errnoOf, isNoSpace, isResourceShortage, naming, storageError } from "../storage-errors.js";
 import type { LogContext } from "./log-context.js";
 import type { HeldSegment } from "./segment.js";
 import { PREPARE_NAME, segmentName, spareName } from "./segment-name.js";
@@ -26,7 +26,11 @@ export class SegmentPool {
   #held: HeldSegment | undefined;
   #preparing: Promise<void> | undefined;
   #taker: { resolve(held: HeldSegment): void; reject(error: Error): void } | undefined;
+  /** The segment whose file has its name already, if an attempt failed after that step. */
+  #named: number | undefined;
   #hasRoom = true;
+  /** The last attempt ran out of descriptors or memory. Writes wait, as they do for a slow disk. */
+  #isShortOfResources = false;
   #draining = false;
   #closed = false;
   #failure: Error | undefined;
@@ -83,7 +87,7 @@ export class SegmentPool {
       return Promise.resolve(held);
     }
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
-    if (this.#closed || (this.#draining && !this.#hasRoom)) return Promise.reject(this.#noRoom());
+    if (this.#closed || (this.#draining && this.#isStuck)) return Promise.reject(this.#noRoom());
     return new Promise((resolve, reject) => {
       this.#taker = { resolve, reject };
     });
@@ -95,11 +99,11 @@ export class SegmentPool {
     const keep = this.#spares.length < spareSegmentsMax && segment.bytes === segmentBytes;
     await naming("purging", segment.path, async () => {
       await segment.file.close();
-      if (keep) {
-        await fileSystem.rename(segment.path, `${directory}/${spareName(segment.ordinal)}`);
-      } else {
-        await fileSystem.unlink(segment.path);
-      }
+      const spare = `${directory}/${spareName(segment.ordinal)}`;
+      // The file is gone already if an earlier attempt failed at the sync.
+      await ifExists(
+        keep ? fileSystem.rename(segment.path, spare) : fileSystem.unlink(segment.path),
+      );
       await fileSystem.syncDirectory(directory);
     });
     if (keep) this.#spares.push(segment.ordinal);
@@ -109,7 +113,11 @@ export class SegmentPool {
   /** From now on nobody is kept waiting for a full disk to get room. */
   drain(): void {
     this.#draining = true;
-    if (!this.#hasRoom) this.#rejectTaker();
+    if (this.#isStuck) this.#rejectTaker();
+  }
+
+  get #isStuck(): boolean {
+    return !this.#hasRoom || this.#isShortOfResources;
   }
 
   /** Stops preparing and closes what is held; the files stay. */
@@ -130,19 +138,23 @@ export class SegmentPool {
         if (held !== undefined) this.#deliver(held);
         return;
       } catch (error) {
-        if (!isNoSpace(error)) {
+        this.#isShortOfResources = isResourceShortage(error);
+        if (!this.#isShortOfResources && !isNoSpace(error)) {
           this.#fail(storageError("preparing a segment in", this.#directory, error));
           return;
         }
       }
-      this.#tellRoom(false);
+      if (!this.#isShortOfResources) this.#tellRoom(false);
       if (this.#draining) this.#rejectTaker();
-      await this.#pause(delayMs);
+      // A spare helps against a full disk, but only before a file has been named.
+      const hasRemedy = !this.#isShortOfResources && this.#named !== ordinal;
+      if (!hasRemedy || this.#spares.length === 0) await this.#pause(delayMs);
       delayMs = Math.min(delayMs * 2, retryMaxMs);
     }
   }
 
   #deliver(held: HeldSegment): void {
+    this.#isShortOfResources = false;
     const taker = this.#taker;
     this.#taker = undefined;
     if (taker !== undefined) {
@@ -156,22 +168,30 @@ export class SegmentPool {
 
   /** `undefined` when the pool was closed meanwhile. */
   async #make(ordinal: number): Promise<HeldSegment | undefined> {
-    const { directory, fileSystem, segmentBytes, counters } = this.#context;
+    const { directory, fileSystem, segmentBytes } = this.#context;
     const path = `${directory}/${segmentName(ordinal)}`;
-    const spare = this.#spares[0];
-    if (spare !== undefined) {
-      await fileSystem.rename(`${directory}/${spareName(spare)}`, path);
-      this.#spares.shift();
-      counters.segmentsReused += 1;
-    } else if (await this.#fill(`${directory}/${PREPARE_NAME}`, path)) {
-      counters.segmentsMade += 1;
-    } else {
-      return undefined;
-    }
+    if (this.#named !== ordinal && !(await this.#createFile(path))) return undefined;
+    this.#named = ordinal;
     // Before the first use: a crash must not take away the name of a file that holds entries.
     await fileSystem.syncDirectory(directory);
     const file = await fileSystem.open(path, { access: "readWrite", durable: true });
     return { ordinal, path, file, bytes: segmentBytes };
+  }
+
+  /** Renames a spare to `path`, or else fills a new file. False if the pool was closed meanwhile. */
+  async #createFile(path: string): Promise<boolean> {
+    const { directory, fileSystem, counters } = this.#context;
+    for (let spare = this.#spares[0]; spare !== undefined; spare = this.#spares[0]) {
+      // Spares hold no data, so a cleaner of old files may have deleted them without harm.
+      const isReused = await ifExists(fileSystem.rename(`${directory}/${spareName(spare)}`, path));
+      this.#spares.shift();
+      if (!isReused) continue;
+      counters.segmentsReused += 1;
+      return true;
+    }
+    const isFilled = await this.#fill(`${directory}/${PREPARE_NAME}`, path);
+    if (isFilled) counters.segmentsMade += 1;
+    return isFilled;
   }
 
   /** Makes a new file of zeros at `path`. Leaves nothing behind when there is no space for it. */
@@ -183,17 +203,9 @@ export class SegmentPool {
       await fileSystem.rename(temporary, path);
       return true;
     } catch (error) {
-      if (isNoSpace(error)) await this.#discard(temporary);
+      // A partial segment must not take up space that others need.
+      if (isNoSpace(error)) await ifExists(fileSystem.unlink(temporary));
       throw error;
-    }
-  }
-
-  /** A part of a segment must not sit on the space that others need. */
-  async #discard(temporary: string): Promise<void> {
-    try {
-      await this.#context.fileSystem.unlink(temporary);
-    } catch (error) {
-      if (errnoOf(error) !== "ENOENT") throw error;
     }
   }
 
@@ -212,7 +224,7 @@ export class SegmentPool {
 
   /** Ends after `delayMs`, or at once when a spare arrives or the pool is closed. */
   #pause(delayMs: number): Promise<void> {
-    if (this.#closed || this.#spares.length > 0) return Promise.resolve();
+    if (this.#closed) return Promise.resolve();
     return new Promise((resolve) => {
       const timer: Timer = this.#context.clock.setTimer(delayMs, () => this.#wake?.());
       this.#wake = () => {
@@ -237,6 +249,17 @@ export class SegmentPool {
 
   get #directory(): string {
     return this.#context.directory;
+  }
+}
+
+/** Waits for an operation on a file, and returns false if there was no such file. */
+async function ifExists(operation: Promise<void>): Promise<boolean> {
+  try {
+    await operation;
+    return true;
+  } catch (error) {
+    if (errnoOf(error) === "ENOENT") return false;
+    throw error;
   }
 }
 
