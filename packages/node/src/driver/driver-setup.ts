@@ -49,6 +49,12 @@ export interface DriverSetup<Result> {
    * @defaultValue no bound
    */
   readonly commandBytesMax?: number | undefined;
+  /**
+   * Whether the node leaves history, log and snapshots as they are, because it does not have the settings
+   * of the store's owner. Leases still expire.
+   * @defaultValue false
+   */
+  readonly skipsMaintenance?: boolean | undefined;
   /** Told of a follower whose log lacks what it had acknowledged. */
   readonly onLostLog?: ((peer: NodeId) => void) | undefined;
   /** Told every now and then while no leader is heard for long. */

@@ -60,6 +60,8 @@ export class Driver<Result> {
   readonly silence: LeaderSilence;
   readonly condition: NodeCondition;
   readonly counters: Counters;
+  /** See `DriverSetup.skipsMaintenance`. */
+  readonly skipsMaintenance: boolean;
   readonly #log: LogStore;
   readonly #parts: DriverParts<Result>;
   readonly #requests: Requests<Result>;
@@ -95,7 +97,9 @@ export class Driver<Result> {
     }
   }
 
-  private constructor({ storage, options }: DriverSetup<Result>, parts: DriverParts<Result>) {
+  private constructor(setup: DriverSetup<Result>, parts: DriverParts<Result>) {
+    const { storage, options } = setup;
+    this.skipsMaintenance = setup.skipsMaintenance ?? false;
     this.identity = storage.identity;
     this.options = options;
     this.leader = parts.leader;

@@ -12,7 +12,7 @@ export interface KvKeeperSetup {
   readonly counters: Counters;
   /** The term in which this node leads with its noop applied; `undefined` while it does not. */
   readonly leadsIn: () => Term | undefined;
-  /** Whether every member knows the commands of the store beyond the contract's (rule R14). */
+  /** Whether history may be compacted, for which every member must know that command (rule R14). */
   readonly allowed: () => boolean;
   readonly propose: ProposeUpkeep;
   /** How long history is kept, in milliseconds; 0: as long as the store wants. */

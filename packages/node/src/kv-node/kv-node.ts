@@ -76,6 +76,7 @@ export class KvNode implements LocalNode {
       counters: driver.counters,
       leadsIn: () => (driver.leads ? driver.leader.current?.term : undefined),
       allowed: () => {
+        if (driver.skipsMaintenance) return false;
         const level = store.auth.enabled ? AUTH_LEVEL : KV_COMMANDS_LEVEL;
         return features.refusal(level) === undefined;
       },

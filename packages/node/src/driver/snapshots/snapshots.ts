@@ -50,6 +50,8 @@ export interface SnapshotsSetup {
   readonly observer?: DriverObserver | undefined;
   /** What recovery applied on top of the newest snapshot. */
   readonly replayed: Applied;
+  /** Snapshots are made only on request, and the log is not purged. */
+  readonly skipsMaintenance?: boolean | undefined;
   readonly post: (event: InputEvent) => void;
   readonly issueRequestId: () => RequestId;
   /** Forgets what waits to be applied. */
@@ -87,7 +89,12 @@ export class Snapshots {
     const bucket = new TokenBucket(options.snapshotBytesPerSecond, clock.nowMs());
     const shared = { ...setup, snapshots: store };
     const maker = new SnapshotMaker(
-      { ...shared, stateMachine, authorId: setup.self, onMade: () => this.#parts?.purger.check() },
+      {
+        ...shared,
+        stateMachine,
+        authorId: setup.self,
+        onMade: () => this.#maintained?.purger.check(),
+      },
       setup.replayed,
     );
     const sender = new SnapshotSender({ ...shared, bucket, answerTimeoutMs });
@@ -159,16 +166,20 @@ export class Snapshots {
 
   /** A stretch of entries is applied. */
   applied(): void {
-    this.#parts?.maker.check();
+    this.#maintained?.maker.check();
+  }
+
+  get #maintained(): Parts | undefined {
+    return this.#setup.skipsMaintenance ? undefined : this.#parts;
   }
 
   /** Time has passed. */
   tick(): void {
     const nowMs = this.#setup.clock.nowMs();
-    if (this.#parts === undefined || nowMs < this.#nextLookMs) return;
+    if (nowMs < this.#nextLookMs) return;
     this.#nextLookMs = nowMs + lookEveryMs;
-    this.#parts.maker.check();
-    this.#parts.purger.check();
+    this.#maintained?.maker.check();
+    this.#maintained?.purger.check();
   }
 
   /** A step of the core is done. */
