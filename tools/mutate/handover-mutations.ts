@@ -9,17 +9,17 @@ export const handoverMutations: readonly Mutation[] = [
     name: "lock-taken-beside-its-holder",
     breaks: "S1: who finds that the lock is held does not take it",
     file: `${storage}/directory-lock.ts`,
-    find: 'if (answer.kind === "held") {',
-    replace: 'if (answer.kind === "held" && id < name) {',
+    find: "if (name !== id) held ??=",
+    replace: "if (name > id) held ??=",
     tests,
   },
   {
     name: "socket-named-before-it-listens",
     breaks: "S3: a name in the lock directory is there from the first accepted connection on",
     file: `${storage}/named-socket.ts`,
-    find: `await own.#listenFor(unfinished, takesSockets);
-      await system.files.rename(unfinished, own.pathOf(name));`,
-    replace: "await own.#listenFor(own.pathOf(name), takesSockets);",
+    find: `await this.#listenFor(unfinished);
+        await this.#system.files.rename(unfinished, this.pathOf(this.#name));`,
+    replace: "await this.#listenFor(this.pathOf(this.#name));",
     tests,
   },
   {
@@ -41,7 +41,7 @@ export const handoverMutations: readonly Mutation[] = [
   {
     name: "holder-written-in-two-steps",
     breaks: "a host that is killed while it shows that it lives is followed at once",
-    file: `${storage}/machine-mark.ts`,
+    file: `${storage}/lock-heartbeat.ts`,
     find: `await files.writeFile(unfinished, text);
       await files.rename(unfinished, this.#path);`,
     replace: "await files.writeFile(this.#path, text);",

@@ -164,9 +164,9 @@ const directories: readonly Mutation[] = [
   {
     name: "volume-opened-on-two-machines",
     breaks: "S12: a volume that two machines have mounted is opened by one",
-    file: `${storage}/node/machine-mark.ts`,
-    find: "if (first === undefined || first.id === id) return undefined;",
-    replace: 'if (first === undefined || first.id !== "") return undefined;',
+    file: `${storage}/node/lock-contender.ts`,
+    find: "if (remote.length === 0) return undefined;",
+    replace: "if (remote.length >= 0) return undefined;",
     tests: [`${storage}/node/directory-lock.test.ts`],
   },
 ];

@@ -73,6 +73,7 @@ export { nodeChannel, socketPorts } from "./calls/grpc-ports.js";
 export { CLUSTER_HEADER, FOR_CLUSTER_HEADER, withinCluster } from "./calls/known-cluster.js";
 export { pathOf } from "./calls/method-path.js";
 export { FOR_MEMBER_HEADER } from "./calls/reached-nodes.js";
+export { socketPlace } from "./calls/socket-place.js";
 export { WINDOW_BYTES } from "./calls/windows.js";
 export type {
   ClientTransport,

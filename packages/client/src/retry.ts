@@ -38,6 +38,7 @@ const RETRYABLE: Readonly<Record<EngineErrorCode, "redirect" | "pause" | "readsO
   DATA_CORRUPTION: "never",
   STORAGE_PERMISSION_DENIED: "never",
   DATA_DIR_LOCKED: "never",
+  DATA_DIR_LOST: "never",
   VERSION_MISMATCH: "never",
   INVALID_RESPONSE: "never",
   INVALID_ADDRESS: "never",

@@ -30,10 +30,11 @@ describe("WIRE_ERRORS", () => {
     },
   );
 
-  it("reads every number back as the code it was sent for, closing nodes excepted", () => {
+  it("reads every number back as the code it was sent for, stopping nodes excepted", () => {
     for (const [code, { number }] of Object.entries(WIRE_ERRORS)) {
       if (number === undefined || code === "DATA_DIR_LOCKED") continue;
-      expect(engineCodeOfNumber(number)).toBe(code === "CLOSED" ? "CLUSTER_UNAVAILABLE" : code);
+      const isStopping = code === "CLOSED" || code === "DATA_DIR_LOST";
+      expect(engineCodeOfNumber(number)).toBe(isStopping ? "CLUSTER_UNAVAILABLE" : code);
     }
   });
 

@@ -22,6 +22,7 @@ import { session, error as wire } from "@d-engine/proto";
  * | PROPOSE_FAILED | 4006 | ABORTED |
  * | CLOSED | 4005: to a client, one node is gone | UNAVAILABLE |
  * | DATA_DIR_LOCKED | 8888; never leaves a process that runs | FAILED_PRECONDITION |
+ * | DATA_DIR_LOST | 4005, like CLOSED | UNAVAILABLE |
  * | OUTCOME_UNKNOWN | – | DEADLINE_EXCEEDED: the one status defined to leave the outcome open |
  * | UNIMPLEMENTED | – | UNIMPLEMENTED |
  * | CHANGE_IN_PROGRESS | – | ABORTED |
@@ -65,6 +66,7 @@ export const WIRE_ERRORS = {
   PROPOSE_FAILED: { number: wire.ErrorCode.PROPOSE_FAILED, status: "ABORTED" },
   CLOSED: { number: wire.ErrorCode.CLUSTER_UNAVAILABLE, status: "UNAVAILABLE" },
   DATA_DIR_LOCKED: { number: wire.ErrorCode.GENERAL, status: "FAILED_PRECONDITION" },
+  DATA_DIR_LOST: { number: wire.ErrorCode.CLUSTER_UNAVAILABLE, status: "UNAVAILABLE" },
   OUTCOME_UNKNOWN: { number: undefined, status: "DEADLINE_EXCEEDED" },
   UNIMPLEMENTED: { number: undefined, status: "UNIMPLEMENTED" },
   CHANGE_IN_PROGRESS: { number: undefined, status: "ABORTED" },
@@ -128,8 +130,8 @@ export const RETRY_AFTER_TRAILER = "x-d-engine-retry-after-ms";
 
 const codeOfNumber: ReadonlyMap<number, EngineErrorCode> = new Map(
   Object.entries(WIRE_ERRORS)
-    // The number of these two means something else, or nothing, to a reader.
-    .filter(([code]) => code !== "CLOSED" && code !== "DATA_DIR_LOCKED")
+    // These codes share their number with another code, or have no number of their own.
+    .filter(([code]) => !["CLOSED", "DATA_DIR_LOCKED", "DATA_DIR_LOST"].includes(code))
     .flatMap(([code, form]) =>
       form.number === undefined ? [] : [[form.number, code as EngineErrorCode] as const],
     ),

@@ -19,12 +19,14 @@ export const ENGINE_ERRORS = {
   DISK_FULL: { outcome: "rejected", retry: "after a pause" },
   /** Stored bytes are not what was written; the message names file and offset. */
   DATA_CORRUPTION: { outcome: "rejected", retry: "never" },
-  /** The disk failed; the node has stopped. */
+  /** A file operation failed; the message names the cause. */
   STORAGE_IO_ERROR: { outcome: "unknown", retry: "elsewhere, after reading" },
   /** The data directory or its parent cannot be written. */
   STORAGE_PERMISSION_DENIED: { outcome: "rejected", retry: "never" },
   /** The data directory is in use by another process. */
   DATA_DIR_LOCKED: { outcome: "rejected", retry: "after the other process ended" },
+  /** The data directory, or a file in it, was deleted, moved or replaced; the engine has stopped. */
+  DATA_DIR_LOST: { outcome: "rejected", retry: "elsewhere" },
   /** Written by a newer version than this one. */
   VERSION_MISMATCH: { outcome: "rejected", retry: "never" },
   /** The other side answered something that cannot be read. */

@@ -131,7 +131,7 @@ describe("EmbeddedEngine lifecycle", () => {
     const directory = temporaryDirectory();
     const engine = await engineIn(directory);
     await engine.close();
-    expect(readdirSync(join(directory, "lock"))).toEqual([]);
+    expect(readdirSync(join(directory, "lock"))).toEqual(["holder.json"]);
   });
 });
 

@@ -22,6 +22,7 @@ import {
   type ThreadWelcome,
   type WriteOutcome,
 } from "@d-engine/server";
+import { type DirectoryClaim, EngineFailure } from "@d-engine/server/internal";
 import { CustomEngine, type CustomEngineParts } from "./custom-engine.js";
 import { EngineHandle } from "./engine-handle.js";
 import { keptAlive } from "./kept-alive.js";
@@ -35,6 +36,11 @@ export interface EngineConfig extends Omit<EngineSettingsInput, "address">, Port
    * it.
    */
   readonly dataDir: string;
+}
+
+/** The settings of an engine that a `SharedEngine` or a command starts. */
+export interface ClaimingConfig extends EngineConfig {
+  readonly claim?: DirectoryClaim;
 }
 
 /**
@@ -53,6 +59,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
   readonly #adminServer: AdminServer | undefined;
   #localPort: OpenLocalPort | undefined;
   readonly #timeoutMs: number;
+  readonly #failure = new EngineFailure();
   #admin: ClusterAdmin | undefined;
   #auth: AuthAdmin | undefined;
 
@@ -63,7 +70,10 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
     this.#adminServer = ports.adminServer;
     this.#timeoutMs = timeoutMs;
     // A node whose disk has failed must not keep a port that looks alive.
-    void super.closed.then(() => this.#closePorts());
+    void super.closed.then((error) => {
+      this.#failure.report(error);
+      return this.#closePorts();
+    });
   }
 
   /**
@@ -92,7 +102,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
     config: string | EngineConfig,
     settingsBeside: Omit<EngineConfig, "dataDir"> | undefined,
   ): Promise<EmbeddedEngine> {
-    const given: EngineConfig = startConfigOf(config, settingsBeside);
+    const given: ClaimingConfig = startConfigOf(config, settingsBeside);
     const {
       dataDir,
       logger: givenLogger,
@@ -103,6 +113,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
       adminListen: _adminListen,
       console: _console,
       etcd = false,
+      claim,
       ...rest
     } = given;
     const { nodeId, listen, address, advertise, reachedAt } = resolvePort(given);
@@ -110,7 +121,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
     const settings = resolveSettings({ ...limits, nodeId, address });
     const hooks = { logger: givenLogger, onProgress: givenOnProgress };
     const { logger, onProgress } = guardedHooks(hooks);
-    const surroundings = { logger, onProgress, signal, reachedAt };
+    const surroundings = { logger, onProgress, signal, reachedAt, claim };
     const started = await startKvNode(dataDir, settings, surroundings);
     let adminServer: AdminServer | undefined;
     try {
@@ -149,7 +160,8 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
    * it does not close the engine.
    */
   client(): ForwardingClient {
-    return nodeClient(this.#started.node, this.#started.security, this.#timeoutMs);
+    const { node, security } = this.#started;
+    return this.#failure.bind(nodeClient(node, security, this.#timeoutMs));
   }
 
   /**
@@ -200,6 +212,14 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
   }
 
   /**
+   * The path of the socket that holds the data directory's lock.
+   * @internal
+   */
+  get lockSocket(): string | undefined {
+    return this.#started.directory?.monitor?.lockSocket;
+  }
+
+  /**
    * Answers the clients of another thread of this process, until the engine ends.
    * @internal
    */
@@ -214,8 +234,8 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
   }
 
   /**
-   * Resolves when the engine has ended, with the error that ended it, if there was one. Never
-   * rejects, and does not keep the process running.
+   * Resolves when the engine has ended, with the error that ended it, if there was one, such as
+   * `DATA_DIR_LOST` within two seconds of its directory being deleted or moved. Never rejects, and does not keep the process running.
    */
   override get closed(): Promise<Error | undefined> {
     return super.closed.then(async (error) => {

@@ -145,6 +145,11 @@ describe("processes that share a directory", () => {
     expect(await ended(processes.startAs(user!, "read", "end"))).toBe(0);
     const host = processes.start("read", "stay");
     await expect.poll(() => processes.having("read").length).toBe(2);
+    // Version 0.2.0 keeps its sockets for itself when it runs as root.
+    const lock = join(directory, "lock");
+    for (const entry of readdirSync(lock, { withFileTypes: true })) {
+      if (entry.isSocket()) chownSync(join(lock, entry.name), 0, 0);
+    }
     expect(await ended(processes.startAs(user!, "read", "end"))).toBe(1);
     const told = `process ${host.pid} (node shared-worker.mjs) of another user has ${directory} open`;
     expect(processes.errors.join("\n")).toContain(told);
@@ -187,7 +192,7 @@ describe("SharedEngine", () => {
     const engine = await SharedEngine.start(directory);
     await engine.client().grantLease(60_000);
     await engine.close();
-    expect(readdirSync(join(directory, "lock"))).toEqual([]);
+    expect(readdirSync(join(directory, "lock"))).toEqual(["holder.json"]);
   });
 
   it("does not wait for a host that was killed, where it may not host itself", async () => {

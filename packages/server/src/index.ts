@@ -94,8 +94,10 @@ export type { BackupTransform, RestoreBackupOptions } from "./snapshots/restore-
 export { restoreBackup } from "./snapshots/restore-backup.js";
 export type { RestoreDirectoryOptions, RestoredDirectory } from "./snapshots/restore-directory.js";
 export { restoreDirectory } from "./snapshots/restore-directory.js";
-export type { StartedKvNode, StartedNode, StartHooks, StartNodeSetup } from "./start-node.js";
-export { startKvNode, startNode } from "./start-node.js";
+export type { StartedKvNode } from "./start-kv-node.js";
+export { startKvNode } from "./start-kv-node.js";
+export type { StartedNode, StartHooks, StartNodeSetup } from "./start-node.js";
+export { startNode } from "./start-node.js";
 export { receivedError, sentError } from "./thread/sendable.js";
 export { ThreadClient } from "./thread/thread-client.js";
 export { ThreadLink } from "./thread/thread-link.js";

@@ -1,10 +1,26 @@
-/** What tests and tools of this repository look at; no program does. */
+/** For the other packages, tests and tools of this repository. Programs must not depend on it. */
 
 export { decodeRequest, identityHeaders, readIdentity } from "@d-engine/node";
+export type { DirectoryClaim, DirectoryRef, HolderExit } from "@d-engine/storage/internal";
+export {
+  atExit,
+  awaitHolderExit,
+  DIRECTORY_CHECK_MS,
+  errnoOf,
+  fitsSocket,
+  HOST_SOCKET_NAME as localPortName,
+  IDENTITY_NAME,
+  isMissing,
+  removeHolderSync,
+  storageError,
+} from "@d-engine/storage/internal";
 export { Callers } from "./auth/callers.js";
 export { thisHost } from "./bootstrap/own-member.js";
+export { EngineFailure } from "./engine-failure.js";
 export { DeadGuests } from "./local/dead-guests.js";
-export { HostSocket, localPortName } from "./local/host-socket.js";
+export type { GuestDirectory } from "./local/guest-directory.js";
+export { openGuestDirectory } from "./local/guest-directory.js";
+export { HostSocket } from "./local/host-socket.js";
 export { HISTOGRAMS, METRICS } from "./observability/metric-table.js";
 export { METRIC_PREFIX } from "./observability/node-registry.js";
 export {

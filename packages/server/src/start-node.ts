@@ -1,7 +1,5 @@
-import { resolve } from "node:path";
 import { crc32 } from "node:zlib";
 import {
-  EngineError,
   type Logger,
   type NodeId,
   type OpenedStorage,
@@ -10,41 +8,32 @@ import {
   type StorageEngine,
   silentLogger,
 } from "@d-engine/core";
-import { KvStateMachine, type MemorySize, StoreRoom } from "@d-engine/kv";
+import type { MemorySize } from "@d-engine/kv";
 import {
   type GivenAddress,
   greeter,
   type Joined,
   joinCluster,
-  KvNode,
-  kvStamps,
   LeaseFeed,
   type Member,
-  RoomKeeper,
   type StampSource,
   startMember,
 } from "@d-engine/node";
-import { type LogCounters, nodeClock, nodeFileStorage } from "@d-engine/storage";
-import { Attempts } from "./auth/attempts.js";
+import { type FileSystem, nodeClock } from "@d-engine/storage";
+import type { DirectoryClaim } from "@d-engine/storage/internal";
 import { bootstrapIdentity, randomId } from "./bootstrap/initial-cluster.js";
 import { settingsThatDisagree } from "./bootstrap/stored-identity.js";
 import { findFirstPlace } from "./join/first-place.js";
 import { beginsEmpty, pullFirstSnapshot } from "./join/first-snapshot.js";
-import { forgetPendingJoin, pendingInstanceId } from "./join/pending-join.js";
 import { replaceEmptyDirectory } from "./join/replace-directory.js";
-import { returnWithNewDirectory } from "./join/return-to-cluster.js";
 import { KeepAlive } from "./keep-alive.js";
 import { Diagnostics } from "./observability/diagnostics.js";
-import { DiskSpace } from "./observability/disk-space.js";
 import type { JoinSettings, ResolvedSettings } from "./options.js";
 import { PeerTransport } from "./peers/peer-transport.js";
 import { NodeSecurity } from "./security/node-security.js";
-import { settingAdvice } from "./settings/setting-conflicts.js";
-import { ownRoom, watchHeap } from "./settings/store-room.js";
 import { systemRandom } from "./system-random.js";
-import { dialer } from "./wire/dial.js";
+import { dialer, dialNowhere } from "./wire/dial.js";
 import { messageSizes } from "./wire/message-sizes.js";
-import { type NodePorts, nodePorts } from "./wire/node-ports.js";
 
 /** What a start may be given besides settings. */
 export interface StartHooks {
@@ -63,6 +52,8 @@ export interface StartSurroundings extends StartHooks {
    * @defaultValue it cannot be called, or not at an address that is known
    */
   readonly reachedAt?: string | undefined;
+  /** @internal */
+  readonly claim?: DirectoryClaim | undefined;
 }
 
 export interface StartNodeSetup<Result> extends StartSurroundings {
@@ -80,6 +71,8 @@ export interface StartNodeSetup<Result> extends StartSurroundings {
   readonly joinInstanceId?: (() => Promise<string>) | undefined;
   /** Absolute path of the data directory, if there is one: a first member that lost its own can be given another. */
   readonly directory?: string | undefined;
+  /** File access that is bound to that directory. @defaultValue access by path */
+  readonly fileSystem?: FileSystem | undefined;
 }
 
 /** A running node, and the way its peers reach it: hand `peers` to the server of its port. */
@@ -88,24 +81,6 @@ export interface StartedNode<Result> extends Member<Result, PeerTransport> {
   readonly security: NodeSecurity;
   readonly diagnostics: Diagnostics;
   readonly lease: LeaseFeed;
-}
-
-/** A running node of the key-value store. */
-export interface StartedKvNode {
-  readonly node: KvNode;
-  readonly lease: LeaseFeed;
-  /** Bounds and counts the passwords that are checked here. */
-  readonly attempts: Attempts;
-  readonly peers: PeerTransport;
-  readonly security: NodeSecurity;
-  readonly instances: Member<unknown, PeerTransport>["instances"];
-  readonly founding: Member<unknown, PeerTransport>["founding"];
-  readonly search: Member<unknown, PeerTransport>["search"];
-  /** Bounds and counts of the ports that are opened for the node. */
-  readonly ports: NodePorts;
-  readonly logger: Logger;
-  readonly diskSpace: DiskSpace;
-  readonly logCounters: Readonly<LogCounters>;
 }
 
 /** Starts a node on this process's clock and network, over any storage and state machine. */
@@ -137,6 +112,8 @@ async function startSecured<Result>(
   const { appendBytesMax, snapshotChunkBytes, commandBytesMax, peerQueueBytesMax } = sizes;
   const diagnostics = new Diagnostics(storage.identity);
   const lease = new LeaseFeed();
+  const isTemporary = setup.claim?.onYield !== undefined;
+  const ways = waysOut(security, settings);
   const member = await startMember({
     storage,
     stateMachine: setup.stateMachine,
@@ -144,7 +121,7 @@ async function startSecured<Result>(
     connect: (parts) =>
       new PeerTransport({
         ...parts,
-        ...waysOut(security, settings),
+        ...(isTemporary ? { ...ways, dial: dialNowhere(ways.dial) } : ways),
         logger,
         nowMs: () => nodeClock.nowMs(),
         random: () => systemRandom.next(),
@@ -158,7 +135,8 @@ async function startSecured<Result>(
     raftOptions: { ...raft, appendBytesMax },
     options: { ...options, snapshotChunkBytes },
     commandBytesMax,
-    greet: greeter(waysToJoin(security, settings).connect),
+    skipsMaintenance: isTemporary,
+    greet: isTemporary ? undefined : greeter(waysToJoin(security, settings).connect),
     secret: security.secret,
     room: setup.room,
     place:
@@ -178,7 +156,7 @@ async function startSecured<Result>(
 }
 
 /** Where the settings of this start say that other members are. */
-function givenAddresses({
+export function givenAddresses({
   nodeId: self,
   initialCluster,
   join,
@@ -214,6 +192,7 @@ async function openStorage<Result>(
   if (!isNew) {
     for (const line of settingsThatDisagree(settings, found.identity)) logger.warn(line);
   }
+  if (setup.claim?.onYield !== undefined) return found;
   const place = await takeFirstPlace(setup, found, security, logger);
   const storage = place === undefined ? found : await setup.storage.open(openOptions);
   // After a crash on the way nobody says whether there is a snapshot; the leader makes one then.
@@ -236,7 +215,7 @@ async function openStorage<Result>(
 
 /** Resolves to how the node was taken in, with the storage closed and its directory replaced. */
 async function takeFirstPlace<Result>(
-  { settings, directory, signal }: StartNodeSetup<Result>,
+  { settings, directory, fileSystem, signal }: StartNodeSetup<Result>,
   storage: OpenedStorage,
   security: NodeSecurity,
   logger: Logger,
@@ -248,7 +227,7 @@ async function takeFirstPlace<Result>(
   const ways = { ...waysOut(security, settings), logger, signal };
   let place: Joined | undefined;
   try {
-    const known = { directory, address, addresses, mayReplace };
+    const known = { directory, fileSystem, address, addresses, mayReplace };
     place = await findFirstPlace(storage, { ...known, ...ways });
   } catch (error) {
     await storage.close();
@@ -256,7 +235,7 @@ async function takeFirstPlace<Result>(
   }
   if (place === undefined) return undefined;
   await storage.close();
-  await replaceEmptyDirectory(directory, place.identity, settings);
+  await replaceEmptyDirectory({ directory, fileSystem }, place.identity, settings);
   return place;
 }
 
@@ -275,92 +254,13 @@ async function askToJoin<Result>(
   return await new KeepAlive().during(joinCluster({ ...who, endpoints, timeoutMs, ...ports }));
 }
 
-/**
- * Starts the key-value store over a data directory, which is made if it is missing.
- *
- * @throws EngineError `DATA_DIR_LOCKED`, `DATA_CORRUPTION`, `VERSION_MISMATCH`, `DISK_FULL`,
- *   `STORAGE_PERMISSION_DENIED`, `STORAGE_IO_ERROR`, or `INVALID_REQUEST` for a bad directory
- */
-export async function startKvNode(
-  dataDir: string,
-  settings: ResolvedSettings,
-  hooks: StartSurroundings = {},
-): Promise<StartedKvNode> {
-  const started = await openKvNode(dataDir, settings, hooks);
-  const { node, founding, search, security } = started;
-  const { members } = node.driver.configuration;
-  // Beside the others, which are greeted where they were.
-  void search?.greetNew(members);
-  const objection = node.status().lastLogIndex > 0 && (await founding?.objection(members));
-  if (!objection) return started;
-  const addresses = givenAddresses(settings);
-  const way = { ...waysToJoin(security, settings), settings, hooks, members, addresses };
-  await node.driver.close();
-  await returnWithNewDirectory(resolve(dataDir), node.identity, objection, way);
-  return await openKvNode(dataDir, settings, hooks);
-}
-
-async function openKvNode(
-  dataDir: string,
-  settings: ResolvedSettings,
-  hooks: StartSurroundings,
-): Promise<StartedKvNode> {
-  if (typeof dataDir !== "string" || dataDir === "") {
-    throw new EngineError("INVALID_REQUEST", "dataDir must be the path of a directory");
-  }
-  const logger = hooks.logger ?? silentLogger;
-  for (const line of settingAdvice(settings.limits, settings.ports)) logger.warn(line);
-  const room = new StoreRoom(ownRoom(settings.room));
-  const store = new KvStateMachine({ ...settings.limits, room });
-  store.appliesInParts = true;
-  const storage = nodeFileStorage(dataDir, { ...settings.storage, clock: nodeClock });
-  const directory = resolve(dataDir);
-  const joinInstanceId = (): Promise<string> => pendingInstanceId(directory);
-  const stamps = kvStamps(store);
-  const checkHeap = watchHeap((line) => logger.error(line));
-  const onProgress = (progress: RecoveryProgress): void => {
-    checkHeap();
-    hooks.onProgress?.(progress);
-  };
-  const machine = { stateMachine: store, stamps, room: room.own };
-  const parts = { ...hooks, ...machine, onProgress, storage, settings, joinInstanceId, directory };
-  const started = await startNode(parts);
-  const { driver, peers, security, instances, founding, search } = started;
-  const { features, diagnostics, lease } = started;
-  if (driver.identity.joinedAt > 0) await forgetPendingJoin(directory);
-  const node = new KvNode(driver, store, features, settings.watch);
-  keepRoom({ node, peers, logger });
-  const nowMs = (): number => nodeClock.nowMs();
-  const ports = nodePorts(settings.ports, logger, nowMs, (refused) =>
-    diagnostics.connectionRefused(refused),
-  );
-  const diskSpace = new DiskSpace(directory, nowMs);
-  const attempts = new Attempts(nowMs);
-  const { logCounters } = storage;
-  const running = { node, lease, attempts, peers, security, instances, founding, search };
-  return { ...running, ports, logger, diskSpace, logCounters };
-}
-
-function keepRoom({ node, peers, logger }: Pick<StartedKvNode, "node" | "peers" | "logger">): void {
-  const { driver, store } = node;
-  const keeper = new RoomKeeper({
-    self: driver.identity.nodeId,
-    store,
-    configuration: () => driver.status().configuration,
-    announced: (id) => peers.admission.roomOf(id),
-    clock: nodeClock,
-    logger,
-  });
-  driver.ticks.subscribe(() => keeper.tick());
-}
-
 /** How this node reaches others, and what both sides prove to know. */
 function waysOut(security: NodeSecurity, { ports }: Pick<ResolvedSettings, "ports">) {
   return { dial: dialer(security, ports.grpcFraming), secret: security.secret };
 }
 
 /** The same for a node that is no member yet. */
-function waysToJoin(security: NodeSecurity, settings: Pick<ResolvedSettings, "ports">) {
+export function waysToJoin(security: NodeSecurity, settings: Pick<ResolvedSettings, "ports">) {
   const { dial, secret } = waysOut(security, settings);
   return { connect: (address: string) => dial(address, { kind: "join" }), secret };
 }

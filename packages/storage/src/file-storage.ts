@@ -3,6 +3,7 @@ import {
   type NodeIdentity,
   type OpenedStorage,
   type OpenStorageOptions,
+  type SnapshotLabel,
   type StorageEngine,
 } from "@d-engine/core";
 import { claimDirectory } from "./directory/data-directory.js";
@@ -18,6 +19,7 @@ import type { LogCounters } from "./log/log-counters.js";
 import { type FileSnapshotStore, openSnapshotStore } from "./snapshots/file-snapshot-store.js";
 import { refuseOrphans } from "./snapshots/find-snapshots.js";
 import type { SnapshotContext } from "./snapshots/snapshot-context.js";
+import { checksumName, snapshotName } from "./snapshots/snapshot-name.js";
 import { isNoSpace } from "./storage-errors.js";
 import { type FileStorageOptions, resolveOptions } from "./storage-options.js";
 
@@ -53,27 +55,42 @@ export class FileStorage implements StorageEngine {
    */
   async open(options: OpenStorageOptions): Promise<OpenedStorage> {
     const lock = await claimDirectory(this.#context.fileSystem, this.#directory);
+    let opened: OpenedStorage | undefined;
     try {
       await finishExchange({ ...this.#context, directory: this.#directory });
-      const identity = (await this.#readIdentity()) ?? (await this.#create(options));
+      const identity = (await this.#readIdentity()) ?? (await this.#create(options, lock));
       const onNotice = options.onNotice ?? (() => undefined);
       const snapshots = await openSnapshotStore(this.#snapshotContext, onNotice);
       const log = await openFileLog(this.#context, options, newestOf(snapshots));
       // Last, as a directory that does not open has not started.
-      const starts = await this.#countStart(onNotice, log);
-      return new OpenedFileStorage({ identity, log, snapshots, starts, lock });
+      const starts = await this.#countStart(identity, onNotice, log);
+      opened = new OpenedFileStorage({ identity, log, snapshots, starts, lock });
+      lock.watch?.({
+        snapshotFiles: () => this.#filesOf(snapshots.newest),
+        onLost: (error) => log.fail(error),
+      });
+      return opened;
     } catch (error) {
-      await lock.release();
+      await (opened?.close() ?? lock.release());
       throw this.#withoutSpace(error);
     }
   }
 
+  #filesOf(snapshot: SnapshotLabel | undefined): readonly string[] {
+    if (snapshot === undefined) return [];
+    const names = [snapshotName(snapshot.lastIncluded), checksumName(snapshot.lastIncluded)];
+    return names.map((name) => `${this.#snapshotContext.directory}/${name}`);
+  }
+
   async #countStart(
+    { bootstrap, joinedAt }: NodeIdentity,
     onNotice: (notice: string) => void,
     log: FileLog,
   ): Promise<StartFile | undefined> {
     try {
-      return await StartFile.open({ ...this.#context, directory: this.#directory, onNotice });
+      const beganAlone = bootstrap.members.length === 1 && joinedAt === 0;
+      const directory = this.#directory;
+      return await StartFile.open({ ...this.#context, directory, beganAlone, onNotice });
     } catch (error) {
       await log.close();
       throw error;
@@ -84,7 +101,8 @@ export class FileStorage implements StorageEngine {
     return readIdentity(this.#context.fileSystem, this.#directory, this.#context.crc32);
   }
 
-  async #create(options: OpenStorageOptions): Promise<NodeIdentity> {
+  async #create(options: OpenStorageOptions, lock: DirectoryLock): Promise<NodeIdentity> {
+    lock.assertMayCreate?.();
     await refuseOrphans(this.#snapshotContext);
     await createLog(this.#context);
     const identity = await options.createIdentity();

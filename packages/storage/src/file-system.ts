@@ -30,6 +30,11 @@ export interface FileSystem {
    * `release` or with the process, however that ends.
    */
   lock(directory: string): Promise<LockOutcome>;
+  /**
+   * Binds all paths below a data directory to the directory that is there now, whatever is deleted or
+   * renamed later. The returned function undoes this; a lock taken in between keeps it in effect.
+   */
+  pin?(directory: string): Promise<() => void>;
 }
 
 export interface OpenFileOptions {
@@ -46,6 +51,8 @@ export interface FileHandle {
   write(source: Uint8Array, start: number, end: number, position: number): Promise<void>;
   /** Makes everything written so far durable. */
   sync(): Promise<void>;
+  /** Throws `DATA_DIR_LOST` if this log file has been deleted, moved or replaced since it was opened. */
+  assertLinked?(): void;
   /** Idempotent. */
   close(): Promise<void>;
 }
@@ -61,6 +68,17 @@ export type LockOutcome =
   | { readonly kind: "held"; readonly holder: string | undefined; readonly isSelf?: boolean };
 
 export interface DirectoryLock {
+  /** Throws if the caller expected a store in this directory, and so must not create one. */
+  assertMayCreate?(): void;
+  /** Checks regularly, until the lock is released, that the files of an open store still exist. */
+  watch?(store: WatchedStore): void;
   /** Idempotent. */
   release(): Promise<void>;
+}
+
+export interface WatchedStore {
+  /** Paths of the files that a restart needs besides the identity and the log. */
+  snapshotFiles(): readonly string[];
+  /** Called once, when the store must not be written any more. */
+  onLost(error: Error): void;
 }

@@ -15,7 +15,7 @@ export { MemoryStorage } from "./memory/memory-storage.js";
 export type { LocalSystem } from "./node/local-system.js";
 export { localSystem } from "./node/local-system.js";
 export type { LockHolder } from "./node/lock-holder.js";
-export { askLockHolder, isDead, lockFreed, lockHolder } from "./node/lock-holder.js";
+export { askLockHolder, lockFreed, lockHolder } from "./node/lock-holder.js";
 export { socketBehind } from "./node/lock-pointer.js";
 export { NamedSocket } from "./node/named-socket.js";
 export { nodeClock } from "./node/node-clock.js";
@@ -28,6 +28,7 @@ export {
   openDirectoryRepair,
   openFileStorage,
 } from "./node/open-file-storage.js";
+export { isDead } from "./node/probe-socket.js";
 export type { DirectoryFindings } from "./repair/directory-findings.js";
 export { DirectoryRepair } from "./repair/directory-repair.js";
 export type { ReadableState } from "./repair/readable-state.js";

@@ -1,4 +1,27 @@
-/** What tests and tools of this repository look at; no program does. */
+/** For the other packages, tests and tools of this repository. Programs must not depend on it. */
+export { LOCK_NAME, LOG_NAME } from "./directory/data-directory.js";
+export { IDENTITY_NAME } from "./directory/identity-file.js";
+export { removeTree } from "./directory/remove-tree.js";
+export { LONE_STARTS_NAME, STARTS_NAME } from "./directory/start-file.js";
 export type { FileHandle, FileSystem, OpenFileOptions } from "./file-system.js";
 export { readDataRecords } from "./log/data-records.js";
+export { parseSegmentName } from "./log/segment-name.js";
+export { atExit, bestEffort } from "./node/at-exit.js";
 export { lockDirectory } from "./node/directory-lock.js";
+export { DIRECTORY_CHECK_MS } from "./node/directory-monitor.js";
+export { FileLink } from "./node/file-link.js";
+export { HOST_SOCKET_NAME, removeHolderSync } from "./node/held-lock.js";
+export { processExists } from "./node/local-system.js";
+export type { HolderExit } from "./node/lock-holder.js";
+export { awaitHolderExit } from "./node/lock-holder.js";
+export { removeSocketSync } from "./node/lock-pointer.js";
+export type { DirectoryClaim } from "./node/owned-directory.js";
+export { OwnedDirectory } from "./node/owned-directory.js";
+export type { DirectoryRef } from "./node/pinned-directory.js";
+export { lostError, PinnedDirectory } from "./node/pinned-directory.js";
+export { PinnedStore } from "./node/pinned-store.js";
+export { probeSocket } from "./node/probe-socket.js";
+export { replaceFileSync } from "./node/replace-file.js";
+export { fitsSocket } from "./node/socket-path.js";
+export { thisMachine } from "./node/this-machine.js";
+export { errnoOf, isMissing, naming, storageError } from "./storage-errors.js";

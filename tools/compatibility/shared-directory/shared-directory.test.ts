@@ -125,6 +125,13 @@ describe.each(RELEASES)("a data directory used by $version and this checkout", (
       },
     );
 
+    it("serves a guest that may not host, and tells it who does", async () => {
+      await (await share(first)).close();
+      const host = await share(first);
+      const guest = await share(second, { mayHost: false });
+      expect(await agreedHost([host, guest])).toBe(host);
+    });
+
     it("passes on the lock of a killed guest at once", async () => {
       const host = await share(first);
       const guest = await share(second);

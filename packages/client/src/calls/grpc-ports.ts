@@ -46,9 +46,9 @@ export function clusterPorts(
  */
 export function socketPorts(
   socket: string,
-  { answerBytesMax, grpcFraming }: GrpcChannelOptions,
+  { answerBytesMax, grpcFraming, placeOf = socketPlace }: GrpcChannelOptions,
 ): ConnectionPorts {
-  const options = { answerBytesMax, grpcFraming, reconnectMaxMs, placeOf: socketPlace };
+  const options = { answerBytesMax, grpcFraming, reconnectMaxMs, placeOf };
   return { ...grpcPorts(options), openChannel: () => nodeChannel(socket, options) };
 }
 

@@ -5,6 +5,7 @@ const scheme = "unix:";
 /**
  * Where the socket of an endpoint `unix:PATH` is now. Some directories can hold none; there a file at PATH
  * names one, and each process that listens writes it anew.
+ * @internal
  */
 export function socketPlace(endpoint: string): string {
   const path = endpoint.slice(scheme.length);

@@ -70,6 +70,7 @@ export class ClientSession extends EncodingClient implements EngineClient {
     const { client, clock, id, ttlMs } = setup;
     this.#setup = setup;
     this.#client = client;
+    ClientSession.endLeasesWith(this, client);
     this.id = id;
     this.ttlMs = ttlMs;
     this.clock = clock;

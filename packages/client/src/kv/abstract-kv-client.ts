@@ -45,6 +45,11 @@ const checkDeleteRange = declareOptions<CallOptions>("deleteRange", CALL_CHECKS)
 const checkCompact = declareOptions<CallOptions>("compact", CALL_CHECKS);
 const checkLeases = declareOptions<ReadOptions>("leases", READ_CHECKS);
 
+interface FailingEngine {
+  /** Calls `listener` when the engine fails, unless the returned function was called before. */
+  onFailure(listener: (reason: EngineError) => void): () => void;
+}
+
 /**
  * What every client shares: the derived reads, the short names and the store's own operations, all
  * over a few primitives, so that the embedded and the remote client cannot come to differ in them.
@@ -87,9 +92,18 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
     return client instanceof AbstractKvClient ? client.clock : systemClock;
   }
 
+  /**
+   * Makes the leases of `client` end as soon as an engine in this process fails, since they cannot be renewed
+   * then. Another client stands for its own engine, if it has one.
+   */
+  static endLeasesWith(client: AbstractKvClient, engine: FailingEngine | AbstractKvClient): void {
+    client.#engine = engine instanceof AbstractKvClient ? engine.#engine : engine;
+  }
+
   protected abstract readonly clock: Clock;
   protected readonly sessions = new Set<{ abandon(): void }>();
   readonly #leases = new Set<Lease>();
+  #engine: FailingEngine | undefined;
 
   async get(key: Bytes, options?: ReadOptions): Promise<Uint8Array | undefined> {
     const values = await this.getMulti([key], options);
@@ -192,6 +206,7 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
         outcome: "unknown",
       });
     }
+    let forgetEngine: (() => void) | undefined;
     const lease = new Lease({
       port: this,
       clock,
@@ -199,9 +214,13 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
       ttlMs: detail.ttlMs,
       sentMs,
       keepAlive,
-      onEnd: (ended) => this.#leases.delete(ended),
+      onEnd: (ended) => {
+        this.#leases.delete(ended);
+        forgetEngine?.();
+      },
     });
     this.#leases.add(lease);
+    forgetEngine = this.#engine?.onFailure((reason) => lease.end(reason));
     return lease;
   }
 

@@ -137,8 +137,18 @@ function meaningOf(errno: string | undefined): {
     case "ENOTDIR":
     case "ENAMETOOLONG":
       return { code: "INVALID_REQUEST", todo: "name a file in a directory that exists" };
-    default:
+    case "ERR_ACCESS_DENIED":
+      return {
+        code: "STORAGE_PERMISSION_DENIED",
+        todo: "run Node.js without its permission model",
+      };
+    case "EMFILE":
+    case "ENFILE":
+      return { code: "STORAGE_IO_ERROR", todo: "close some files or raise ulimit -n" };
+    case "EIO":
       return { code: "STORAGE_IO_ERROR", todo: "name a file on another disk" };
+    default:
+      return { code: "STORAGE_IO_ERROR", todo: "name another file" };
   }
 }
 

@@ -1,5 +1,3 @@
-import { existsSync } from "node:fs";
-import { join } from "node:path";
 import {
   type AuthAdmin,
   type ClusterAdmin,
@@ -10,15 +8,14 @@ import {
   parseEndpoints,
   type RemoteClient,
 } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { SharedPlace } from "../shared/shared-place.js";
 import {
   addCredentialOptions,
   type CredentialCommandOptions,
   readCredentials,
 } from "./credential-options.js";
 import { addTlsOptions, readTls, type TlsCommandOptions } from "./tls-options.js";
+import { withDirectory } from "./with-directory.js";
 
 /** Options of every command that talks to a cluster. */
 export interface RemoteOptions extends CredentialCommandOptions, TlsCommandOptions {
@@ -57,64 +54,55 @@ export function addRemoteOptions(command: Command): Command {
     .option("--json", "print JSON", false);
 }
 
-/** Connects, runs `use`, and closes whatever came of it. `signal` aborts the connecting. */
-export async function withClient<Result>(
+/**
+ * Connects, runs `use`, and closes the client whatever the outcome. `signal` aborts the connecting. With
+ * `--data-dir`, `lost` aborts and the client closes if the directory is deleted or moved.
+ */
+export function withClient<Result>(
   options: RemoteOptions,
-  use: (client: RemoteClient) => Promise<Result>,
+  use: (client: RemoteClient, lost?: AbortSignal) => Promise<Result>,
   signal?: AbortSignal,
 ): Promise<Result> {
-  const given = await connectOptions(options);
-  const bounds = { ...given, readyTimeoutMs: options.timeout };
-  return await withEndpoints(options, async (endpoints) => {
-    await using client = await connect(
-      endpoints,
-      signal === undefined ? bounds : { ...bounds, signal },
-    );
-    return await use(client);
-  });
+  const bounds = { readyTimeoutMs: options.timeout, ...(signal && { signal }) };
+  return withConnection(
+    options,
+    (endpoints, given) => connect(endpoints, { ...given, ...bounds }),
+    use,
+  );
 }
 
 /** The same for what operators do, which may also work without a leader. */
-export async function withAdmin<Result>(
+export function withAdmin<Result>(
   options: RemoteOptions,
   use: (admin: ClusterAdmin) => Promise<Result>,
 ): Promise<Result> {
-  return await withEndpoints(options, async (endpoints) => {
-    await using admin = connectAdmin(endpoints, await connectOptions(options));
-    return await use(admin);
-  });
+  return withConnection(options, connectAdmin, use);
 }
 
 /** The same for users and roles. */
-export async function withAuth<Result>(
+export function withAuth<Result>(
   options: RemoteOptions,
   use: (auth: AuthAdmin) => Promise<Result>,
 ): Promise<Result> {
-  return await withEndpoints(options, async (endpoints) => {
-    await using auth = connectAuth(endpoints, await connectOptions(options));
-    return await use(auth);
-  });
+  return withConnection(options, connectAuth, use);
 }
 
-/**
- * Where nodes are asked. For a data directory that is the process which has it open; where there is none
- * this one opens it for as long as the command takes.
- */
-async function withEndpoints<Result>(
-  { dataDir, endpoints }: RemoteOptions,
-  use: (endpoints: readonly string[]) => Promise<Result>,
+async function withConnection<Connection extends AsyncDisposable, Result>(
+  options: RemoteOptions,
+  open: (endpoints: readonly string[], given: ConnectOptions) => Connection | Promise<Connection>,
+  use: (connection: Connection, lost?: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
-  if (dataDir === undefined) return await use(endpoints);
-  if (!existsSync(join(dataDir, "identity.json"))) {
-    const way = `start an engine on it first: d-engine start --data-dir ${dataDir}`;
-    throw new EngineError("INVALID_REQUEST", `there is no data in ${dataDir}; ${way}`);
-  }
-  const place = await SharedPlace.open({ dataDir });
-  try {
-    return await use([place.link.endpoint]);
-  } finally {
-    await place.close();
-  }
+  const given = await connectOptions(options);
+  const run = async (endpoints: readonly string[], lost?: AbortSignal): Promise<Result> => {
+    await using connection = await open(endpoints, given);
+    // Closing ends the command's locks and watches.
+    lost?.addEventListener("abort", () => void connection[Symbol.asyncDispose]());
+    lost?.throwIfAborted();
+    return await use(connection, lost);
+  };
+  const { dataDir } = options;
+  if (dataDir === undefined) return await run(options.endpoints);
+  return await withDirectory(dataDir, (endpoint, lost) => run([endpoint], lost));
 }
 
 /** For how long, who asks, and over what. */

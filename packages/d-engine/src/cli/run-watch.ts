@@ -34,12 +34,13 @@ export async function runWatch(
   return await untilStopped(io, (signal) =>
     withClient(
       options,
-      async (client: RemoteClient) => {
+      async (client: RemoteClient, lost) => {
         const watch = client.watch(selection, watchOptions(options, signal));
         const progress = new Progress(watch, options, io);
         try {
           await progress.begin();
           await printEvents(watch, options, io, progress);
+          lost?.throwIfAborted();
         } catch (error) {
           if (signal.aborted || !isEngineError(error)) throw error;
           throw withWayOut(error, watch);

@@ -1,23 +1,29 @@
-import { type GuestLink, type LocalSystem, localSystem, openGuestLink } from "@d-engine/server";
-import { EmbeddedEngine } from "../embedded-engine.js";
+import type { Clock } from "@d-engine/core";
+import { nodeClock } from "@d-engine/server";
+import { type GuestDirectory, openGuestDirectory } from "@d-engine/server/internal";
+import { type ClaimingConfig, EmbeddedEngine } from "../embedded-engine.js";
 import { ThreadedEngine } from "../thread/threaded-engine.js";
 import { hostSettings } from "./host-settings.js";
 import type { SharedConfig } from "./shared-engine.js";
 
-/** What a process does with a directory that it shares. A model of processes has others. */
+/** The environment of a process that shares a directory. The handover tests replace it with a model. */
 export interface PlacePorts {
-  readonly system: LocalSystem;
-  startEngine(config: SharedConfig, signal: AbortSignal): Promise<EmbeddedEngine | ThreadedEngine>;
-  openLink(lockDirectory: string): Promise<GuestLink>;
+  readonly clock: Clock;
+  startEngine(
+    config: SharedConfig & ClaimingConfig,
+    signal: AbortSignal,
+  ): Promise<EmbeddedEngine | ThreadedEngine>;
+  /** Resolves to `undefined` if the directory does not exist. */
+  openDirectory(path: string): Promise<GuestDirectory | undefined>;
 }
 
 export const placePorts: PlacePorts = {
-  system: localSystem,
+  clock: nodeClock,
   startEngine: (given, signal) => {
     const { mayHost: _, inThread, exactlyOnce: _once, onProgress, ...config } = hostSettings(given);
     return inThread
       ? ThreadedEngine.start({ ...config, signal })
       : EmbeddedEngine.start({ ...config, onProgress, signal });
   },
-  openLink: openGuestLink,
+  openDirectory: openGuestDirectory,
 };

@@ -70,6 +70,8 @@ export class SharedEngine implements AsyncDisposable {
     const name = await realpath(given.dataDir).catch(() => resolve(given.dataDir));
     const places = placesOfProcess();
     let use = places.get(name);
+    // The directory may have been replaced a moment ago.
+    if (use?.opened?.isLost()) use = undefined;
     if (use === undefined || use.isOver) {
       const opened = SharedPlace.open(given);
       const made: Use = { place: opened, users: 0, isOver: false };
@@ -79,7 +81,10 @@ export class SharedEngine implements AsyncDisposable {
         made.isOver = true;
         if (places.get(name) === made) places.delete(name);
       };
-      opened.then((place) => place.closed.then(end), end);
+      opened.then((place) => {
+        made.opened = place;
+        return place.closed.then(end);
+      }, end);
     }
     const joined = use;
     joined.users += 1;
@@ -134,8 +139,8 @@ export class SharedEngine implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the engine was closed in this process, or cannot go on, with the reason. Never
-   * rejects.
+   * Resolves when the engine was closed in this process, or cannot go on, with the reason. That is
+   * `DATA_DIR_LOST` within two seconds of the directory being deleted or moved. Never rejects.
    */
   get closed(): Promise<Error | undefined> {
     return this.#place.closed;
@@ -159,6 +164,7 @@ export class SharedEngine implements AsyncDisposable {
 /** One engine of a directory in a process, however often its modules were loaded. */
 interface Use {
   readonly place: Promise<SharedPlace>;
+  opened?: SharedPlace;
   users: number;
   isOver: boolean;
 }

@@ -1,102 +1,120 @@
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import type { AbstractKvClient, RemoteClient } from "@d-engine/client";
 import { EngineError, isEngineError, type Logger, silentLogger } from "@d-engine/core";
 import {
-  askLockHolder,
   type GuestLink,
   guardedLogger,
   KeepAlive,
-  type LockHolder,
-  lockFreed,
   lockHolder,
-  Presence,
   SharedClient,
   type SharedSurroundings,
 } from "@d-engine/server";
+import {
+  awaitHolderExit,
+  EngineFailure,
+  errnoOf,
+  type GuestDirectory,
+  type HolderExit,
+  storageError,
+} from "@d-engine/server/internal";
 import type { EmbeddedEngine } from "../embedded-engine.js";
 import type { ThreadedEngine } from "../thread/threaded-engine.js";
-import { type HostInfo, HostSource } from "./host-source.js";
+import { HostSource } from "./host-source.js";
+import { JoinedDirectory } from "./joined-directory.js";
 import { type PlacePorts, placePorts } from "./place-ports.js";
+import {
+  frozenMs,
+  hiddenHostError,
+  isHostRemote,
+  otherUserError,
+  reachHost,
+} from "./reach-host.js";
 import type { SharedConfig } from "./shared-engine.js";
-import { notAnswering, SilentHost } from "./silent-host.js";
+import { SilentHost } from "./silent-host.js";
 
-/** Pause before this process tries to host again after it has failed at that. */
-const againMs = 1_000;
-/** A host that has shown no sign of life for so long is stopped, or blocked. */
-const frozenMs = 10_000;
-/** One that does not say who it is, as those of the first release, is given up after this. */
-const unknownMs = 30_000;
-const askMs = 1_000;
-/** Roughly what it takes to be seen as the one who takes over. */
+export interface PlaceConfig extends SharedConfig {
+  /**
+   * Set by commands, which do not have the settings of the store's owner. They host only while no engine
+   * wants to, and leave history, log and snapshots as they are.
+   */
+  readonly isTemporary?: boolean;
+}
+
+/** The delay before the next attempt after a failure. */
+const retryMs = 1_000;
+/** The same while the directory is locked and its holder cannot be reached. */
+const hiddenHostRetryMs = 100;
+/** Roughly how long a guest takes to be seen as the next host. */
 const turnMs = 25;
-/** What no later attempt will find otherwise. */
-const lasting: ReadonlySet<string> = new Set([
+/** Lets engines go first when a command could take over. */
+const temporaryDelayMs = 300;
+/** Errors that a retry cannot fix. */
+const permanent: ReadonlySet<string> = new Set([
   "DATA_CORRUPTION",
+  "DATA_DIR_LOST",
   "INVALID_REQUEST",
   "INVALID_ADDRESS",
   "STORAGE_PERMISSION_DENIED",
 ]);
 
 /**
- * A data directory as this process takes part in it: as the host of its engine, or as a guest of the
- * process that is. The directory's lock alone decides which (rule S1), and the end of a host is told by
- * the system (S2): nothing here goes by time.
+ * This process's part in a shared data directory: it hosts the engine, or is a guest of the process that
+ * does. The directory's lock alone decides which (rule S1), and the kernel reports the end of a host (S2).
+ * Once it has served a store, it stays with that store or stops.
  */
 export class SharedPlace implements SharedSurroundings {
   readonly host = new HostSource();
-  /** Resolves when it was closed, or nothing can be done here any more: with the reason. */
+  /** Resolves when it was closed, or with the reason why it cannot go on. */
   readonly closed: Promise<Error | undefined>;
   readonly exactlyOnce: boolean;
-  readonly #config: SharedConfig;
+  readonly #config: PlaceConfig;
   readonly #ports: PlacePorts;
-  readonly #lockDirectory: string;
+  readonly #joined: JoinedDirectory;
   readonly #logger: Logger;
   readonly #closing = new AbortController();
+  readonly #failure = new EngineFailure();
   readonly #keepAlive: KeepAlive;
   readonly #served: Promise<void>;
   #onServed: (() => void) | undefined;
   #onNotServed: ((error: unknown) => void) | undefined;
-  /** Nothing of this process is in the directory any more. */
+  #onClosed: ((error: Error | undefined) => void) | undefined;
+  /** Resolves when nothing of this process is left in the directory. */
   readonly #left: Promise<void>;
   #hasServed = false;
   #engine: EmbeddedEngine | ThreadedEngine | undefined;
   #hosted: AbstractKvClient | undefined;
-  #link: GuestLink | undefined;
-  #presence: Presence | undefined;
-  /** Of clients that are open. */
+  #silent: SilentHost | undefined;
+  /** Since when the directory has been locked by a holder that cannot be reached. */
+  #hiddenSinceMs: number | undefined;
+  /** The connections of open clients. */
   readonly #guests = new Set<RemoteClient>();
-  readonly #silent: SilentHost;
 
-  private constructor(config: SharedConfig, ports: PlacePorts) {
+  private constructor(config: PlaceConfig, ports: PlacePorts) {
     this.#config = config;
     this.#ports = ports;
-    this.#keepAlive = new KeepAlive(ports.system.clock);
+    this.#keepAlive = new KeepAlive(ports.clock);
     this.exactlyOnce = config.exactlyOnce ?? true;
-    this.#lockDirectory = join(resolve(config.dataDir), "lock");
+    this.#joined = new JoinedDirectory(resolve(config.dataDir), ports, (error) =>
+      this.#stop(error),
+    );
     this.#served = new Promise((resolve, reject) => {
       this.#onServed = resolve;
       this.#onNotServed = reject;
     });
-    this.#logger = config.logger === undefined ? silentLogger : guardedLogger(config.logger);
-    this.#silent = new SilentHost({
-      host: this.host,
-      dataDir: config.dataDir,
-      lockDirectory: this.#lockDirectory,
-      system: ports.system,
-      logger: this.#logger,
-      link: () => this.link,
-      signal: this.#closing.signal,
+    this.closed = new Promise((resolve) => {
+      this.#onClosed = resolve;
     });
-    this.closed = this.#run().then(
-      () => undefined,
-      (error: Error) => error,
-    );
-    // What cannot be removed from the directory is cleared away by the next host.
-    this.#left = this.closed.then((error) => this.#end(error)).catch(() => undefined);
+    this.#logger = config.logger === undefined ? silentLogger : guardedLogger(config.logger);
+    this.#left = this.#run()
+      .then(
+        () => this.#stop(undefined),
+        (error: Error) => this.#stop(error),
+      )
+      .then(() => this.#leave());
   }
 
   /** Resolves when calls can be served, by this process or another. */
-  static async open(config: SharedConfig, ports: PlacePorts = placePorts): Promise<SharedPlace> {
+  static async open(config: PlaceConfig, ports: PlacePorts = placePorts): Promise<SharedPlace> {
     const place = new SharedPlace(config, ports);
     await place.#keepAlive.during(place.#served);
     return place;
@@ -104,6 +122,10 @@ export class SharedPlace implements SharedSurroundings {
 
   get isClosed(): boolean {
     return this.#closing.signal.aborted;
+  }
+
+  get failure(): EngineError | undefined {
+    return this.#failure.reason;
   }
 
   get hosted(): AbstractKvClient | undefined {
@@ -116,212 +138,238 @@ export class SharedPlace implements SharedSurroundings {
   }
 
   get link(): GuestLink {
-    if (this.#link === undefined) throw new EngineError("CLOSED", "the engine is closed");
-    return this.#link;
+    const directory = this.#joined.current;
+    if (directory === undefined) throw new EngineError("CLOSED", "the engine is closed");
+    return directory.link;
   }
 
   client(): SharedClient {
     const guest = this.link.client(this.#config.requestTimeoutMs ?? 5_000);
     this.#guests.add(guest);
-    return new SharedClient(this, guest, () => this.#guests.delete(guest));
+    return this.#failure.bind(new SharedClient(this, guest, () => this.#guests.delete(guest)));
   }
 
   hold(lease: number, lost: AbortSignal): void {
-    const presence = this.#presence;
-    if (presence === undefined || lost.aborted) return;
-    presence.hold(lease);
-    lost.addEventListener("abort", () => presence.letGo(lease), { once: true });
+    this.#joined.hold(lease, lost);
   }
 
   doubt(): void {
-    this.#silent.doubt();
+    this.#silent?.doubt();
   }
 
-  /** Gives the directory up when the calls of all processes that are under way have been answered. */
+  /** Checks now whether the directory or its store is gone, and stops if so. */
+  isLost(): boolean {
+    return this.#joined.isLost();
+  }
+
+  /** Gives up the directory once the calls in flight, of all processes, have been answered. */
   async close(): Promise<void> {
     this.#closing.abort(new EngineError("CLOSED", "the engine is closed"));
-    await this.#keepAlive.during(Promise.all([this.#engine?.close(), this.#left]));
+    await this.#keepAlive.during(this.#left);
   }
 
   async #run(): Promise<void> {
-    const { signal } = this.#closing;
-    while (!signal.aborted) {
-      let failure: unknown;
+    while (!this.isClosed) {
       try {
-        failure = this.#config.mayHost === false ? await this.#wait() : await this.#serve();
-      } catch (error) {
-        if (signal.aborted) return;
-        if (isEngineError(error, "DATA_DIR_LOCKED")) {
-          if (await this.#isOutOfReach()) throw error;
-          await this.#visit();
-          continue;
-        }
-        if (!this.#hasServed || (isEngineError(error) && lasting.has(error.code))) throw error;
-        failure = error;
+        await this.#hostOrVisit();
+      } catch (thrown) {
+        if (this.isLost() || this.isClosed) return;
+        const error = errnoOf(thrown) ? storageError("sharing", this.#joined.path, thrown) : thrown;
+        if (!this.#hasServed || (isEngineError(thrown) && permanent.has(thrown.code))) throw error;
+        await this.#retryAfter(error);
       }
-      if (signal.aborted) return;
-      if (failure !== undefined) {
-        this.#logger.error("this process does not host the engine at the moment", {
-          error: failure,
-        });
-      }
-      await this.#pause(againMs);
     }
   }
 
-  /** Hosts until that ends; resolves with what ended it. */
+  async #retryAfter(error: unknown): Promise<void> {
+    this.#logger.error("this process does not host the engine at the moment", { error });
+    await this.#pause(retryMs);
+  }
+
+  async #hostOrVisit(): Promise<void> {
+    const found = await this.#joined.find();
+    if (this.#config.mayHost === false) return await this.#visitOnly(found);
+    let failure: Error | undefined;
+    try {
+      failure = await this.#serve();
+    } catch (error) {
+      if (!isEngineError(error, "DATA_DIR_LOCKED") || process.platform === "win32") throw error;
+      const directory = await this.#joined.require();
+      if (!this.#hasServed && (await isHostRemote(directory))) throw error;
+      return await this.#visit(directory);
+    }
+    if (isEngineError(failure, "DATA_DIR_LOST")) this.#stop(failure);
+    if (this.isClosed) return;
+    await (failure === undefined ? this.#pause(temporaryDelayMs) : this.#retryAfter(failure));
+  }
+
+  /** Hosts until the engine ends, and resolves to its failure, if any. */
   async #serve(): Promise<Error | undefined> {
-    const { signal } = this.#closing;
-    const { system } = this.#ports;
-    // Each attempt of a waiting call would hold up the start that it waits for.
+    const { isTemporary, ...config } = this.#config;
+    const hosting = new AbortController();
+    const stop = (): void => hosting.abort(new EngineError("CLOSED", "the engine is closed"));
+    this.#closing.signal.addEventListener("abort", stop);
+    if (this.isClosed) stop();
+    const claim = {
+      directory: this.#joined.current?.ref,
+      needsStore: this.#hasServed || isTemporary,
+      ...(isTemporary && { onYield: stop }),
+    };
+    // Each attempt of a waiting call would slow down the start that it waits for.
     for (const guest of this.#guests) guest.expectRetry();
-    const engine = await this.#ports.startEngine(this.#config, signal);
-    await this.#takePart().catch(async (error: unknown) => {
+    try {
+      const given = { ...config, dataDir: this.#joined.path, claim };
+      return await this.#host(await this.#ports.startEngine(given, hosting.signal), hosting.signal);
+    } catch (error) {
+      if (hosting.signal.aborted) return undefined;
+      throw error;
+    } finally {
+      this.#closing.signal.removeEventListener("abort", stop);
+    }
+  }
+
+  async #host(
+    engine: EmbeddedEngine | ThreadedEngine,
+    stop: AbortSignal,
+  ): Promise<Error | undefined> {
+    try {
+      const directory = await this.#joined.require();
+      await this.#joined.showPresence(directory);
+      const { lockDirectory, system } = directory;
+      const machine = (await lockHolder(lockDirectory, system))?.machine ?? "";
+      this.#startServing(directory);
+      this.#engine = engine;
+      this.#hosted = engine.client();
+      this.host.become({ pid: system.pid, machine, sinceMs: system.clock.wallMs(), isSelf: true });
+      stop.addEventListener("abort", () => void engine.close());
+      if (stop.aborted) await engine.close();
+      return await engine.closed;
+    } catch (error) {
       await engine.close();
       throw error;
-    });
-    this.#engine = engine;
-    this.#hosted = engine.client();
-    const sinceMs = system.clock.wallMs();
-    const holder = await lockHolder(this.#lockDirectory, system);
-    this.host.become({ pid: system.pid, machine: holder?.machine ?? "", sinceMs, isSelf: true });
-    this.#isServed();
-    if (signal.aborted) await engine.close();
-    const failure = await engine.closed;
-    this.#hosted = undefined;
-    this.#engine = undefined;
-    this.host.become(undefined);
-    return failure;
+    } finally {
+      this.#hosted = undefined;
+      this.#engine = undefined;
+      this.host.become(undefined);
+    }
+  }
+
+  /** For a process that may not host. */
+  async #visitOnly(directory: GuestDirectory | undefined): Promise<void> {
+    // A host that was killed has left its record, too.
+    const holder = directory && (await lockHolder(directory.lockDirectory, directory.system));
+    if (directory !== undefined && holder !== undefined) await this.#visit(directory);
+    if (this.#hasServed) return await this.#pause(retryMs);
+    const message = `no process has ${this.#config.dataDir} open, and this one is not allowed to host it (mayHost is false)`;
+    throw new EngineError("CLUSTER_UNAVAILABLE", message);
   }
 
   /** Is a guest until the host has gone. */
-  async #visit(): Promise<void> {
-    await this.#takePart();
-    const { signal } = this.#closing;
-    const visit = new AbortController();
-    let refusal: unknown;
-    const gone = lockFreed(this.#lockDirectory, signal, this.#ports.system).catch((error) => {
-      if (!signal.aborted) refusal = error;
-    });
-    const met = this.#meet(AbortSignal.any([signal, visit.signal]));
-    if (!this.#hasServed) await Promise.race([gone, met]);
-    met.catch((error: Error) => this.#logger.warn(error.message));
-    await gone;
-    visit.abort();
-    this.host.become(undefined);
-    if (refusal !== undefined) return await this.#stayOut(refusal);
-    // Any of them may take over, and the lock lets one do so. It costs them less to try in turn.
-    if (!signal.aborted) await this.#pause((await this.#presence!.rank()) * turnMs);
+  async #visit(directory: GuestDirectory): Promise<void> {
+    const { lockDirectory, system } = directory;
+    // The sockets of a fresh copy may still lead to the host of the original.
+    const isCopy = (await lockHolder(lockDirectory, system))?.isOfOriginal === true;
+    const exit = isCopy ? undefined : await this.#follow(directory);
+    if (exit === undefined || exit.kind === "absent") return await this.#awaitHiddenHost(directory);
+    this.#hiddenSinceMs = undefined;
+    if (exit.kind === "lost" && this.#hasServed)
+      throw new EngineError("DATA_DIR_LOST", exit.message);
+    // Any guest may take over, and the lock lets one do so. It costs them less to try in turn.
+    const { isTemporary } = this.#config;
+    await this.#pause(isTemporary ? temporaryDelayMs : (await this.#joined.rank()) * turnMs);
   }
 
-  /** The host is there, and not to be reached; nobody tells when it has gone. */
-  async #stayOut(cause: unknown): Promise<void> {
-    const holder = await lockHolder(this.#lockDirectory, this.#ports.system).catch(() => undefined);
-    const who = holder === undefined ? "a process" : `process ${holder.pid} (${holder.program})`;
-    const message = `${who} of another user has ${this.#config.dataDir} open: run both as the same user`;
-    const error = new EngineError("STORAGE_PERMISSION_DENIED", message, { cause });
-    if (!this.#hasServed) throw error;
-    this.#logger.error(message);
-    await this.#pause(againMs);
-  }
-
-  /** Without taking the directory: until somebody else has, and has gone. */
-  async #wait(): Promise<undefined> {
-    // One that was killed has left its name, too.
-    if ((await lockHolder(this.#lockDirectory, this.#ports.system)) !== undefined)
-      await this.#visit();
-    if (!this.#hasServed) {
-      const message = `no process has ${this.#config.dataDir} open, and this one is not allowed to host it (mayHost is false)`;
-      throw new EngineError("CLUSTER_UNAVAILABLE", message);
-    }
-  }
-
-  /**
-   * Resolves when the host has answered.
-   *
-   * @throws EngineError `DATA_DIR_LOCKED` when it does not get its turns, or is of a version that nobody
-   *   can be a guest of
-   */
-  async #meet(signal: AbortSignal): Promise<void> {
-    const client = this.link.client(askMs);
-    const { clock } = this.#ports.system;
-    const sinceMs = clock.nowMs();
-    try {
-      for (;;) {
-        const isThere = await client.refresh({ timeoutMs: askMs, signal }).then(
-          () => true,
-          () => false,
-        );
-        if (signal.aborted) return;
-        const holder = await lockHolder(this.#lockDirectory, this.#ports.system);
-        if (isThere) {
-          this.host.become(holder && infoOf(holder));
-          this.#isServed();
-          return;
-        }
-        // What was found first may be of a host that is gone, and the next one about to say who it is.
-        const waitedMs = clock.nowMs() - sinceMs;
-        const silentMs = Math.min(waitedMs, holder?.silentMs ?? waitedMs - unknownMs + frozenMs);
-        if (silentMs >= frozenMs) throw await this.#locked(holder);
-      }
-    } finally {
-      await client.close();
-    }
-  }
-
-  async #locked(holder: LockHolder | undefined): Promise<EngineError> {
+  async #follow(directory: GuestDirectory): Promise<HolderExit> {
     const { dataDir } = this.#config;
-    if (holder !== undefined)
-      return new EngineError("DATA_DIR_LOCKED", notAnswering(holder, dataDir));
-    const who = (await askLockHolder(this.#lockDirectory, this.#ports.system)) ?? "another process";
-    const message = `${who} has ${dataDir} open and cannot share it: end it, or upgrade it if it runs d-engine 0.1.0`;
-    return new EngineError("DATA_DIR_LOCKED", message);
+    await this.#joined.showPresence(directory);
+    const visit = new AbortController();
+    const end = (): void => visit.abort(this.#closing.signal.reason);
+    this.#closing.signal.addEventListener("abort", end);
+    if (this.isClosed) end();
+    const exit = awaitHolderExit(directory.lockDirectory, visit.signal, directory.system);
+    const reached = reachHost(directory, dataDir, visit.signal).then((holder) => {
+      if (visit.signal.aborted) return;
+      this.#startServing(directory);
+      const { pid, machine, sinceMs } = holder ?? {};
+      this.host.become(
+        holder && { pid: pid!, machine: machine!, sinceMs: sinceMs!, isSelf: false },
+      );
+    });
+    try {
+      if (!this.#hasServed) await Promise.race([exit, reached]);
+      reached.catch((error: Error) => visit.signal.aborted || this.#logger.warn(error.message));
+      return await exit;
+    } catch (error) {
+      if (errnoOf(error) !== "EACCES") throw error;
+      const denied = await otherUserError(directory, dataDir, error);
+      // The next host may be of this user again.
+      throw this.#hasServed ? new Error(denied.message, { cause: denied }) : denied;
+    } finally {
+      this.#closing.signal.removeEventListener("abort", end);
+      visit.abort();
+      this.host.become(undefined);
+    }
   }
 
-  async #takePart(): Promise<void> {
-    this.#link ??= await this.#ports.openLink(this.#lockDirectory);
-    if (process.platform === "win32") return;
-    this.#presence ??= await Presence.show(this.#lockDirectory, this.#ports.system);
+  /** The lock is taken, but no socket answers: the holder has just gone, or is frozen and has lost its socket. */
+  async #awaitHiddenHost(directory: GuestDirectory): Promise<void> {
+    const nowMs = this.#ports.clock.nowMs();
+    if (this.#hiddenSinceMs === undefined) {
+      this.#hiddenSinceMs = nowMs;
+      return;
+    }
+    if (!this.#hasServed && nowMs - this.#hiddenSinceMs >= frozenMs) {
+      throw await hiddenHostError(directory, this.#config.dataDir);
+    }
+    await this.#pause(hiddenHostRetryMs);
   }
 
-  /** Whether the holder of the directory cannot be reached through it: on another machine, or on Windows. */
-  async #isOutOfReach(): Promise<boolean> {
-    if (process.platform === "win32") return true;
-    if (this.#hasServed) return false;
-    const holder = await lockHolder(this.#lockDirectory, this.#ports.system);
-    return holder !== undefined && !holder.isHere && holder.silentMs < frozenMs;
-  }
-
-  #isServed(): void {
+  #startServing(directory: GuestDirectory): void {
+    this.#joined.watchStore(directory);
+    this.#hiddenSinceMs = undefined;
+    if (!this.#hasServed) {
+      const [{ dataDir }, { signal }] = [this.#config, this.#closing];
+      this.#silent = new SilentHost({
+        host: this.host,
+        dataDir,
+        directory,
+        logger: this.#logger,
+        signal,
+      });
+    }
     this.#hasServed = true;
     this.#onServed?.();
     for (const guest of this.#guests) guest.retryNow();
   }
 
-  async #end(error: Error | undefined): Promise<void> {
+  /** Ends leases and calls at once. The directory is left when `#run` has returned. */
+  #stop(error: Error | undefined): void {
+    if (this.#hasServed) this.#failure.report(error);
     this.#onNotServed?.(error ?? new EngineError("CLOSED", "the engine was closed"));
+    this.#onClosed?.(error);
     this.#closing.abort(error);
     this.host.end();
-    // Watches that are open would look for another host for ever.
-    await Promise.all([...this.#guests].map((guest) => guest.close()));
-    await this.#presence?.close();
-    await this.#link?.close();
+  }
+
+  async #leave(): Promise<void> {
+    // Open watches would look for another host forever.
+    const closed = [...this.#guests].map((guest) => guest.close());
+    for (const guest of this.#guests) guest.retryNow();
+    await Promise.all(closed);
+    await this.#joined.close();
   }
 
   #pause(delayMs: number): Promise<void> {
     const { signal } = this.#closing;
+    if (signal.aborted) return Promise.resolve();
     return new Promise((resolve) => {
       const end = (): void => {
         timer.cancel();
         signal.removeEventListener("abort", end);
         resolve();
       };
-      const timer = this.#ports.system.clock.setTimer(delayMs, end);
+      const timer = this.#ports.clock.setTimer(delayMs, end);
       signal.addEventListener("abort", end);
     });
   }
-}
-
-function infoOf({ pid, machine, sinceMs }: LockHolder): HostInfo {
-  return { pid, machine, sinceMs, isSelf: false };
 }

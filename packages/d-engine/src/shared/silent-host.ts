@@ -1,14 +1,13 @@
 import type { Logger } from "@d-engine/core";
-import { type GuestLink, type LocalSystem, type LockHolder, lockHolder } from "@d-engine/server";
+import { type LockHolder, lockHolder } from "@d-engine/server";
+import type { GuestDirectory } from "@d-engine/server/internal";
 import type { HostInfo, HostSource } from "./host-source.js";
 
 export interface SilentHostSetup {
   readonly host: HostSource;
   readonly dataDir: string;
-  readonly lockDirectory: string;
-  readonly system: LocalSystem;
+  readonly directory: GuestDirectory;
   readonly logger: Logger;
-  readonly link: () => GuestLink;
   /** Aborts when this process leaves the directory. */
   readonly signal: AbortSignal;
 }
@@ -43,7 +42,8 @@ export class SilentHost {
   }
 
   async #look(info: HostInfo): Promise<void> {
-    const { host, lockDirectory, system, logger, dataDir } = this.#setup;
+    const { host, logger, dataDir } = this.#setup;
+    const { lockDirectory, system } = this.#setup.directory;
     let holder = await lockHolder(lockDirectory, system);
     if (holder !== undefined && holder.silentMs < silentMs) {
       await this.#pause(silentMs - holder.silentMs);
@@ -60,8 +60,8 @@ export class SilentHost {
   }
 
   async #untilAnswered(isThere: () => boolean): Promise<void> {
-    const { link, signal } = this.#setup;
-    const client = link().client(askMs);
+    const { directory, signal } = this.#setup;
+    const client = directory.link.client(askMs);
     try {
       while (isThere() && !signal.aborted) {
         const asked = client.refresh({ timeoutMs: askMs, signal });
@@ -74,7 +74,7 @@ export class SilentHost {
 
   #pause(delayMs: number): Promise<void> {
     return new Promise((resolve) => {
-      this.#setup.system.clock.setTimer(delayMs, resolve);
+      this.#setup.directory.system.clock.setTimer(delayMs, resolve);
     });
   }
 }

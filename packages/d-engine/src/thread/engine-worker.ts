@@ -22,8 +22,8 @@ async function runEngine(): Promise<Error | undefined> {
     const engine = await EmbeddedEngine.start({ ...config, logger });
     const progressMs = config.watchProgressMs ?? ENGINE_DEFAULTS.watchProgressMs;
     const welcome = engine.serveThread(port, { localReads, progressMs });
-    const { identity, address, adminAddress } = engine;
-    tell({ kind: "started", started: { identity, address, adminAddress, welcome } });
+    const { identity, address, adminAddress, lockSocket } = engine;
+    tell({ kind: "started", started: { identity, address, adminAddress, lockSocket, welcome } });
     const failure = await engine.closed;
     await engine.close();
     return failure;

@@ -13,6 +13,7 @@ import {
   ThreadClient,
   ThreadLink,
 } from "@d-engine/server";
+import { atExit, EngineFailure, removeHolderSync } from "@d-engine/server/internal";
 import type { EngineConfig } from "../embedded-engine.js";
 import { startConfigOf } from "../start-config.js";
 import { type WaitReadyOptions, waitReady } from "../wait-ready.js";
@@ -44,6 +45,7 @@ export class ThreadedEngine implements AsyncDisposable {
   readonly #started: StartedWorker;
   readonly #link: ThreadLink;
   readonly #keepAlive = new KeepAlive();
+  readonly #leaseEnd = new EngineFailure();
   /**
    * Resolves when the thread has ended, with the error that ended it, if there was one. Never
    * rejects.
@@ -55,10 +57,15 @@ export class ThreadedEngine implements AsyncDisposable {
   private constructor(thread: EngineThread, started: StartedWorker, link: ThreadLink) {
     this.#started = started;
     this.#link = link;
+    const { lockSocket } = started;
+    const cancelExit =
+      lockSocket === undefined ? undefined : atExit(() => removeHolderSync(lockSocket));
     this.closed = thread.ended.then((failure) => {
+      cancelExit?.();
       this.#failure = failure;
       this.#state = failure === undefined ? "closed" : "failed";
       link.end(failure);
+      this.#leaseEnd.report(failure);
       return failure;
     });
   }
@@ -96,7 +103,7 @@ export class ThreadedEngine implements AsyncDisposable {
 
   /** Returns a client of this engine. Closing it does not close the engine. */
   client(): ThreadClient {
-    return new ThreadClient(this.#link);
+    return this.#leaseEnd.bind(new ThreadClient(this.#link));
   }
 
   /**

@@ -17,6 +17,8 @@ export interface StartedWorker {
   readonly identity: NodeIdentity;
   readonly address: string | undefined;
   readonly adminAddress: string | undefined;
+  /** A worker gets no exit event when its process ends, so the main thread removes the sockets. */
+  readonly lockSocket: string | undefined;
   readonly welcome: ThreadWelcome;
 }
 

@@ -18,7 +18,14 @@ const pauseMs = 100;
 const stepsMax = 20_000;
 
 /** What happens to a process, besides its turns. */
-export type Fault = "kill" | "freeze" | "continue" | "close" | "fail";
+export type Fault = "kill" | "freeze" | "continue" | "close" | "fail" | "exhaust" | "free";
+
+/** The kind of machine. */
+export interface World {
+  readonly holdsSockets?: boolean;
+  readonly hasKernelLock?: boolean;
+  readonly platform?: "linux" | "darwin";
+}
 
 /** A user of the shared directory: it adds to the counter for as long as it is wanted. */
 interface User {
@@ -39,8 +46,10 @@ export class Exploration {
   #drawn = 0;
 
   /** `next`: numbers from 0 to 1, for the names that processes draw. */
-  constructor(next: () => number, holdsSockets = true) {
+  constructor(next: () => number, world: World = {}) {
+    const { holdsSockets = true, hasKernelLock = false, platform = "linux" } = world;
     this.#next = next;
+    Object.assign(this.machine, { hasKernelLock, platform });
     for (const path of [dataDir, lockDirectory]) {
       this.machine.entries.set(path, { kind: "directory" });
     }
@@ -61,6 +70,7 @@ export class Exploration {
     if (fault === "kill") process.kill();
     if (fault === "freeze") process.state = "frozen";
     if (fault === "continue") process.state = "runs";
+    if (fault === "exhaust" || fault === "free") process.isOutOfDescriptors = fault === "exhaust";
     if (fault === "close") void place?.close();
     if (fault === "fail") void (place?.engine as unknown as ModelEngine | undefined)?.fail();
   }
@@ -95,7 +105,10 @@ export class Exploration {
 
   /** Nothing more goes wrong: everybody who lives is served soon, and so is who comes after them. */
   async recover(withinMs: number): Promise<number> {
-    for (const user of this.users) this.inflict("continue", user);
+    for (const user of this.users) {
+      this.inflict("continue", user);
+      this.inflict("free", user);
+    }
     this.start();
     const living = this.users.filter(({ process, isOver }) => process.state === "runs" && !isOver);
     const before = living.map(({ added }) => added);

@@ -1,17 +1,17 @@
 import { seededRandom } from "@d-engine/storage/testing";
 import { describe, expect, it } from "vitest";
 import { repeats } from "../../../../tools/thorough.js";
-import { Exploration, type Fault } from "./exploration.js";
+import { Exploration, type Fault, type World } from "./exploration.js";
 
 /** Of the model's time, in which only what waits for a timer takes any. */
 const handoverMsMax = 400;
-const faults = ["kill", "freeze", "continue", "close", "fail"] as const;
+const faults = ["kill", "freeze", "continue", "close", "fail", "exhaust", "free"] as const;
 
 /** Processes come, and bad things happen to them; which, and who has the next turn, is chance. */
-async function wander(seed: number, holdsSockets: boolean): Promise<void> {
+async function wander(seed: number, kind: World): Promise<void> {
   const random = seededRandom(seed);
   const draw = (choices: number): number => Math.floor(random.next() * choices);
-  const world = new Exploration(() => random.next(), holdsSockets);
+  const world = new Exploration(() => random.next(), kind);
   world.start();
   world.start();
   for (let left = 50 + draw(250); left > 0; left--) {
@@ -76,19 +76,18 @@ async function atEachStep(run: (afterSteps: number) => Promise<boolean>): Promis
 describe.skipIf(process.platform === "win32")(
   "a directory whose host is followed by another",
   () => {
-    it.each([
-      { where: "in it", holdsSockets: true },
-      { where: "elsewhere", holdsSockets: false },
-    ])(
-      "has one at a time, and soon, whatever happens; its sockets lie $where",
-      async ({ holdsSockets }) => {
-        for (let seed = 1; seed <= repeats(500); seed++) {
-          await wander(seed, holdsSockets).catch((error: Error) => {
-            throw new Error(`seed ${seed}: ${error.message}`);
-          });
-        }
-      },
-    );
+    it.each<World & { name: string }>([
+      { name: "with a kernel lock", hasKernelLock: true },
+      { name: "with sockets alone" },
+      { name: "with sockets in another folder", holdsSockets: false },
+      { name: "where a full backlog refuses connections", platform: "darwin" },
+    ])("has one host at a time, and soon, whatever happens: $name", async (kind) => {
+      for (let seed = 1; seed <= repeats(500); seed++) {
+        await wander(seed, kind).catch((error: Error) => {
+          throw new Error(`seed ${seed}: ${error.message}`);
+        });
+      }
+    });
 
     it.each(["kill", "freeze", "close", "fail"] as const)(
       "has another when that is lost on the way, at any step: %s",

@@ -1,6 +1,11 @@
 import type { Socket } from "node:net";
 import { EngineError, silentLogger } from "@d-engine/core";
-import { DeadGuests, HostSocket, localPortName } from "@d-engine/server/internal";
+import {
+  DeadGuests,
+  type GuestDirectory,
+  HostSocket,
+  localPortName,
+} from "@d-engine/server/internal";
 import { socketBehind } from "@d-engine/storage";
 import { lockDirectory } from "@d-engine/storage/internal";
 import type { PlacePorts } from "../../src/shared/place-ports.js";
@@ -9,7 +14,6 @@ import type { ModelProcess } from "./model-process.js";
 const againMs = 20;
 
 type Engine = Awaited<ReturnType<PlacePorts["startEngine"]>>;
-type Link = Awaited<ReturnType<PlacePorts["openLink"]>>;
 
 /** A log that holds a number, and what is wrong if two processes write to it. */
 export class ModelLog {
@@ -92,7 +96,8 @@ export class ModelEngine implements Counter {
 
   async start(directory: string, signal: AbortSignal): Promise<void> {
     const { system } = this.#process;
-    const outcome = await lockDirectory(directory, { system });
+    const takeKernelLock = () => this.#process.takeKernelLock();
+    const outcome = await lockDirectory(directory, { system, takeKernelLock });
     if (outcome.kind === "held") throw new EngineError("DATA_DIR_LOCKED", `${outcome.holder}`);
     this.#release = () => outcome.lock.release();
     this.#count = await this.#process.call(() => this.#log.open(this.#process));
@@ -190,17 +195,26 @@ export class ModelEngine implements Counter {
 /** The ways of a process into a directory, with the model in the place of engine and gRPC. */
 export function modelPorts(process: ModelProcess, log: ModelLog): PlacePorts {
   return {
-    system: process.system,
+    clock: process.system.clock,
     startEngine: async (config, signal) => {
       const engine = new ModelEngine(process, log);
       await engine.start(`${config.dataDir}/lock`, signal);
       return engine as unknown as Engine;
     },
-    openLink: async (directory) => {
-      const handle = await process.system.files.open(directory, "r");
-      const path = `/proc/self/fd/${handle.fd}/${localPortName}`;
-      const client = (timeoutMs: number) => new ModelGuest(process, path, timeoutMs);
-      return { client, close: () => handle.close() } as unknown as Link;
+    openDirectory: async (path) => {
+      const lockDirectory = `${path}/lock`;
+      const client = (timeoutMs: number) =>
+        new ModelGuest(process, `${lockDirectory}/${localPortName}`, timeoutMs);
+      // The model's directory is never deleted or moved.
+      return {
+        ref: { realPath: path, id: path },
+        lockDirectory,
+        system: process.system,
+        link: { client } as unknown as GuestDirectory["link"],
+        pinStore: () => undefined,
+        assertUnchanged: () => undefined,
+        close: () => undefined,
+      };
     },
   };
 }

@@ -18,7 +18,10 @@ interface Alarm extends Step {
 
 /** Whether a process gets its turns. */
 export interface Life {
+  readonly pid: number;
   state: "runs" | "frozen" | "dead";
+  /** It accepts and closes new connections without seeing them, as libuv does at EMFILE. */
+  readonly isOutOfDescriptors: boolean;
 }
 
 export class SystemError extends Error {
@@ -39,6 +42,11 @@ export class ModelMachine {
   readonly entries = new Map<string, Entry>([["/tmp", { kind: "directory" }]]);
   /** Directories on a file system without sockets. */
   readonly socketless = new Set<string>();
+  /** On macOS, a frozen process refuses connections, as it does once its backlog is full. */
+  platform: "linux" | "darwin" = "linux";
+  hasKernelLock = false;
+  kernelLockHolder: Life | undefined;
+  readonly processes = new Map<number, Life>();
   #steps: Step[] = [];
   #alarms: Alarm[] = [];
 
@@ -95,6 +103,7 @@ export class ModelMachine {
 
   /** Takes back what a process has under way, and lets go of its sockets. */
   forget(process: Life): void {
+    if (this.kernelLockHolder === process) this.kernelLockHolder = undefined;
     this.#steps = this.#steps.filter((step) => step.process !== process);
     this.#alarms = this.#alarms.filter((alarm) => alarm.process !== process);
   }

@@ -7,6 +7,7 @@ export class ModelProcess implements Life {
   readonly pid: number;
   readonly system: LocalSystem;
   state: Life["state"] = "runs";
+  isOutOfDescriptors = false;
   readonly #machine: ModelMachine;
   readonly #descriptors = new Map<number, string>();
   readonly #listeners: ModelListener[] = [];
@@ -15,8 +16,11 @@ export class ModelProcess implements Life {
   constructor(machine: ModelMachine, pid: number, draw: () => string) {
     this.#machine = machine;
     this.pid = pid;
+    machine.processes.set(pid, this);
     this.system = {
       pid,
+      platform: machine.platform,
+      processExists: (other) => machine.processes.get(other)?.state !== "dead",
       drawName: draw,
       clock: {
         nowMs: () => machine.nowMs,
@@ -39,6 +43,20 @@ export class ModelProcess implements Life {
       if (!socket.isOver) socket.peer?.hangUp(false);
       socket.isOver = true;
     }
+  }
+
+  /** On a machine without a kernel lock, every attempt succeeds. */
+  takeKernelLock() {
+    const machine = this.#machine;
+    return this.call(() => {
+      if (!machine.hasKernelLock) return { hasFlock: false, release: () => undefined };
+      if (machine.kernelLockHolder !== undefined) return "held" as const;
+      machine.kernelLockHolder = this;
+      const release = (): void => {
+        machine.kernelLockHolder = undefined;
+      };
+      return { hasFlock: true, release };
+    });
   }
 
   /** A call that takes one step. */
@@ -153,7 +171,7 @@ export class ModelProcess implements Life {
       return;
     }
     const listener = entry.kind === "socket" ? entry.listener : undefined;
-    if (!listener?.listening) {
+    if (!listener?.listening || listener.isBacklogFull) {
       socket.fail("ECONNREFUSED");
       return;
     }

@@ -151,6 +151,14 @@ export class ModelListener extends EventEmitter {
     for (const socket of this.#sockets) socket.peer?.hangUp(false);
   }
 
+  /** Only processes that have had the lock get so many connections. */
+  get isBacklogFull(): boolean {
+    const { platform, entries } = this.#machine;
+    const record = entries.get("/data/lock/holder");
+    const isHolder = record?.kind === "file" && record.text.includes(`"pid":${this.#process.pid},`);
+    return platform === "darwin" && this.#process.state === "frozen" && isHolder;
+  }
+
   /** The other end of a connection that the system has just made. */
   connect(from: ModelSocket): void {
     const socket = new ModelSocket(this.#machine, this.#process);
@@ -163,7 +171,8 @@ export class ModelListener extends EventEmitter {
         this.#sockets.delete(socket);
         this.#closeWhenLeft();
       });
-      this.emit("connection", socket);
+      if (this.#process.isOutOfDescriptors) socket.destroy();
+      else this.emit("connection", socket);
     });
   }
 

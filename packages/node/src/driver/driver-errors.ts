@@ -38,7 +38,7 @@ export function notServing(cause: Error | undefined): EngineError {
 
 /** For work without effect that a failing node gives up. */
 export function stopped(what: string, cause: Error): EngineError {
-  if (isExpelled(cause)) return new EngineError(cause.code, `${what}: ${cause.message}`, { cause });
+  if (keepsCode(cause)) return new EngineError(cause.code, `${what}: ${cause.message}`, { cause });
   return new EngineError("STORAGE_IO_ERROR", `${what}: ${cause.message}`, {
     cause,
     outcome: "rejected",
@@ -48,19 +48,19 @@ export function stopped(what: string, cause: Error): EngineError {
 /** For writes that a failing node had proposed: they may be on the disk, or on other nodes. */
 export function stoppedWhileProposed(cause: Error): EngineError {
   return new EngineError(
-    isExpelled(cause) ? "OUTCOME_UNKNOWN" : "STORAGE_IO_ERROR",
+    keepsCode(cause) ? "OUTCOME_UNKNOWN" : "STORAGE_IO_ERROR",
     `the engine stopped before the write was acknowledged: ${cause.message}`,
     { cause },
   );
 }
 
-/** Whether the cluster does not want this node as it is, which is no fault of its own. */
-function isExpelled(cause: Error): cause is EngineError {
-  return isEngineError(cause) && expelledWith.has(cause.code);
+/** Whether the node stopped for a reason that must not be reported as a disk failure. */
+function keepsCode(cause: Error): cause is EngineError {
+  return isEngineError(cause) && keptCodes.has(cause.code);
 }
 
-/** The last one: started again the node finds its place. */
-const expelledWith: ReadonlySet<EngineErrorCode> = new Set([
+const keptCodes: ReadonlySet<EngineErrorCode> = new Set([
+  "DATA_DIR_LOST",
   "NODE_REMOVED",
   "NODE_REPLACED",
   "CLUSTER_UNAVAILABLE",

@@ -1,6 +1,6 @@
 import type { NodeIdentity, OpenedStorage, Term } from "@d-engine/core";
 import { findPlace, greeter, type Joined, type PlaceSetup } from "@d-engine/node";
-import { nodeClock } from "@d-engine/storage";
+import { type FileSystem, nodeClock } from "@d-engine/storage";
 import { KeepAlive } from "../keep-alive.js";
 import type { Dial } from "../wire/dial.js";
 import { forgetPendingJoin, knownPendingInstance, pendingInstanceId } from "./pending-join.js";
@@ -11,6 +11,7 @@ export interface FirstPlaceSetup
     "address" | "addresses" | "mayReplace" | "secret" | "logger" | "signal"
   > {
   readonly directory: string;
+  readonly fileSystem: FileSystem | undefined;
   readonly dial: Dial;
 }
 
@@ -20,7 +21,7 @@ export interface FirstPlaceSetup
  */
 export async function findFirstPlace(
   storage: OpenedStorage,
-  { directory, dial, ...setup }: FirstPlaceSetup,
+  { directory, fileSystem, dial, ...setup }: FirstPlaceSetup,
 ): Promise<Joined | undefined> {
   if (!isEmptyFounder(storage)) return undefined;
   const connect = (address: string) => dial(address, { kind: "join" });
@@ -30,9 +31,9 @@ export async function findFirstPlace(
     start: storage.starts?.own,
     term: storage.log.recovered.hardState?.term ?? (0 as Term),
     pending: {
-      known: () => knownPendingInstance(directory),
-      draw: () => pendingInstanceId(directory),
-      forget: () => forgetPendingJoin(directory),
+      known: () => knownPendingInstance(directory, fileSystem),
+      draw: () => pendingInstanceId(directory, fileSystem),
+      forget: () => forgetPendingJoin(directory, fileSystem),
     },
     greet: greeter(connect),
     connect,

@@ -1,10 +1,10 @@
-import { EngineError } from "@d-engine/core";
 import {
   type FileSystem,
   nodeFileSystem,
   readSmallFile,
   replaceSmallFile,
 } from "@d-engine/storage";
+import { storageError } from "@d-engine/storage/internal";
 import { randomId } from "../bootstrap/initial-cluster.js";
 
 /**
@@ -27,8 +27,7 @@ export async function pendingInstanceId(
     if (found !== undefined) await fileSystem.syncDirectory(directory);
     return found ?? (await write(directory, fileSystem));
   } catch (cause) {
-    const message = `${path} cannot be kept: ${cause instanceof Error ? cause.message : cause}`;
-    throw new EngineError("STORAGE_IO_ERROR", message, { cause, outcome: "rejected" });
+    throw storageError("writing", path, cause);
   }
 }
 

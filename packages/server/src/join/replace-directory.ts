@@ -1,22 +1,38 @@
-import { rm } from "node:fs/promises";
 import type { NodeIdentity } from "@d-engine/core";
-import { openDirectoryRepair, openFileStorage } from "@d-engine/storage";
+import {
+  type FileSystem,
+  nodeFileSystem,
+  openDirectoryRepair,
+  openFileStorage,
+} from "@d-engine/storage";
+import { removeTree } from "@d-engine/storage/internal";
 import type { ResolvedSettings } from "../options.js";
+
+export interface DirectoryFiles {
+  readonly directory: string;
+  /** File access that is bound to the directory, if the caller has it. */
+  readonly fileSystem: FileSystem | undefined;
+}
 
 /**
  * Puts a data directory that has nothing but this identity in the place of the one that is there. Resolves to the
  * path of what that held, which is set aside in it.
  */
 export async function replaceDirectory(
-  directory: string,
+  { directory, fileSystem }: DirectoryFiles,
   identity: NodeIdentity,
   settings: Pick<ResolvedSettings, "storage">,
 ): Promise<string> {
-  const repair = await openDirectoryRepair(directory);
+  const bound = fileSystem && { fileSystem };
+  const repair = await openDirectoryRepair(directory, bound);
   try {
     const keptIn = await repair.replace(async (prepared) => {
       const createIdentity = (): NodeIdentity => identity;
-      const storage = await openFileStorage(prepared, { ...settings.storage, createIdentity });
+      const storage = await openFileStorage(prepared, {
+        ...settings.storage,
+        ...bound,
+        createIdentity,
+      });
       await storage.close();
     });
     return `${directory}/${keptIn}`;
@@ -29,5 +45,6 @@ export async function replaceDirectory(
 export async function replaceEmptyDirectory(
   ...replacement: Parameters<typeof replaceDirectory>
 ): Promise<void> {
-  await rm(await replaceDirectory(...replacement), { recursive: true, force: true });
+  const [{ fileSystem = nodeFileSystem }] = replacement;
+  await removeTree(fileSystem, await replaceDirectory(...replacement));
 }

@@ -5,7 +5,7 @@ import { KeepAlive } from "../keep-alive.js";
 import type { ResolvedSettings } from "../options.js";
 import type { StartHooks } from "../start-node.js";
 import { forgetPendingJoin, pendingInstanceId } from "./pending-join.js";
-import { replaceDirectory } from "./replace-directory.js";
+import { type DirectoryFiles, replaceDirectory } from "./replace-directory.js";
 
 /** How the node reaches the others, and what it was started with. */
 export interface ReturnSetup extends Pick<JoinOptions, "connect" | "secret"> {
@@ -25,7 +25,7 @@ export interface ReturnSetup extends Pick<JoinOptions, "connect" | "secret"> {
  *   directory runs in its place, `CLUSTER_UNAVAILABLE` when nobody could decide that in time
  */
 export async function returnWithNewDirectory(
-  directory: string,
+  files: DirectoryFiles,
   { nodeId, instanceId: replaces, clusterId }: NodeIdentity,
   objection: string,
   { settings, hooks, members, addresses, ...way }: ReturnSetup,
@@ -36,7 +36,7 @@ export async function returnWithNewDirectory(
   if (own === undefined) throw new EngineError("NODE_REPLACED", objection);
   logger.warn(`${objection}; this node asks to be taken in with a new data directory`);
   // Kept until the new directory is in its place: after a crash on the way it is the same one.
-  const instanceId = await pendingInstanceId(directory);
+  const instanceId = await pendingInstanceId(files.directory, files.fileSystem);
   const joined = await new KeepAlive().during(
     joinCluster({
       ...way,
@@ -53,9 +53,9 @@ export async function returnWithNewDirectory(
       signal,
     }),
   );
-  const kept = await replaceDirectory(directory, joined.identity, settings);
+  const kept = await replaceDirectory(files, joined.identity, settings);
   logger.warn(`what the outdated data directory held is set aside in ${kept}`);
-  await forgetPendingJoin(directory);
+  await forgetPendingJoin(files.directory, files.fileSystem);
 }
 
 const returnTimeoutMs = 60_000;

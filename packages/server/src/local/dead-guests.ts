@@ -1,30 +1,46 @@
 import { join } from "node:path";
-import { isEngineError, type Logger } from "@d-engine/core";
-import { isDead, type LocalSystem, localSystem } from "@d-engine/storage";
+import { isEngineError, type Logger, type Timer } from "@d-engine/core";
+import { type LocalSystem, localSystem } from "@d-engine/storage";
+import { probeSocket, processExists } from "@d-engine/storage/internal";
+import {
+  guestEnding,
+  type LeaseList,
+  type ListHeader,
+  leasesEnding,
+  ownHeader,
+  readLeaseList,
+} from "./lease-list.js";
 
 export interface DeadGuestsSetup {
   readonly lockDirectory: string;
   /** Ends a lease in the cluster; rejects with `LEASE_NOT_FOUND` when it has ended. */
   readonly revoke: (lease: number) => Promise<unknown>;
+  /** Whether this node is its cluster's only member, so that a copy of it cannot reach the original. */
+  readonly isAlone?: () => boolean;
   readonly logger: Logger;
   readonly system?: LocalSystem;
 }
 
-/** What a process that shares a data directory is known by: a socket that lives as long as it does, */
-export const guestEnding = ".guest";
-/** and beside that a file with the leases that end with it, one in a line. */
-export const leasesEnding = ".leases";
-
-const againMs = 1_000;
+const retryMs = 1_000;
+/**
+ * Delays of the checks that follow the first. A dying process loses its connection to the host before its own
+ * socket stops accepting, and its pid exists until its parent has reaped it.
+ */
+const recheckDelaysMs = [10, 50, 250, 1_000, 5_000];
 
 /**
- * Ends at once what a process held that is dead: its locks and leaderships pass on without waiting for a
- * lease to run out. Whoever has the directory's lock looks after that.
+ * Revokes the leases of processes that have died, so that their locks and leaderships pass on at once. The
+ * holder of the directory's lock does this. Without proof of death, a lease is left to expire.
  */
 export class DeadGuests {
   readonly #setup: DeadGuestsSetup;
   readonly #system: LocalSystem;
+  /** Names of guests that have accepted a connection, as long as their sockets exist. */
+  readonly #seenAlive = new Set<string>();
+  #own: ListHeader | undefined;
   #looking: Promise<void> | undefined;
+  #timer: Timer | undefined;
+  #rechecks = 0;
   #isWanted = false;
   #isClosed = false;
 
@@ -33,63 +49,84 @@ export class DeadGuests {
     this.#system = setup.system ?? localSystem;
   }
 
-  /** Looks for dead ones, or once more if it is doing so. */
+  /** Checks all guests now, and a few more times within the next seconds. */
   look(): void {
+    this.#rechecks = 0;
+    this.#start();
+  }
+
+  /** The next host checks the remaining guests. */
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  #start(): void {
     this.#isWanted = true;
     this.#looking ??= this.#run().finally(() => {
       this.#looking = undefined;
     });
   }
 
-  /** Looks no more. What is left is for whoever has the directory next. */
-  close(): void {
-    this.#isClosed = true;
-  }
-
   async #run(): Promise<void> {
     while (this.#isWanted && !this.#isClosed) {
       this.#isWanted = false;
       try {
-        await this.#endAll();
+        await this.#checkAll();
+        const delayMs = this.#isWanted ? undefined : recheckDelaysMs[this.#rechecks++];
+        if (delayMs !== undefined) this.#startAfter(delayMs);
       } catch (error) {
         if (this.#isClosed) return;
-        // Leases end by themselves; until then it is worth another attempt.
-        this.#setup.logger.warn("what a process held that has ended cannot be released yet", {
-          error,
-        });
-        this.#system.clock.setTimer(againMs, () => {
-          if (!this.#isClosed) this.look();
-        });
+        this.#setup.logger.warn("cannot release the locks of dead processes yet", { error });
+        this.#startAfter(retryMs);
       }
     }
   }
 
-  async #endAll(): Promise<void> {
+  #startAfter(delayMs: number): void {
+    this.#timer?.cancel();
+    if (!this.#isClosed) this.#timer = this.#system.clock.setTimer(delayMs, () => this.#start());
+  }
+
+  async #checkAll(): Promise<void> {
     const { lockDirectory } = this.#setup;
-    for (const name of await this.#system.files.readdir(lockDirectory)) {
+    this.#own ??= await ownHeader(this.#system);
+    const own = this.#own;
+    const names = await this.#system.files.readdir(lockDirectory);
+    for (const name of this.#seenAlive) if (!names.includes(name)) this.#seenAlive.delete(name);
+    for (const name of names) {
       if (!name.endsWith(guestEnding)) continue;
       const guest = join(lockDirectory, name.slice(0, -guestEnding.length));
-      if (await isDead(guest + guestEnding, this.#system)) await this.#end(guest);
+      const state = await probeSocket(guest + guestEnding, this.#system);
+      if (state === "alive") this.#seenAlive.add(name);
+      if (state === "alive" || state === "unknown") continue;
+      const list = await readLeaseList(guest + leasesEnding, this.#system);
+      const isDead = state === "dead" || (await this.#hasExited(guest, list, own));
+      if (isDead === false) continue;
+      // In a copy of the directory every socket is dead, while its owner may be alive next to the original.
+      const isOurs = list.origin === own.origin || this.#seenAlive.has(name);
+      if (isDead && (isOurs || this.#setup.isAlone?.())) await this.#revoke(list.leases);
+      await this.#system.files.rm(guest + leasesEnding, { force: true });
+      await this.#system.files.rm(guest + guestEnding, { force: true });
     }
   }
 
-  async #end(guest: string): Promise<void> {
+  /** For a guest whose socket proves nothing. `undefined` if there will never be a proof. */
+  async #hasExited(guest: string, list: LeaseList, own: ListHeader): Promise<boolean | undefined> {
+    if (list.pid === undefined) return undefined;
+    if (list.pidNamespace === own.pidNamespace) return !processExists(list.pid, this.#system);
+    // The pid of another container means nothing here, but only an exiting process leaves an empty file.
+    const left = await this.#system.files.lstat(guest + guestEnding);
+    return left.isFile() && left.size === 0 ? true : undefined;
+  }
+
+  async #revoke(leases: ReadonlySet<number>): Promise<void> {
     const { revoke, logger } = this.#setup;
-    const leases = await leasesIn(guest + leasesEnding, this.#system);
     for (const lease of leases) {
       await revoke(lease).catch((error: unknown) => {
         if (!isEngineError(error, "LEASE_NOT_FOUND")) throw error;
       });
     }
     if (leases.size > 0) logger.info(`a process has ended, and ${leases.size} leases with it`);
-    await this.#system.files.rm(guest + leasesEnding, { force: true });
-    await this.#system.files.rm(guest + guestEnding, { force: true });
   }
-}
-
-/** Whoever wrote the file may have been killed within a line; the next one begins with an empty line. */
-async function leasesIn(file: string, { files }: LocalSystem): Promise<ReadonlySet<number>> {
-  const text = await files.readFile(file, "utf8").catch(() => "");
-  const lines = text.split("\n").slice(0, -1);
-  return new Set(lines.filter((line) => /^[1-9]\d*$/.test(line)).map(Number));
 }

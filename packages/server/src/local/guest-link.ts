@@ -1,4 +1,4 @@
-import { open } from "node:fs/promises";
+import { resolve } from "node:path";
 import {
   type ClientPorts,
   type ClusterAdmin,
@@ -7,14 +7,16 @@ import {
   NodeConnections,
   type RemoteClient,
   resolveConnectOptions,
+  socketPlace,
   socketPorts,
 } from "@d-engine/client";
+import { isEngineError } from "@d-engine/core";
 import { nodeClock } from "@d-engine/storage";
-import { localPortName } from "./host-socket.js";
+import { HOST_SOCKET_NAME, PinnedDirectory } from "@d-engine/storage/internal";
 
-/** The way from this process to the engine that has a data directory open, whichever process that is in. */
+/** The connection from this process to the engine that has a data directory open, in whichever process. */
 export interface GuestLink {
-  /** `unix:PATH`: good for as long as the link is open, whoever listens there. */
+  /** `unix:PATH`, valid for as long as the link is open. */
   readonly endpoint: string;
   client(timeoutMs: number): RemoteClient;
   admin(): ClusterAdmin;
@@ -22,22 +24,39 @@ export interface GuestLink {
 }
 
 export async function openGuestLink(lockDirectory: string): Promise<GuestLink> {
-  const handle = process.platform === "linux" ? await open(lockDirectory, "r") : undefined;
-  // A socket's path may have some 100 bytes; through the descriptor it is short everywhere.
-  const base = handle === undefined ? lockDirectory : `/proc/self/fd/${handle.fd}`;
-  const endpoint = `unix:${base}/${localPortName}`;
+  const directory = await PinnedDirectory.open(resolve(lockDirectory));
+  const link = guestLink(directory.resolve(directory.path), () => directory.assertInPlace());
+  return { ...link, close: async () => directory.close() };
+}
+
+/** No socket can be there, so a client that is sent to it fails to connect. */
+const nowhere = "unix:/dev/null/lost";
+
+/** Clients connect to the host in `lockDirectory` only while `assertUnchanged` does not throw. */
+export function guestLink(lockDirectory: string, assertUnchanged: () => void): GuestLink {
+  const endpoint = `unix:${lockDirectory}/${HOST_SOCKET_NAME}`;
+  const placeOf = (address: string): string => {
+    try {
+      assertUnchanged();
+    } catch (error) {
+      // The owner of the link finds the same at its next check, and reports it.
+      if (isEngineError(error)) return nowhere;
+      throw error;
+    }
+    return socketPlace(address);
+  };
   return {
     endpoint,
     client: (timeoutMs) => {
       const options = { timeoutMs };
       const resolved = resolveConnectOptions([endpoint], options);
-      // Timers that keep no process alive: calls that are awaited do.
-      const ports = { ...socketPorts(endpoint, resolved), clock: nodeClock };
+      // These timers do not keep the process alive; awaited calls do.
+      const ports = { ...socketPorts(endpoint, { ...resolved, placeOf }), clock: nodeClock };
       const transport = new NodeConnections(resolved, ports);
       const surroundings: ClientPorts = { ...ports, transport };
       return connectLazilyOver(surroundings, [endpoint], options);
     },
     admin: () => connectAdmin([endpoint]),
-    close: async () => await handle?.close(),
+    close: async () => undefined,
   };
 }

@@ -1,53 +1,59 @@
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { ForwardingNode } from "@d-engine/node";
-import { nodeClock } from "@d-engine/storage";
+import { localSystem, nodeClock } from "@d-engine/storage";
+import { LOCK_NAME } from "@d-engine/storage/internal";
 import { nodeClient } from "../node-client.js";
-import type { StartedKvNode } from "../start-node.js";
+import type { StartedKvNode } from "../start-kv-node.js";
 import { LocalPort } from "../wire/local-port.js";
 import { DeadGuests } from "./dead-guests.js";
 
-/** The way of other processes to an engine that has a data directory open. */
+/** The socket through which other processes reach an engine that has a data directory open. */
 export interface OpenLocalPort {
-  /** Lets calls under way finish. `isLocked`: the directory is still this process's. Never rejects. */
+  /** Lets calls in flight finish. `isLocked`: this process still holds the lock. Never rejects. */
   close(isLocked: boolean): Promise<void>;
 }
 
 /**
- * Opens a started node to the other processes of its machine. A directory that can have no socket is used
- * by one process alone, which the log says; the node itself needs none.
+ * Opens a started node to the other processes of its machine. The node itself needs no socket, so a failure
+ * is logged, and the attempt is repeated every second.
  */
 export async function openLocalPort(
   dataDir: string,
-  { node, security, logger }: StartedKvNode,
+  { node, security, logger, directory }: StartedKvNode,
   timeoutMs: number,
 ): Promise<OpenLocalPort | undefined> {
-  // There are no such sockets; a second process is told that the directory is in use.
+  // Windows has no such sockets; a second process is refused.
   if (process.platform === "win32") return undefined;
-  const lockDirectory = join(resolve(dataDir), "lock");
+  // A node that has stopped already no longer has its directory.
+  if (!node.driver.serving) return undefined;
+  const { path = resolve(dataDir), system = localSystem, monitor } = directory ?? {};
+  const lockDirectory = `${path}/${LOCK_NAME}`;
   const client = nodeClient(node, security, timeoutMs);
   const revoke = (id: number): Promise<unknown> => client.execute({ kind: "leaseRevoke", id });
-  const guests = new DeadGuests({ lockDirectory, revoke, logger });
-  try {
-    const port = await LocalPort.open({
-      node: new ForwardingNode(node, client, nodeClock),
-      admin: node.driver,
-      lockDirectory,
-      onGone: () => guests.look(),
-      onBug: (error, method) =>
-        logger.error(`answering ${method} failed because of a bug in d-engine`, { error }),
-    });
-    guests.look();
-    return {
-      close: async (isLocked) => {
-        await port.close(isLocked);
-        guests.close();
-        // Settles with the node, which gives calls of others their time.
-        void client.close();
-      },
-    };
-  } catch (error) {
-    await client.close();
-    logger.warn("other processes cannot share this data directory", { error });
-    return undefined;
-  }
+  const isAlone = (): boolean => node.isOnlyMember;
+  const guests = new DeadGuests({ lockDirectory, revoke, isAlone, logger, system });
+  const port = new LocalPort({
+    node: new ForwardingNode(node, client, nodeClock),
+    admin: node.driver,
+    lockDirectory,
+    system,
+    // Lists of version 0.2.0 do not name their origin, so their writers have to be seen alive.
+    onConnection: () => monitor?.guestConnected() && guests.look(),
+    onGone: () => guests.look(),
+    onBug: (error, method) =>
+      logger.error(`answering ${method} failed because of a bug in d-engine`, { error }),
+  });
+  await port.listen().catch((error: unknown) => {
+    logger.warn("other processes cannot share this data directory at the moment", { error });
+  });
+  monitor?.addRepair(() => port.listen());
+  guests.look();
+  return {
+    close: async (isLocked) => {
+      await port.close(isLocked);
+      guests.close();
+      // Settles with the node, which gives calls of others their time.
+      void client.close();
+    },
+  };
 }

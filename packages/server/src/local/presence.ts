@@ -1,83 +1,133 @@
-import { appendFileSync, writeFileSync } from "node:fs";
+import { closeSync, constants, openSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { isDead, type LocalSystem, localSystem, NamedSocket } from "@d-engine/storage";
-import { guestEnding, leasesEnding } from "./dead-guests.js";
+import { atExit, bestEffort, removeSocketSync, replaceFileSync } from "@d-engine/storage/internal";
+import {
+  formatLeaseList,
+  guestEnding,
+  type ListHeader,
+  leasesEnding,
+  ownHeader,
+} from "./lease-list.js";
 
-/** Ended leases stay in the file until it has so many lines more than it needs. */
+/** Ended leases stay in the file until it has this many lines more than it needs. */
 const linesToSpare = 1_000;
 
 /**
- * Shows to whoever hosts that this process lives, and which leases end with it. The system closes the
- * socket when the process dies, however it dies; its leases are then ended at once.
+ * Shows the host that this process is alive, and which leases end with it. The kernel closes the socket
+ * however the process dies, and the host then revokes those leases at once.
  */
 export class Presence {
+  /** The path of the socket and the list, without their endings. */
   readonly #guest: string;
   readonly #system: LocalSystem;
+  readonly #header: ListHeader;
+  readonly #socket: NamedSocket;
+  readonly #cancelExit: (() => void) | undefined;
   readonly #leases = new Set<number>();
-  #lines = 0;
+  /** Lines of leases in the file; `undefined` if it is missing, or may end in a torn line. */
+  #lines: number | undefined;
   #isClosed = false;
-  #socket: NamedSocket | undefined;
 
-  private constructor(guest: string, system: LocalSystem) {
-    this.#system = system;
+  private constructor(guest: string, system: LocalSystem, header: ListHeader, socket: NamedSocket) {
     this.#guest = guest;
+    this.#system = system;
+    this.#header = header;
+    this.#socket = socket;
+    this.#cancelExit = system.pinned && atExit(() => this.#exit());
   }
 
   static async show(lockDirectory: string, system: LocalSystem = localSystem): Promise<Presence> {
-    const id = system.drawName();
-    const presence = new Presence(join(lockDirectory, id), system);
+    // The letter tells the host that this is not a process of version 0.2.0.
+    const id = `g${system.drawName()}`;
+    const header = await ownHeader(system);
     const server = system.net.createServer((socket) => socket.unref().destroy());
-    presence.#socket = await NamedSocket.publish(lockDirectory, id + guestEnding, server, {
-      system,
-    });
-    return presence;
+    const socket = await NamedSocket.publish(lockDirectory, id + guestEnding, server, { system });
+    return new Presence(join(lockDirectory, id), system, header, socket);
   }
 
-  /** How many of the processes that are there come before this one. */
+  /** The number of live processes whose names come before this one's. */
   async rank(): Promise<number> {
     const directory = dirname(this.#guest);
     const own = basename(this.#guest) + guestEnding;
     const names = await this.#system.files.readdir(directory);
     const before = names.filter((name) => name.endsWith(guestEnding) && name < own);
-    // That of the host that has just died is still there.
+    // The socket of the host that has just died is still there.
     const dead = await Promise.all(
       before.map((name) => isDead(join(directory, name), this.#system)),
     );
     return dead.filter((isGone) => !isGone).length;
   }
 
-  /** The lease ends with this process. One of a process that dies before this runs out by itself. */
+  /** Makes the lease end with this process. Synchronous, so that it is listed before anything relies on it. */
   hold(lease: number): void {
     this.#leases.add(lease);
-    this.#lines += 1;
-    // Within the same turn, and so before anybody can rely on the lease.
-    this.#note(() => {
-      appendFileSync(this.#guest + leasesEnding, `\n${lease}\n`, { mode: 0o600 });
-    });
+    const lines = this.#lines;
+    if (lines !== undefined) this.#write(lines + 1, () => this.#append(`${lease}\n`));
+    if (this.#lines === undefined) this.#rewrite();
   }
 
   letGo(lease: number): void {
     this.#leases.delete(lease);
-    if (this.#lines <= this.#leases.size + linesToSpare) return;
-    this.#lines = this.#leases.size;
-    const text = [...this.#leases].map((id) => `${id}\n`).join("");
-    this.#note(() => writeFileSync(this.#guest + leasesEnding, text, { mode: 0o600 }));
+    if ((this.#lines ?? 0) > this.#leases.size + linesToSpare) this.#rewrite();
   }
 
-  /** Nobody looks after what is held now; it ends by itself. */
+  /** Restores the socket and the list if they were deleted, or could not be written before. */
+  async restore(): Promise<void> {
+    const wasDeleted = await this.#socket.restore();
+    if (this.#leases.size > 0 && (wasDeleted || this.#lines === undefined)) this.#rewrite();
+  }
+
+  /** Leases that are still held expire by themselves. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    await this.#system.files.rm(this.#guest + guestEnding, { force: true });
-    await this.#system.files.rm(this.#guest + leasesEnding, { force: true });
-    await this.#socket?.close();
+    try {
+      await this.#socket.removeName();
+      await this.#system.files.rm(this.#guest + leasesEnding, { force: true });
+    } finally {
+      this.#cancelExit?.();
+      await this.#socket.close();
+    }
   }
 
-  #note(write: () => void): void {
-    if (this.#isClosed) return;
+  /** `fs.cp` refuses to copy sockets. A plain file in its place still lets the host find the leases. */
+  #exit(): void {
+    const { pinned } = this.#system;
+    const socket = this.#guest + guestEnding;
+    removeSocketSync(this.#resolve(socket));
+    if (this.#leases.size > 0) replaceFileSync(socket, "", pinned);
+    else rmSync(this.#resolve(this.#guest + leasesEnding), { force: true });
+  }
+
+  #rewrite(): void {
+    const text = formatLeaseList(this.#header, this.#leases);
+    this.#write(this.#leases.size, () =>
+      replaceFileSync(this.#guest + leasesEnding, text, this.#system.pinned),
+    );
+  }
+
+  /** Does not create the file, which would lack its header. */
+  #append(line: string): void {
+    const path = this.#resolve(this.#guest + leasesEnding);
+    const fd = openSync(path, constants.O_WRONLY | constants.O_APPEND);
     try {
-      write();
-    } catch {
-      // The disk is full, say: a lease that is not noted runs out by itself when its holder dies.
+      writeFileSync(fd, line);
+    } finally {
+      closeSync(fd);
     }
+  }
+
+  /** A lease that cannot be listed, on a full disk for example, expires by itself when its holder dies. */
+  #write(lines: number, write: () => void): void {
+    if (this.#isClosed) return;
+    this.#lines = undefined;
+    bestEffort(() => {
+      write();
+      this.#lines = lines;
+    });
+  }
+
+  #resolve(path: string): string {
+    return this.#system.pinned?.resolve(path) ?? path;
   }
 }

@@ -36,6 +36,8 @@ export interface SharedSurroundings {
   /** A client of the engine in this process, while that hosts. */
   readonly hosted: AbstractKvClient | undefined;
   readonly isClosed: boolean;
+  /** The reason why the engine stopped, if it was not closed. */
+  readonly failure?: EngineError | undefined;
   readonly exactlyOnce: boolean;
   /** A lease that ends with this process, until it is let go. */
   hold(lease: number, lost: AbortSignal): void;
@@ -149,7 +151,14 @@ export class SharedClient extends EncodingClient {
     if (process.platform === "win32" && hosted) return hosted.watch(selection, options);
     const watch = this.#guest.watch(selection, options);
     const next = watch.next.bind(watch);
-    watch.next = () => this.#keepAlive.during(next());
+    watch.next = () =>
+      this.#keepAlive.during(next()).then(
+        (result) => {
+          if (result.done && this.#place.failure !== undefined) throw this.#place.failure;
+          return result;
+        },
+        (error: unknown) => Promise.reject(this.#explained(error)),
+      );
     return watch;
   }
 
@@ -220,6 +229,8 @@ export class SharedClient extends EncodingClient {
     const waiting = this.clock.setTimer(longMs, () => this.#place.doubt?.());
     try {
       return await elsewhere();
+    } catch (error) {
+      throw this.#explained(error);
     } finally {
       waiting.cancel();
     }
@@ -261,9 +272,18 @@ export class SharedClient extends EncodingClient {
     });
   }
 
+  /** A call that ended because the engine stopped says why, and keeps its outcome. */
+  #explained(error: unknown): unknown {
+    const { failure } = this.#place;
+    if (failure === undefined || !isEngineError(error)) return error;
+    if (error.outcome === "rejected") return failure;
+    const message = `the engine stopped before the write was acknowledged: ${failure.message}`;
+    return new EngineError("OUTCOME_UNKNOWN", message, { cause: failure });
+  }
+
   #checkOpen(): void {
     if (this.#closed === undefined && !this.#place.isClosed) return;
-    throw new EngineError("CLOSED", "the client is closed");
+    throw this.#place.failure ?? new EngineError("CLOSED", "the client is closed");
   }
 }
 

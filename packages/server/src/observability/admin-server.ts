@@ -4,7 +4,7 @@ import { parseHostPort } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
 import type { Health } from "@d-engine/node";
 import { nodeClock } from "@d-engine/storage";
-import type { StartedKvNode } from "../start-node.js";
+import type { StartedKvNode } from "../start-kv-node.js";
 import { NodeRegistry } from "./node-registry.js";
 import { type NodeReading, readNode } from "./observed-node.js";
 

@@ -5,7 +5,7 @@ import type { LogCounters } from "@d-engine/storage";
 import type { AuthMetrics } from "../auth/attempts.js";
 import type { PeerTransportMetrics } from "../peers/peer-transport.js";
 import type { SecurityMetrics } from "../security/node-security.js";
-import type { StartedKvNode } from "../start-node.js";
+import type { StartedKvNode } from "../start-kv-node.js";
 import type { GateMetrics } from "../wire/connection-gate.js";
 import type { PortMetrics } from "../wire/port-metrics.js";
 import type { DiskSpaceReading } from "./disk-space.js";

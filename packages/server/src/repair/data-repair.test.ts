@@ -58,7 +58,7 @@ describe("damage with valid checksums", () => {
         const { message } = refusal as Error;
         expect(message).toMatch(fault.what);
         expect(message).toContain("run 'd-engine repair'");
-        if (!ENTRY_FAULTS.includes(fault)) expect(message).toContain(`${place.file} is damaged`);
+        expect(message).toContain(`${place.file} is damaged`);
       }
       if (fault.start === "none") expect(refusal).toHaveLength(SAMPLE_KEYS);
 
@@ -231,6 +231,13 @@ describe("a member of a cluster", () => {
 });
 
 describe("a directory without damage", () => {
+  it("may have a list of starts with the wrong shape, which a start replaces", () =>
+    withDirectory(samples.plain, async (dataDir) => {
+      editJson(join(dataDir, ".starts"), { own: {} });
+      expect(await examine(dataDir)).toMatchObject({ remedy: "none" });
+      expect(await tryStart(dataDir)).toHaveLength(SAMPLE_KEYS);
+    }));
+
   it("may have a hard state that is behind its log", () =>
     withDirectory(samples.plain, async (dataDir) => {
       await append(dataDir, ({ index }) => ({

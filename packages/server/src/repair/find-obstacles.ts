@@ -1,5 +1,6 @@
 import { access, constants, readdir, stat } from "node:fs/promises";
 import type { DirectoryRepair } from "@d-engine/storage";
+import { LONE_STARTS_NAME, STARTS_NAME } from "@d-engine/storage/internal";
 import { PENDING_JOIN_NAME } from "../join/pending-join.js";
 import type { NewestState } from "./load-newest.js";
 import type { StartObstacle } from "./repair-report.js";
@@ -10,8 +11,11 @@ export async function findObstacles(
   newest: NewestState | undefined,
 ): Promise<readonly StartObstacle[]> {
   const obstacles: StartObstacle[] = [];
-  for (const file of await writtenPaths(directory)) {
-    const errno = await access(file, constants.R_OK | constants.W_OK).then(
+  // These are replaced as a whole, so they only have to be readable.
+  const read = [LONE_STARTS_NAME, STARTS_NAME].map((name) => `${directory}/${name}`);
+  for (const file of [...(await writtenPaths(directory)), ...read]) {
+    const mode = constants.R_OK | (read.includes(file) ? 0 : constants.W_OK);
+    const errno = await access(file, mode).then(
       () => undefined,
       (error: NodeJS.ErrnoException) => error.code,
     );
@@ -41,6 +45,5 @@ async function writtenPaths(directory: string): Promise<readonly string[]> {
   // A log directory that cannot be listed has been reported already.
   const names = await readdir(log).catch(() => []);
   const segments = names.filter((name) => /\.(?:log|spare)$/.test(name)).sort();
-  const others = [`${directory}/.starts.json.tmp`, `${directory}/snapshots`];
-  return [directory, ...others, log, ...segments.map((name) => `${log}/${name}`)];
+  return [directory, `${directory}/snapshots`, log, ...segments.map((name) => `${log}/${name}`)];
 }

@@ -151,6 +151,7 @@ describe("restoreDirectory (rule R19)", () => {
     mkdirSync(join(dataDir, "lost+found"), { recursive: true });
     await restoreDirectory({ file, dataDir, initialCluster });
     expect(readdirSync(dataDir).sort()).toEqual([
+      ".gitignore",
       "identity.json",
       "lock",
       "log",

@@ -1,7 +1,7 @@
 import { type MessagePort, receiveMessageOnPort } from "node:worker_threads";
 import type { Bytes, ChangeSource, Consistency } from "@d-engine/client";
 import { Slab } from "@d-engine/codec";
-import { assertNever, EngineError } from "@d-engine/core";
+import { assertNever, EngineError, isEngineError } from "@d-engine/core";
 import { TurnPace } from "@d-engine/node";
 import { nodeClock } from "@d-engine/storage";
 import { ELSEWHERE, LocalCopy } from "./local-copy.js";
@@ -244,6 +244,7 @@ export class ThreadLink {
   #notServing(): EngineError {
     const cause = this.#ended?.cause;
     if (cause === undefined) return new EngineError("CLOSED", "the engine is closed");
+    if (isEngineError(cause, "DATA_DIR_LOST")) return cause;
     return new EngineError("CLOSED", `the engine's thread has ended: ${cause.message}`, { cause });
   }
 }

@@ -53,6 +53,15 @@ export function dialer(
       };
 }
 
+/** A dial whose channels are closed from the start, for a node that must not contact its peers. */
+export function dialNowhere(dial: Dial): Dial {
+  return (address, purpose) => {
+    const channel = dial(address, purpose);
+    channel.close();
+    return channel;
+  };
+}
+
 /** Whoever waits gives up long before. */
 const attemptMs = 20_000;
 /** As the library has it for answers that are small. */

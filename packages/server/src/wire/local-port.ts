@@ -1,5 +1,6 @@
 import { createServer, type Socket } from "node:net";
 import { PROGRAM } from "@d-engine/node";
+import type { LocalSystem } from "@d-engine/storage";
 import { HostSocket } from "../local/host-socket.js";
 import { type ServingOptions, serveNode } from "./grpc-server.js";
 import { GRPC_LIMITS } from "./limits.js";
@@ -7,6 +8,9 @@ import { GRPC_LIMITS } from "./limits.js";
 export interface LocalPortOptions extends Omit<ServingOptions, "callers" | "security" | "ports"> {
   /** That of a data directory whose lock this process has. */
   readonly lockDirectory: string;
+  readonly system: LocalSystem;
+  /** Called before a new connection is served. */
+  readonly onConnection: () => void;
   /** A process has gone away, or has merely closed its connection. */
   readonly onGone: () => void;
 }
@@ -20,19 +24,31 @@ export class LocalPort {
   readonly #options: LocalPortOptions;
   readonly #server = createServer((socket) => this.#accept(socket));
   #socket: HostSocket | undefined;
+  #listening: Promise<void> | undefined;
   #served: ReturnType<typeof serveNode> | undefined;
   #connections = 0;
   #closed: Promise<void> | undefined;
 
-  private constructor(options: LocalPortOptions) {
+  constructor(options: LocalPortOptions) {
     this.#options = options;
   }
 
-  /** Rejects with the system's error, or with `INVALID_REQUEST`, where there can be no socket. */
-  static async open(options: LocalPortOptions): Promise<LocalPort> {
-    const port = new LocalPort(options);
-    port.#socket = await HostSocket.open(options.lockDirectory, port.#server);
-    return port;
+  /**
+   * Creates the socket, or restores it if it was deleted. Rejects with the system's error, or with
+   * `INVALID_REQUEST` where there can be no socket.
+   */
+  listen(): Promise<void> {
+    if (this.#closed !== undefined) return Promise.resolve();
+    this.#listening ??= this.#listen().finally(() => {
+      this.#listening = undefined;
+    });
+    return this.#listening;
+  }
+
+  async #listen(): Promise<void> {
+    const { lockDirectory, system } = this.#options;
+    if (this.#socket !== undefined) await this.#socket.restore();
+    else this.#socket = await HostSocket.open(lockDirectory, this.#server, system);
   }
 
   /**
@@ -45,6 +61,8 @@ export class LocalPort {
   }
 
   async #close(isLocked: boolean): Promise<void> {
+    // Its failure is reported to the caller of `listen`.
+    await this.#listening?.catch(() => undefined);
     if (isLocked) await this.#socket?.removeName();
     // The server first stops listening, and resolves when its connections are gone.
     const stopped = this.#socket?.close();
@@ -54,6 +72,7 @@ export class LocalPort {
 
   #accept(socket: Socket): void {
     socket.unref();
+    this.#options.onConnection();
     this.#connections += 1;
     // Sockets of this kind have no address, by which connections are told apart.
     Object.defineProperty(socket, "remoteAddress", { value: "local" });

@@ -48,8 +48,8 @@ export interface StoredFault {
   readonly remedy: Remedy;
   /** How many keys the remedy keeps. @defaultValue all */
   readonly keys?: number;
-  /** The code of the error that stops a start; "any" if it is not `DATA_CORRUPTION`, "none" if it starts. */
-  readonly start?: "any" | "none";
+  /** "none" if a start does not refuse the damage. */
+  readonly start?: "none";
 }
 
 /** Appends one batch with the real writer, which validates nothing. Returns where it is. */
@@ -409,22 +409,13 @@ export const FILE_FAULTS: readonly StoredFault[] = [
     name: "a directory in place of the identity",
     what: /a directory, not a file/,
     remedy: "salvage",
-    start: "any",
     cause: atPath("identity.json", toDirectory),
-  },
-  {
-    name: "a list of starts with the wrong shape",
-    what: /not a list of starts/,
-    remedy: "mend",
-    start: "any",
-    cause: atPath(".starts.json", (path) => editJson(path, { own: {} })),
   },
   {
     name: "a directory in place of the list of starts",
     what: /a directory, not a file/,
     remedy: "mend",
-    start: "any",
-    cause: atPath(".starts.json", toDirectory),
+    cause: atPath(".starts", toDirectory),
   },
   {
     name: "an exchange.json with a wrong checksum",

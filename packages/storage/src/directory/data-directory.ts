@@ -21,11 +21,16 @@ export async function claimDirectory(
   directory: string,
 ): Promise<DirectoryLock> {
   await naming("creating", directory, () => fileSystem.mkdir(directory));
-  await refuseForeign(fileSystem, directory);
   const lockDirectory = `${directory}/${LOCK_NAME}`;
   const outcome = await naming("locking", directory, async () => {
-    await fileSystem.mkdir(lockDirectory);
-    return fileSystem.lock(lockDirectory);
+    const unpin = await fileSystem.pin?.(directory);
+    try {
+      await refuseForeign(fileSystem, directory);
+      await fileSystem.mkdir(lockDirectory);
+      return await fileSystem.lock(lockDirectory);
+    } finally {
+      unpin?.();
+    }
   });
   if (outcome.kind === "locked") return outcome.lock;
   if (outcome.isSelf === true) {

@@ -5,6 +5,7 @@ import type { FileSystem } from "../file-system.js";
 import { readSmallFile, replaceSmallFile } from "../small-file.js";
 import { dataCorruption, naming } from "../storage-errors.js";
 import { formatCheckedJson, parseCheckedJson } from "./checked-json.js";
+import { refuseWrongKind } from "./file-kinds.js";
 
 /**
  * `identity.json` says whose data a directory holds, and in which format: checked JSON. This stays
@@ -34,6 +35,7 @@ export async function readIdentity(
   return naming("reading", path, async () => {
     const status = await fileSystem.stat(path);
     if (status === undefined) return undefined;
+    refuseWrongKind(path, status, "file");
     await fileSystem.syncDirectory(directory);
     const bytesMax = Math.min(status.bytes, identityBytesMax);
     return parseIdentity(path, await readSmallFile(fileSystem, path, bytesMax), crc32);

@@ -2,7 +2,7 @@ import { nodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { SimulatedStorage } from "../testing/simulated-storage.js";
 
-const path = "/data/.starts.json";
+const path = "/data/.starts";
 const two = nodeId(2);
 const met = { instanceId: "2".repeat(32), count: 4, nonce: "a".repeat(16) };
 
@@ -52,6 +52,19 @@ describe("the record of starts", () => {
     storage.disk.capacityBytes = storage.disk.usedBytes;
     const { starts } = await started(storage);
     expect([starts.own, starts.of(two)]).toEqual([first.starts.own, met]);
+  });
+
+  it("is kept in the file that older versions read as soon as another member is known", async () => {
+    const storage = new SimulatedStorage(1);
+    const isShared = async () =>
+      (await storage.disk.fileSystem.stat("/data/.starts.json")) !== undefined;
+    const first = await started(storage);
+    expect(await isShared()).toBe(false);
+    first.starts.remember(two, met);
+    await first.opened.close();
+    expect(await isShared()).toBe(true);
+    await (await started(storage)).opened.close();
+    expect((await started(storage)).starts.own.count).toBe(3);
   });
 
   it("begins anew where it is damaged, and says so", async () => {

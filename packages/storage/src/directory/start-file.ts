@@ -11,6 +11,8 @@ import type { FileSystem } from "../file-system.js";
 import { readSmallFile, replaceSmallFile } from "../small-file.js";
 import { FileDamage, isNoSpace, naming } from "../storage-errors.js";
 import { formatCheckedJson, parseCheckedJson } from "./checked-json.js";
+import { refuseWrongKind } from "./file-kinds.js";
+import { checkStartsShape } from "./starts-shape.js";
 
 /**
  * `.starts.json` counts the starts of a data directory, and remembers the newest of each other member: checked
@@ -19,11 +21,20 @@ import { formatCheckedJson, parseCheckedJson } from "./checked-json.js";
  */
 export const STARTS_NAME = ".starts.json";
 
+/**
+ * The same file of a node that began alone and has never met another member. Watchers such as nodemon restart a
+ * program when a `.json` file changes, so writing one at every start would restart it forever. Versions before 0.3.0
+ * miss these starts, but no other member has seen them either.
+ */
+export const LONE_STARTS_NAME = ".starts";
+
 export interface StartFileContext {
   readonly directory: string;
   readonly fileSystem: FileSystem;
   readonly crc32: Crc32;
   readonly randomBytes: (count: number) => Uint8Array;
+  /** Whether the directory was created as a cluster of one. */
+  readonly beganAlone: boolean;
   readonly onNotice: (notice: string) => void;
 }
 
@@ -52,7 +63,7 @@ export class StartFile implements StartRecords {
    * the others still find out that it was set back, or `undefined` if there was none.
    */
   static async open(context: StartFileContext): Promise<StartFile | undefined> {
-    const found = await read(context);
+    const found = await readNewest(context);
     const nonce = Array.from(context.randomBytes(8), (byte) => byte.toString(16).padStart(2, "0"));
     const own = startAfter(found?.own, nonce.join(""));
     const file = new StartFile(context, { own, members: found?.members ?? {} });
@@ -88,24 +99,34 @@ export class StartFile implements StartRecords {
   }
 
   #write(): Promise<void> {
-    const { directory, fileSystem, crc32 } = this.#context;
+    const { directory, fileSystem, crc32, beganAlone } = this.#context;
+    const name = beganAlone && this.#members.size === 0 ? LONE_STARTS_NAME : STARTS_NAME;
     const content: Content = { own: this.own, members: Object.fromEntries(this.#members) };
     const bytes = formatCheckedJson(content, crc32);
-    return naming("writing", `${directory}/${STARTS_NAME}`, () =>
-      replaceSmallFile(fileSystem, directory, STARTS_NAME, bytes),
+    return naming("writing", `${directory}/${name}`, () =>
+      replaceSmallFile(fileSystem, directory, name, bytes),
     );
   }
 }
 
-/** One that is damaged counts anew: the others then take the directory for one that was set back. */
-async function read(context: StartFileContext): Promise<Content | undefined> {
+async function readNewest(context: StartFileContext): Promise<Content | undefined> {
+  const shared = await read(context, STARTS_NAME);
+  if (!context.beganAlone || Object.keys(shared?.members ?? {}).length > 0) return shared;
+  return (await read(context, LONE_STARTS_NAME)) ?? shared;
+}
+
+/** A damaged file restarts the count, so the other members treat the directory as one that was set back. */
+async function read(context: StartFileContext, name: string): Promise<Content | undefined> {
   const { directory, fileSystem, crc32, onNotice } = context;
-  const path = `${directory}/${STARTS_NAME}`;
+  const path = `${directory}/${name}`;
   const status = await naming("reading", path, () => fileSystem.stat(path));
   if (status === undefined) return undefined;
+  refuseWrongKind(path, status, "file");
   const bytes = await naming("reading", path, () => readSmallFile(fileSystem, path, status.bytes));
   try {
-    return parseCheckedJson(path, bytes, crc32) as Content;
+    const fields = parseCheckedJson(path, bytes, crc32);
+    checkStartsShape(path, fields);
+    return fields as Content;
   } catch (error) {
     if (!(error instanceof FileDamage)) throw error;
     onNotice(`${error.message}; it is begun anew`);

@@ -83,6 +83,7 @@ export class BatchAppender {
   /** Ends the current segment and begins the next, once `pool` has it ready. */
   async roll(pool: SegmentPool): Promise<void> {
     const held = await pool.take();
+    held.file.assertLinked?.();
     // Only now: a roll says that the file of the next segment exists for good.
     if (this.#newest !== "roll") {
       await this.#appendControl("roll", BATCH_HEADER_BYTES);

@@ -1,12 +1,15 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import * as fs from "node:fs/promises";
+import { createServer, type Socket } from "node:net";
 import * as os from "node:os";
 import * as path from "node:path";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import type { DirectoryLock } from "../file-system.js";
 import { lockDirectory } from "./directory-lock.js";
-import { livingHolder, MachineMark, thisMachine } from "./machine-mark.js";
+import { localSystem } from "./local-system.js";
+import { awaitHeartbeat, LockHeartbeat } from "./lock-heartbeat.js";
+import { thisMachine } from "./this-machine.js";
 
 /** Another process that holds the lock, as far as its socket shows. */
 const holderScript = `
@@ -31,8 +34,7 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
     await fs.rm(directory, { recursive: true });
   });
 
-  const sockets = async () =>
-    (await fs.readdir(directory)).filter((name) => name !== "holder.json");
+  const sockets = async () => (await fs.readdir(directory)).filter((name) => name !== "holder");
 
   async function take(): Promise<"locked" | string | undefined> {
     const outcome = await lockDirectory(directory);
@@ -93,6 +95,68 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
     child.kill("SIGCONT");
   });
 
+  async function listen(name: string, accept: (socket: Socket) => void) {
+    const server = createServer(accept);
+    onTestFinished(() => void server.close());
+    await once(server.listen(path.join(directory, name)), "listening");
+  }
+
+  it("is refused while its holder closes connections without a word, as it does at EMFILE", async () => {
+    await listen("f".repeat(16), (socket) => socket.destroy());
+    expect(await take()).toBeUndefined();
+    expect(await sockets()).toEqual(["f".repeat(16)]);
+  });
+
+  it.each([
+    { when: "its process exists", exists: true, flock: false, ageMs: 0, kind: "held" },
+    { when: "its process is gone", exists: false, flock: false, ageMs: 0, kind: "locked" },
+    {
+      when: "it had the flock that we have now",
+      exists: true,
+      flock: true,
+      ageMs: 0,
+      kind: "locked",
+    },
+    { when: "the machine has rebooted", exists: true, flock: false, ageMs: 1e12, kind: "locked" },
+  ])(
+    "on macOS, is $kind if the holder refuses connections and $when",
+    async ({ exists, flock, ageMs, kind }) => {
+      await kill(await otherProcess());
+      const record = { machine: (await thisMachine()).id, pid: 4242, lock: "0".repeat(16), flock };
+      await fs.writeFile(path.join(directory, "holder"), JSON.stringify(record));
+      const written = new Date(Date.now() - ageMs);
+      await fs.utimes(path.join(directory, "holder"), written, written);
+      const outcome = await lockDirectory(directory, {
+        system: { ...localSystem, platform: "darwin", processExists: () => exists },
+        takeKernelLock: async () => ({ hasFlock: flock, release: () => undefined }),
+      });
+      if (outcome.kind === "locked") locks.push(outcome.lock);
+      expect(outcome.kind).toBe(kind);
+    },
+  );
+
+  describe("with a temporary holder", () => {
+    async function takeTemporarily(): Promise<string> {
+      const outcome = await lockDirectory(directory, { onYield: () => void locks[0]!.release() });
+      if (outcome.kind === "locked") locks.push(outcome.lock);
+      return outcome.kind;
+    }
+
+    it("passes to an engine, but not to another temporary holder", async () => {
+      expect([await takeTemporarily(), await takeTemporarily()]).toEqual(["locked", "held"]);
+      expect(await take()).toBe("locked");
+    });
+
+    it("passes to an older version, which expects the connection to close without a greeting", async () => {
+      await takeTemporarily();
+      const [holder = ""] = await sockets();
+      await listen("0".repeat(16), () => undefined);
+      const asking = localSystem.net.connect(path.join(directory, holder));
+      expect(await asking.toArray()).toEqual([]);
+      expect(await sockets()).toEqual(["0".repeat(16)]);
+    });
+  });
+
   it("has exactly one winner when many try at once, over remains of dead ones", async () => {
     await kill(await otherProcess("0123456789abcdef"));
     await fs.writeFile(path.join(directory, "fedcba9876543210.tmp"), "");
@@ -133,8 +197,7 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
     locks.push(first.lock);
     // To the other machine a socket of this one looks dead.
     for (const name of await fs.readdir(directory)) {
-      if (name !== "holder.json")
-        await fs.rename(path.join(directory, name), `${directory}.socket`);
+      if (name !== "holder") await fs.rename(path.join(directory, name), `${directory}.socket`);
     }
     expect(await lockDirectory(directory, { machine: there })).toEqual({
       kind: "held",
@@ -153,7 +216,7 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
 
   it("waits for a silent machine no longer because its clock was ahead", async () => {
     const [nowMs, tomorrowMs] = [Date.now(), Date.now() + 86_400_000];
-    expect(await livingHolder(directory, { nowMs, lastMs: tomorrowMs }, 1)).toBeUndefined();
+    expect(await awaitHeartbeat(directory, { nowMs, lastMs: tomorrowMs }, 1)).toBeUndefined();
   });
 
   describe("in a directory that can hold no socket", () => {
@@ -207,10 +270,14 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
 
     it("believes a holder whose socket it cannot see, as long as that shows a sign of life", async () => {
       const here = await thisMachine();
-      const mark = await MachineMark.keep(directory, here);
+      const mark = await LockHeartbeat.start(directory, {
+        machine: here,
+        lock: "0123456789abcdef",
+        flock: false,
+      });
       await pointer("/absent/lock");
       expect(await takeElsewhere()).toBe(`a process on the machine ${here.name}`);
-      await mark.release();
+      await mark.stop();
       await pointer("/absent/lock", Date.now() - 60_000);
       expect(await takeElsewhere()).toBe("locked");
     });

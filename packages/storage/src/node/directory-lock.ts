@@ -3,79 +3,124 @@ import * as fs from "node:fs/promises";
 import * as net from "node:net";
 import type { DirectoryLock, LockOutcome } from "../file-system.js";
 import { errnoOf } from "../storage-errors.js";
-import { type LocalSystem, localSystem } from "./local-system.js";
-import { askContender } from "./lock-contender.js";
-import { LockSocket } from "./lock-socket.js";
-import { type Machine, MachineMark, otherMachine, thisMachine } from "./machine-mark.js";
+import { HeldLock, HOST_SOCKET_NAME } from "./held-lock.js";
+import { isCopied, readRecords, recordFor } from "./holder-record.js";
+import type { KernelLock } from "./kernel-lock.js";
+import { type LocalSystem, localSystem, sleep } from "./local-system.js";
+import { findRemoteHolder, type Held, heldBy, judgeContender } from "./lock-contender.js";
+import { LockHeartbeat } from "./lock-heartbeat.js";
+import { askOwner } from "./lock-inquiry.js";
+import { socketBehind } from "./lock-pointer.js";
+import { LockSocket, listContenders } from "./lock-socket.js";
 import { unfinishedSocket } from "./named-socket.js";
+import { type Machine, thisMachine } from "./this-machine.js";
 
 export interface LockOptions {
   /** By default the one that this process runs on. */
   readonly machine?: Machine | undefined;
-  /** False for a directory that is known to hold no sockets; otherwise it is found out. */
+  /** False for a directory that is known to hold no sockets. */
   readonly takesSockets?: boolean;
   readonly system?: LocalSystem;
+  /** Tries to take the kernel's lock on the data directory. Without it, the sockets decide alone. */
+  readonly takeKernelLock?: (() => Promise<KernelLock | "held">) | undefined;
+  /** Makes this a temporary holder, as commands are. Called when an engine is waiting for the lock. */
+  readonly onYield?: (() => void) | undefined;
 }
 
+/** 2.5 s in all, which is enough for a holder to notice that its files are gone and restore them. */
+const retryDelaysMs = [5, 10, 20, 40, 75, 150, 200, 250, 250, 250, 250, 250, 250, 250, 250];
+
 /**
- * Takes a directory by listening on a Unix socket in it. Node has no `flock`; of what it has, this
- * alone ends with the process however that ends (`kill -9`), cannot be mistaken for another
- * process as a pid can, and works between containers that share the directory: an abstract socket
- * is invisible in another network namespace, a pid means nothing in another pid namespace. Between
- * machines it does not work, and `machine-mark.ts` guards against that accident.
+ * Takes a lock directory in two steps. The kernel's lock (`kernel-lock.ts`) excludes processes of this
+ * version, whatever happens to the files. The socket protocol excludes older versions and stands in where the
+ * system has no such lock. Its sockets also let others ask who the holder is, and wait for it to exit.
  *
- * Everyone listens under a name of its own, drawn at random and never used again, and *then* looks
- * for others. So a stale name can be removed without a race: whoever refuses connections is dead
- * for good. Of two who start at once, the later one to appear sees the earlier one; if both see
- * each other, the higher name withdraws, and the lower one waits for that:
+ * Each contender listens under a random name that is never used again, and *then* looks for others, so a
+ * dead one's name can be removed without a race. Of two that start at once, the later one sees the earlier
+ * one. If both see each other, the higher name withdraws:
  *
- *     1. listen as `<any>.new`, rename to `<id>` (between bind and listen a socket looks dead)
- *     2. ask every other `<id>`: refused: dead, remove; answers: it lives
- *     3. a living one with a lower id: withdraw. With a higher id: wait until it says that it
- *        holds the lock (withdraw) or goes away (go on)
- *     4. nobody else lives: the lock is ours
+ *     1. listen as `<any>.new`, and rename that to `<id>`
+ *     2. ask every other `<id>`, and remove those that are proven dead
+ *     3. if a lower id is alive, withdraw; if a higher one is, wait until it holds the lock or withdraws
+ *     4. if no other is alive, the lock is ours
  *
- * Where the directory can hold no socket, `<id>` is a file that names one: `lock-pointer.ts`.
+ * Where the directory can hold no socket, `<id>` is a file that points to one (`lock-pointer.ts`).
  */
 export async function lockDirectory(
   directory: string,
-  { machine, takesSockets = true, system = localSystem }: LockOptions = {},
+  options: LockOptions = {},
 ): Promise<LockOutcome> {
-  if (process.platform === "win32") return lockPipe(directory);
+  const { system = localSystem } = options;
+  if (process.platform === "win32") return lockPipe(system.pinned?.resolve(directory) ?? directory);
+  const machine = options.machine ?? (await thisMachine(system));
+  const attempt = { ...options, directory, machine, system, evicts: options.onYield === undefined };
+  for (const delayMs of retryDelaysMs) {
+    const held = await findLiveContender(attempt);
+    if (held !== undefined) return held;
+    const kernelLock = await options.takeKernelLock?.();
+    if (kernelLock !== "held") return await contend(attempt, kernelLock);
+    // Its holder is about to publish a socket or to release the lock, or has lost its socket.
+    await sleep(delayMs, system);
+  }
+  return heldBy(undefined);
+}
+
+interface Attempt extends LockOptions {
+  readonly directory: string;
+  readonly machine: Machine;
+  readonly system: LocalSystem;
+  readonly evicts: boolean;
+}
+
+/** The common case, which changes nothing. A socket that answers is on this machine, whatever its record says. */
+async function findLiveContender(attempt: Attempt): Promise<Held | undefined> {
+  const { directory, machine, evicts, system } = attempt;
+  const names = await listContenders(directory, system);
+  const records = names.length === 0 ? [] : await readRecords(directory, system);
+  for (const name of names) {
+    const record = recordFor(records, name);
+    if (record !== undefined && isCopied(record, machine, system)) continue;
+    const socket = await socketBehind(`${directory}/${name}`, system);
+    const status = await askOwner(socket, { awaitsDecision: false, evicts }, system);
+    if (status.kind === "alive") return heldBy(status.pid);
+  }
+  return undefined;
+}
+
+async function contend(attempt: Attempt, kernelLock?: KernelLock): Promise<LockOutcome> {
+  const { directory, machine, system } = attempt;
   const id = system.drawName();
-  const here = machine ?? (await thisMachine(system));
-  const own = await LockSocket.publish(directory, id, { takesSockets, system });
+  const hasFlock = kernelLock?.hasFlock ?? false;
+  let socket: LockSocket | undefined;
+  let lock: HeldLock | undefined;
   try {
-    const elsewhere = await otherMachine(directory, own.pathOf(id), here, system);
-    if (elsewhere !== undefined) {
-      await own.withdraw();
-      return { kind: "held", holder: `a process on the machine ${elsewhere}` };
+    socket = await LockSocket.publish(directory, id, attempt);
+    const contest = { ...attempt, id, hasFlock, records: await readRecords(directory, system) };
+    let held = await findRemoteHolder(contest);
+    for (const name of await listContenders(directory, system)) {
+      if (name !== id) held ??= await judgeContender(contest, name);
     }
-    for (const name of await system.files.readdir(directory)) {
-      if (name === id || !socketName.test(name)) continue;
-      const [path, fresh] = [own.pathOf(name), own.pathOf(id)];
-      const answer = await askContender({ directory, path, fresh, yields: id < name }, system);
-      if (answer.kind === "held") {
-        await own.withdraw();
-        return answer;
-      }
-    }
-    own.hold();
+    if (held !== undefined) return held;
+    socket.hold();
     await removeLeftovers(directory, system);
-    const mark = await MachineMark.keep(directory, here, system);
-    const release = (): Promise<void> => mark.release().finally(() => own.release());
-    return { kind: "locked", lock: { release } };
-  } catch (error) {
-    await own.withdraw();
-    throw error;
+    const record = { machine, lock: id, flock: hasFlock };
+    const heartbeat = await LockHeartbeat.start(directory, record, system);
+    lock = new HeldLock({ directory, id, system, socket, heartbeat, kernelLock });
+    return { kind: "locked", lock };
+  } finally {
+    if (lock === undefined) await Promise.resolve(socket?.close()).finally(kernelLock?.release);
   }
 }
 
-/** Sockets of processes that died before they were listening. One that lives makes its own anew. */
+/**
+ * Removes unfinished files, which a live owner creates again, and the last host's socket, which in a copied
+ * directory may lead to the host of the original.
+ */
 async function removeLeftovers(directory: string, { files }: LocalSystem): Promise<void> {
   for (const name of await files.readdir(directory)) {
     const isUnfinished = name.endsWith(unfinishedSocket) || name.endsWith(".tmp");
-    if (isUnfinished) await files.rm(`${directory}/${name}`, { force: true });
+    if (!isUnfinished && name !== HOST_SOCKET_NAME) continue;
+    await files.rm(`${directory}/${name}`, { force: true });
   }
 }
 
@@ -104,5 +149,3 @@ async function lockPipe(directory: string): Promise<LockOutcome> {
   };
   return { kind: "locked", lock };
 }
-
-const socketName = /^[0-9a-f]{16}$/;

@@ -2,11 +2,12 @@ import { randomBytes } from "node:crypto";
 import * as fs from "node:fs/promises";
 import * as net from "node:net";
 import type { Clock } from "@d-engine/core";
+import { errnoOf } from "../storage-errors.js";
 import { nodeClock } from "./node-clock.js";
 
 /**
- * Files, sockets, time and chance as a process has them that shares a directory with others. Production
- * runs on `localSystem`; the test that explores who takes over has a model of all processes behind it.
+ * Files, sockets, time and randomness, as seen by a process that shares a directory with others. Production
+ * runs on `localSystem`; the handover tests run the same code on a model of several processes.
  */
 export interface LocalSystem {
   readonly pid: number;
@@ -25,8 +26,24 @@ export interface LocalSystem {
   >;
   readonly net: Pick<typeof net, "connect" | "createServer">;
   readonly clock: Clock;
-  /** Sixteen hexadecimal digits that nobody draws again. */
+  /** Returns sixteen random hexadecimal digits. */
   drawName(): string;
+  /** @defaultValue `process.platform` */
+  readonly platform?: NodeJS.Platform;
+  /** @defaultValue asks the operating system */
+  processExists?(pid: number): boolean;
+  /** The data directory that `files` is bound to, if any. */
+  readonly pinned?: PinnedPaths;
+}
+
+/** Keeps sockets and synchronous calls within a pinned data directory. */
+export interface PinnedPaths {
+  /** Device and inode of the directory. A copy has another id. */
+  readonly id: string;
+  /** Maps a path in the data directory to the one to pass to the system. Use the result at once. */
+  resolve(path: string): string;
+  /** Gives a file that this process has just created to the owner of the data. */
+  adopt(path: string): void;
 }
 
 export const localSystem: LocalSystem = {
@@ -36,3 +53,25 @@ export const localSystem: LocalSystem = {
   clock: nodeClock,
   drawName: () => randomBytes(8).toString("hex"),
 };
+
+export function platformOf(system: LocalSystem): NodeJS.Platform {
+  return system.platform ?? process.platform;
+}
+
+/** False only if there is certainly no such process. A reused pid counts as existing. */
+export function processExists(pid: number, system: LocalSystem): boolean {
+  if (system.processExists !== undefined) return system.processExists(pid);
+  try {
+    process.kill(pid, 0);
+    return true;
+  } catch (error) {
+    return errnoOf(error) !== "ESRCH";
+  }
+}
+
+/** Waits, and keeps the process alive meanwhile. */
+export async function sleep(delayMs: number, { clock }: LocalSystem): Promise<void> {
+  const process = clock.keepProcess?.();
+  await new Promise<void>((resolve) => clock.setTimer(delayMs, resolve));
+  process?.cancel();
+}

@@ -1,44 +1,120 @@
-import type { LocalSystem } from "./local-system.js";
-import { askOwner, type OwnerAnswer } from "./lock-inquiry.js";
+import { uptime } from "node:os";
+import type { LockOutcome } from "../file-system.js";
+import {
+  type HolderRecord,
+  isCopied,
+  isFromMachine,
+  readRecords,
+  recordFor,
+} from "./holder-record.js";
+import { type LocalSystem, processExists } from "./local-system.js";
+import { awaitHeartbeat, heartbeatTimeoutMs } from "./lock-heartbeat.js";
+import { askOwner } from "./lock-inquiry.js";
 import { removeSocket, socketBehind } from "./lock-pointer.js";
-import { livingHolder, silentMs } from "./machine-mark.js";
+import { refusalProvesDeath } from "./socket-path.js";
+import type { Machine } from "./this-machine.js";
 
-/** Another name in a lock directory, and a file of the asker that was made just now. */
-export interface Contender {
+export type Held = Extract<LockOutcome, { kind: "held" }>;
+
+/** One attempt to take a lock, by a process that has published its own socket. */
+export interface Contest {
   readonly directory: string;
-  readonly path: string;
-  readonly fresh: string;
-  /** Whether it withdraws for the asker, unless it holds the lock already. */
-  readonly yields: boolean;
+  /** The name of our own socket. */
+  readonly id: string;
+  readonly machine: Machine;
+  readonly records: readonly HolderRecord[];
+  /** Whether we have a `flock(2)` on the data directory. */
+  readonly hasFlock: boolean;
+  readonly evicts: boolean;
+  readonly system: LocalSystem;
+}
+
+export function heldBy(pid: number | undefined): Held {
+  if (pid === undefined) return { kind: "held", holder: undefined };
+  return { kind: "held", holder: `process ${pid}`, isSelf: pid === process.pid };
+}
+
+/** Refuses the lock if a holder on another machine has a heartbeat. Its socket looks dead from here. */
+export async function findRemoteHolder(contest: Contest): Promise<Held | undefined> {
+  const remote = contest.records.filter((record) => !isFromMachine(record, contest.machine));
+  if (remote.length === 0) return undefined;
+  const lastMs = Math.max(...remote.map(({ changedMs }) => changedMs));
+  return await heldIfBeating(contest, lastMs, heartbeatTimeoutMs);
+}
+
+/** Refuses the lock unless the contender `name` has withdrawn or is proven dead. Removes a dead one's socket. */
+export async function judgeContender(contest: Contest, name: string): Promise<Held | undefined> {
+  const { directory, id, machine, evicts, system } = contest;
+  const path = `${directory}/${name}`;
+  const socket = await socketBehind(path, system);
+  const record = recordFor(contest.records, name);
+  const isCopy = record !== undefined && isCopied(record, machine, system);
+  const inquiry = { awaitsDecision: id < name, evicts: evicts && !isCopy };
+  const status = await askOwner(socket, inquiry, system);
+  let held: Held | undefined;
+  if (status.kind === "alive") {
+    if (!isCopy || status.pid === undefined) return heldBy(status.pid);
+    // A copied pointer or a hard link leads to the holder of the original. It is running, so if this were its
+    // directory under another mount, its heartbeat would arrive here.
+    held = await heldIfBeating(contest, record.changedMs, heartbeatTimeoutMs);
+  } else if (status.kind === "refused") {
+    if (!refusalProvesDeath(system) && !isCopy) {
+      // The contender may have taken the lock since the records were read.
+      const newest = recordFor(await readRecords(directory, system), name);
+      if (mayBeAlive(contest, newest)) return heldBy(newest?.pid);
+    }
+  } else if (socket === path) {
+    return undefined;
+  } else if (!flockProvesDeath(contest, record)) {
+    held = await heldIfHidden(contest, name);
+  }
+  if (held !== undefined) return held;
+  await system.files.rm(path, { force: true });
+  if (socket !== path && !isCopy) await removeSocket(socket, system);
+  return undefined;
 }
 
 /**
- * Finds out about another contender, and removes what is left of a dead one. One whose socket lies in
- * another folder may be in a container with folders of its own, or have lost the socket to somebody who
- * cleaned up. It holds the lock if it shows a sign of life. Of two who cannot see each other the one that
- * yields waits for twice as long, and so sees the other's first sign.
+ * A pointer leads nowhere if its owner is in a container with its own temporary folder, or if a cleaner has
+ * removed the socket. If two contenders cannot see each other, the one with the higher id waits twice as long,
+ * and so sees the other's first heartbeat.
  */
-export async function askContender(
-  contender: Contender,
-  system: LocalSystem,
-): Promise<OwnerAnswer> {
-  const fs = system.files;
-  const { directory, path, fresh, yields } = contender;
-  const socket = await socketBehind(path, system);
-  const answer = await askOwner(socket, yields, system);
-  if (answer.kind === "dead") await removeContender(path, socket, system);
-  if (answer.kind !== "absent" || socket === path) return answer;
-  const seen = await fs.lstat(path).catch(() => undefined);
-  if (seen === undefined) return answer;
-  const { mtimeMs: nowMs } = await fs.lstat(fresh);
-  const waitMs = yields ? silentMs : 2 * silentMs;
-  const machine = await livingHolder(directory, { nowMs, lastMs: seen.mtimeMs }, waitMs, system);
-  if (machine !== undefined) return { kind: "held", holder: `a process on the machine ${machine}` };
-  await removeContender(path, socket, system);
-  return { kind: "dead" };
+async function heldIfHidden(contest: Contest, name: string): Promise<Held | undefined> {
+  const { directory, id, system } = contest;
+  const pointer = await system.files.lstat(`${directory}/${name}`).catch(() => undefined);
+  if (pointer === undefined) return undefined;
+  const timeoutMs = id < name ? heartbeatTimeoutMs : 2 * heartbeatTimeoutMs;
+  return await heldIfBeating(contest, pointer.mtimeMs, timeoutMs);
 }
 
-async function removeContender(path: string, socket: string, system: LocalSystem): Promise<void> {
-  await system.files.rm(path, { force: true });
-  if (socket !== path) await removeSocket(socket, system);
+async function heldIfBeating(
+  { directory, id, system }: Contest,
+  lastMs: number,
+  timeoutMs: number,
+): Promise<Held | undefined> {
+  // Our own socket is new, so its time is the present on the file system's clock.
+  const { mtimeMs: nowMs } = await system.files.lstat(`${directory}/${id}`);
+  const machine = await awaitHeartbeat(directory, { nowMs, lastMs }, timeoutMs, system);
+  return machine === undefined
+    ? undefined
+    : { kind: "held", holder: `a process on the machine ${machine}` };
+}
+
+/** The recorded holder had the `flock(2)` that we have now. */
+function flockProvesDeath(contest: Contest, record: HolderRecord | undefined): boolean {
+  const { hasFlock, machine, system } = contest;
+  if (!hasFlock || record?.flock !== true) return false;
+  return isFromMachine(record, machine) && record.directory === system.pinned?.id;
+}
+
+/**
+ * For systems where a stopped process with a full backlog refuses connections. A socket without a record
+ * belongs to version 0.1.0 or never held the lock. It has to count as dead, or no crash could be recovered from.
+ */
+function mayBeAlive(contest: Contest, record: HolderRecord | undefined): boolean {
+  if (record?.pid === undefined || flockProvesDeath(contest, record)) return false;
+  const { system } = contest;
+  // After a reboot the pid may belong to any program.
+  const bootedMs = system.clock.wallMs() - uptime() * 1_000;
+  return record.changedMs >= bootedMs && processExists(record.pid, system);
 }

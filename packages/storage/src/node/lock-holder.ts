@@ -1,116 +1,154 @@
+import type { Socket } from "node:net";
 import { errnoOf } from "../storage-errors.js";
+import { isCopied, isFromMachine, readRecords } from "./holder-record.js";
 import { type LocalSystem, localSystem } from "./local-system.js";
 import { askOwner } from "./lock-inquiry.js";
 import { socketBehind } from "./lock-pointer.js";
-import { markIn, thisMachine } from "./machine-mark.js";
+import { listContenders } from "./lock-socket.js";
+import { isRefusal, talkTo } from "./socket-path.js";
+import { thisMachine } from "./this-machine.js";
 
-/** The process that has a data directory open, by its own account. */
+/** The process that has a data directory open, according to its own record. */
 export interface LockHolder {
   readonly pid: number;
-  /** What it was started with, for people. */
+  /** Its command line, in short. */
   readonly program: string;
   /** The name of its machine. */
   readonly machine: string;
-  /** It runs on this machine, as others that can be reached through the directory. */
+  /** Whether it runs on this machine. */
   readonly isHere: boolean;
-  /** When it took the directory, in milliseconds of the wall clock. */
+  /** When it took the directory, in milliseconds since 1970. */
   readonly sinceMs: number;
-  /** For how long it has shown no sign of life; at most some two seconds while it gets its turns. */
+  /** Milliseconds since its last heartbeat; about two seconds at most while it runs. */
   readonly silentMs: number;
+  /** Whether it holds the directory that this one was copied from. */
+  readonly isOfOriginal?: boolean;
 }
 
-/** Who has the lock of a directory, or had it when it was killed; `undefined`: nobody says so. */
+/** Returns the holder of a directory's lock, or the last one if that was killed. */
 export async function lockHolder(
   lockDirectory: string,
   system: LocalSystem = localSystem,
 ): Promise<LockHolder | undefined> {
-  const { id, pid, program, name, sinceMs, changedMs } =
-    (await markIn(lockDirectory, system)) ?? {};
-  if (typeof pid !== "number" || typeof sinceMs !== "number") return undefined;
-  const [machine, title] = [name, program].map((text) => (typeof text === "string" ? text : ""));
-  const silentMs = Math.max(0, system.clock.wallMs() - Number(changedMs));
-  const isHere = id === (await thisMachine(system)).id;
-  return { pid, program: title!, machine: machine!, isHere, sinceMs, silentMs };
+  const records = await readRecords(lockDirectory, system);
+  if (records.length === 0) return undefined;
+  // An older version that takes over removes the dead holder's socket, but not its record.
+  const names = await listContenders(lockDirectory, system);
+  const record = records.find(({ lock }) => lock === undefined || names.includes(lock));
+  if (typeof record?.pid !== "number" || typeof record.sinceMs !== "number") return undefined;
+  const machine = await thisMachine(system);
+  return {
+    pid: record.pid,
+    program: String(record.program ?? ""),
+    machine: String(record.name ?? ""),
+    isHere: isFromMachine(record, machine),
+    sinceMs: record.sinceMs,
+    silentMs: Math.max(0, system.clock.wallMs() - record.changedMs),
+    isOfOriginal: isCopied(record, machine, system),
+  };
 }
 
 /**
- * Resolves when everybody has gone who had the lock of a directory or tried for it; at once if there is
- * nobody. The system tells the end of a process however that ends, and nothing is asked meanwhile. It
- * keeps no process alive. Rejects with the signal's reason, and with `EACCES` when somebody is there whom
- * only another user may ask.
- */
-export async function lockFreed(
-  lockDirectory: string,
-  signal: AbortSignal,
-  system: LocalSystem = localSystem,
-): Promise<void> {
-  signal.throwIfAborted();
-  await withContenders(lockDirectory, system, (path) => ownerGone(path, signal, system));
-  signal.throwIfAborted();
-}
-
-/**
- * Asks the lock itself who has it, for a holder of the first release, which writes nothing down. Resolves with words
- * such as "process 12"; `undefined`: nobody says so.
+ * Asks the lock's sockets who holds it, which also works for version 0.1.0, which writes no record. Resolves to
+ * text such as "process 12", or to `undefined` if none answers.
  */
 export async function askLockHolder(
   lockDirectory: string,
   system: LocalSystem = localSystem,
 ): Promise<string | undefined> {
-  const answers = await withContenders(lockDirectory, system, (path) =>
-    askOwner(path, true, system),
+  const statuses = await forEachContender(lockDirectory, system, (socket) =>
+    askOwner(socket, { awaitsDecision: true, evicts: false }, system),
   );
-  return answers.find((answer) => answer.kind === "held")?.holder;
+  const pid = statuses.find((status) => status.kind === "alive")?.pid;
+  return pid === undefined ? undefined : `process ${pid}`;
 }
 
-/** Calls `use` with a short path to each who has the lock or tries for it. */
-async function withContenders<T>(
+/** How the wait for a lock's holder ended. This is a hint: only taking the lock shows that it is free. */
+export type HolderExit =
+  /** The holder answered, and has closed the connection since. */
+  | { readonly kind: "left" }
+  /** No socket accepted a connection. */
+  | { readonly kind: "absent" }
+  /** The holder has stopped because the store is gone. */
+  | { readonly kind: "lost"; readonly message: string };
+
+/**
+ * Resolves when every process that holds a directory's lock, or tries to take it, has closed its socket. The
+ * kernel reports that however the process ends, so nothing is polled. Does not keep the process alive.
+ *
+ * Rejects with the signal's reason, and with `EACCES` if the socket belongs to another user.
+ */
+export async function awaitHolderExit(
   lockDirectory: string,
-  { files: fs }: LocalSystem,
-  use: (path: string) => Promise<T>,
-): Promise<readonly T[]> {
-  const handle = process.platform === "linux" ? await fs.open(lockDirectory, "r") : undefined;
-  const base = handle === undefined ? lockDirectory : `/proc/self/fd/${handle.fd}`;
-  try {
-    const names = (await fs.readdir(lockDirectory)).filter((name) => contender.test(name));
-    return await Promise.all(names.map((name) => use(`${base}/${name}`)));
-  } finally {
-    await handle?.close();
-  }
+  signal: AbortSignal,
+  system: LocalSystem = localSystem,
+): Promise<HolderExit> {
+  signal.throwIfAborted();
+  const exits = await forEachContender(lockDirectory, system, async (socket) => {
+    for (;;) {
+      const exit = await talkTo(socket, system, (connection) => awaitClose(connection, signal));
+      if (exit !== undefined || signal.aborted) return exit;
+      await new Promise<void>((resolve) => system.clock.setTimer(reconnectMs, resolve));
+    }
+  });
+  signal.throwIfAborted();
+  const first = (kind: HolderExit["kind"]) => exits.find((exit) => exit?.kind === kind);
+  return first("lost") ?? first("left") ?? { kind: "absent" };
 }
 
-const contender = /^[0-9a-f]{16}$/;
+/** `awaitHolderExit` without the result. */
+export async function lockFreed(
+  lockDirectory: string,
+  signal: AbortSignal,
+  system: LocalSystem = localSystem,
+): Promise<void> {
+  await awaitHolderExit(lockDirectory, signal, system);
+}
 
-async function ownerGone(name: string, signal: AbortSignal, system: LocalSystem): Promise<void> {
-  const socket = system.net.connect(await socketBehind(name, system));
+const reconnectMs = 50;
+const saidCharsMax = 16_384;
+
+/** `undefined` if the connection ended without an answer, as it does when either side is out of descriptors. */
+function awaitClose(socket: Socket, signal: AbortSignal): Promise<HolderExit | undefined> {
   socket.unref();
-  await new Promise<void>((resolve, reject) => {
+  socket.setEncoding("utf8");
+  return new Promise((resolve, reject) => {
+    let said = "";
     const end = (error?: unknown): void => {
       signal.removeEventListener("abort", abort);
       socket.destroy();
-      // Anything else says that nobody listens any more.
       if (errnoOf(error) === "EACCES") reject(error);
-      else resolve();
+      else if (errnoOf(error) === "ENOENT" || isRefusal(error)) resolve({ kind: "absent" });
+      else resolve(said === "" ? undefined : exitAfter(said));
     };
     const abort = (): void => end();
     signal.addEventListener("abort", abort);
-    // What it says is known: it lives.
-    socket.resume();
+    socket.on("data", (text: string) => {
+      if (said.length < saidCharsMax) said += text;
+    });
     socket.on("error", end);
     socket.on("close", () => end());
     if (signal.aborted) end();
   });
 }
 
-/** Whether nobody listens at a socket, and nobody ever will under this name: its process is dead. */
-export async function isDead(name: string, system: LocalSystem = localSystem): Promise<boolean> {
-  const socket = system.net.connect(await socketBehind(name, system));
-  return await new Promise((resolve) => {
-    const answer = (dead: boolean): void => {
-      socket.destroy();
-      resolve(dead);
-    };
-    socket.on("connect", () => answer(false));
-    socket.on("error", (error) => answer(errnoOf(error) === "ECONNREFUSED"));
-  });
+function exitAfter(said: string): HolderExit {
+  const text = /^lost (".*")\n/m.exec(said)?.[1];
+  if (text === undefined) return { kind: "left" };
+  try {
+    return { kind: "lost", message: JSON.parse(text) as string };
+  } catch {
+    return { kind: "lost", message: text };
+  }
+}
+
+async function forEachContender<T>(
+  lockDirectory: string,
+  system: LocalSystem,
+  use: (socket: string) => Promise<T>,
+): Promise<readonly T[]> {
+  const names = await listContenders(lockDirectory, system);
+  return await Promise.all(
+    names.map(async (name) => use(await socketBehind(`${lockDirectory}/${name}`, system))),
+  );
 }

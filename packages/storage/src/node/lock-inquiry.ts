@@ -1,66 +1,100 @@
-import { errnoOf } from "../storage-errors.js";
-import type { LocalSystem } from "./local-system.js";
+import type { Socket } from "node:net";
+import { errnoOf, isResourceShortage } from "../storage-errors.js";
+import { type LocalSystem, sleep } from "./local-system.js";
+import { isRefusal, talkTo } from "./socket-path.js";
 
-/** What the owner of a lock socket is found to be. */
-export type OwnerAnswer =
-  /** Nobody listens, and nobody ever will under this name. */
-  | { readonly kind: "dead" }
-  /** Nothing is there. */
+/** The state of a lock socket's owner. */
+export type OwnerStatus =
+  /** The connection was refused; see `refusalProvesDeath`. */
+  | { readonly kind: "refused" }
   | { readonly kind: "absent" }
-  /** Its owner went away, or died, while it was asked. */
-  | { readonly kind: "gone" }
-  | { readonly kind: "held"; readonly holder: string | undefined; readonly isSelf?: boolean };
+  /** The owner is alive, or may be. `pid` is missing if it did not answer. */
+  | { readonly kind: "alive"; readonly pid: number | undefined; readonly saidHeld: boolean };
 
-/**
- * Asks the owner of a lock socket, which says its pid at once and `held` when the lock is its own.
- * `mayWait`: it is a contender that yields to the asker, unless it holds the lock already.
- *
- * An owner that lives but does not answer in time (stopped, blocked) counts as a holder.
- */
-export function askOwner(
-  path: string,
-  mayWait: boolean,
-  { net, clock }: LocalSystem,
-): Promise<OwnerAnswer> {
-  return new Promise((resolve) => {
-    const socket = net.connect(path);
-    let said = "";
-    const finish = (answer: OwnerAnswer): void => {
-      timer.cancel();
-      socket.removeAllListeners();
-      socket.on("error", ignoreLateError);
-      socket.destroy();
-      resolve(answer);
-    };
-    const held = (): OwnerAnswer => {
-      const pid = /^(\d+)\n/.exec(said)?.[1];
-      if (pid === undefined) return { kind: "held", holder: undefined };
-      return { kind: "held", holder: `process ${pid}`, isSelf: Number(pid) === process.pid };
-    };
-    const timer = clock.setTimer(mayWait ? yieldMs : answerMs, () => finish(held()));
-    socket.setEncoding("latin1");
-    socket.on("data", (text: string) => {
-      said += text;
-      const knowsEnough = mayWait ? said.includes("held") : said.includes("\n");
-      if (knowsEnough || said.length > answerCharsMax) finish(held());
-    });
-    socket.on("end", () => finish({ kind: "gone" }));
-    socket.on("error", (error) => {
-      const errno = errnoOf(error);
-      if (errno === "ENOENT") finish({ kind: "absent" });
-      else if (errno === "ECONNREFUSED") finish({ kind: "dead" });
-      // It listened, and closed while we waited to be accepted or answered.
-      else if (errno === "ECONNRESET" || errno === "EPIPE") finish({ kind: "gone" });
-      // Anything else is no proof of death.
-      else finish(held());
-    });
-  });
-}
-
-function ignoreLateError(): void {
-  // The answer is in; how the connection ends does not matter any more.
+export interface Inquiry {
+  /** Whether to wait until the owner has either taken the lock or withdrawn. */
+  readonly awaitsDecision: boolean;
+  /** Whether to ask a temporary holder to yield, and wait until it has. */
+  readonly evicts: boolean;
 }
 
 const answerMs = 1_000;
-const yieldMs = 5_000;
+const decisionMs = 5_000;
+/** A command closes its engine within seconds, but `repair` first finishes its work. */
+const yieldMs = 60_000;
 const answerCharsMax = 64;
+const hangUpsMax = 5;
+const hangUpDelayMs = 10;
+
+const silent: OwnerStatus = { kind: "alive", pid: undefined, saidHeld: false };
+
+/**
+ * Asks the owner of a lock socket for its state. An owner that does not answer counts as alive.
+ *
+ * A closed connection proves nothing: libuv accepts and closes connections while its process is out of
+ * descriptors. So we connect again. By then, an owner that withdrew is absent, and a dead one refuses.
+ */
+export async function askOwner(
+  path: string,
+  inquiry: Inquiry,
+  system: LocalSystem,
+): Promise<OwnerStatus> {
+  for (let hangUps = 0; hangUps < hangUpsMax; hangUps++) {
+    if (hangUps > 1) await sleep(hangUpDelayMs, system);
+    const status = await talkTo(path, system, (socket) => listen(socket, inquiry, system));
+    if (status !== "hungUp") return status;
+  }
+  return silent;
+}
+
+function listen(
+  socket: Socket,
+  { awaitsDecision, evicts }: Inquiry,
+  { clock }: LocalSystem,
+): Promise<OwnerStatus | "hungUp"> {
+  return new Promise((resolve, reject) => {
+    let said = "";
+    let isYielding = false;
+    const close = (): void => {
+      timer.cancel();
+      socket.removeAllListeners();
+      // The answer is in, so a late error does not matter.
+      socket.on("error", () => undefined);
+      socket.destroy();
+    };
+    const finish = (status: OwnerStatus | "hungUp"): void => {
+      close();
+      resolve(status);
+    };
+    const finishAlive = (): void => {
+      const pid = /^(\d+)\n/.exec(said)?.[1];
+      if (pid === undefined) finish(silent);
+      else finish({ kind: "alive", pid: Number(pid), saidHeld: said.includes("held\n") });
+    };
+    let timer = clock.setTimer(awaitsDecision ? decisionMs : answerMs, finishAlive);
+    socket.setEncoding("latin1");
+    socket.on("data", (text: string) => {
+      if (isYielding) return;
+      said += text;
+      if (evicts && said.includes("\ntemporary\n")) {
+        isYielding = true;
+        timer.cancel();
+        timer = clock.setTimer(yieldMs, finishAlive);
+        socket.write("yield\n");
+      } else if (said.includes(awaitsDecision ? "held\n" : "\n") || said.length > answerCharsMax) {
+        finishAlive();
+      }
+    });
+    socket.on("end", () => finish("hungUp"));
+    socket.on("error", (error) => {
+      const errno = errnoOf(error);
+      if (isResourceShortage(error)) {
+        close();
+        reject(error);
+      } else if (errno === "ENOENT") finish({ kind: "absent" });
+      else if (isRefusal(error)) finish({ kind: "refused" });
+      else if (errno === "ECONNRESET" || errno === "EPIPE") finish("hungUp");
+      else finish(silent);
+    });
+  });
+}

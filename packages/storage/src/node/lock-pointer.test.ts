@@ -2,7 +2,8 @@ import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { fitsSocket, listenElsewhere } from "./lock-pointer.js";
+import { listenElsewhere } from "./lock-pointer.js";
+import { fitsSocket } from "./socket-path.js";
 
 it("the path of a socket has 103 bytes at most, as on macOS", () => {
   expect([fitsSocket("x".repeat(103)), fitsSocket("x".repeat(104))]).toEqual([true, false]);

@@ -1,22 +1,16 @@
+import { lstatSync, readFileSync, rmdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import * as path from "node:path";
 import { EngineError } from "@d-engine/core";
 import { errnoOf } from "../storage-errors.js";
 import { type LocalSystem, localSystem } from "./local-system.js";
+import { fitsSocket } from "./socket-path.js";
 
 /*
  * Some directories can hold no Unix socket: on exFAT, on /mnt/c of WSL, in folders of Windows and macOS
  * that are mounted into containers, and at the end of paths of some 80 bytes or more on macOS. There the
  * socket lies in a folder of the system's, and a file in its place says where.
  */
-
-/** In bytes: those of macOS, which has the shortest. A longer one is cut off by some versions of Node.js. */
-const socketPathBytesMax = 103;
-
-/** Whether a socket may have this path. */
-export function fitsSocket(path: string): boolean {
-  return Buffer.byteLength(path) <= socketPathBytesMax;
-}
 
 /** A socket beside the directory that it locks. */
 export interface SocketElsewhere {
@@ -67,6 +61,8 @@ async function listenIn(
     const socket = path.join(own, "lock");
     if (!fitsSocket(socket)) throw Object.assign(new Error(socket), { code: "ENAMETOOLONG" });
     await listen(socket);
+    system.pinned?.adopt(socket);
+    system.pinned?.adopt(own);
     return { socket, remove: () => removeSocket(socket, system) };
   } catch (error) {
     if (errnoOf(error) === undefined) throw error;
@@ -89,8 +85,24 @@ export async function socketBehind(
   }
 }
 
+/** Removes a socket of this process as it exits: the name, and what a pointer file there leads to. */
+export function removeSocketSync(name: string): void {
+  const isPointer = lstatSync(name, { throwIfNoEntry: false })?.isFile() === true;
+  const socket = isPointer ? readFileSync(name, "utf8").trimEnd() : "";
+  rmSync(name, { force: true });
+  if (!isOurSocket(socket)) return;
+  rmSync(socket, { force: true });
+  rmdirSync(path.dirname(socket));
+}
+
+/** A pointer file may hold any text, and root may be the one who follows it. */
+function isOurSocket(socket: string): boolean {
+  return /\/d-engine-\w+\/lock$/.test(socket);
+}
+
 /** With the folder that was made for it. */
 export async function removeSocket(socket: string, { files }: LocalSystem): Promise<void> {
+  if (!isOurSocket(socket)) return;
   await files.rm(socket, { force: true });
   // Of somebody else's folder, or one that is gone, nothing is to be removed.
   await files.rmdir(path.dirname(socket)).catch(() => undefined);

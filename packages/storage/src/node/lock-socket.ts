@@ -1,64 +1,119 @@
 import type { Socket } from "node:net";
-import type { DirectoryLock } from "../file-system.js";
 import { type LocalSystem, localSystem } from "./local-system.js";
 import { NamedSocket, type SocketOptions } from "./named-socket.js";
 
+/*
+ * A lock socket sends these lines:
+ *
+ *     1234          its pid, at once
+ *     temporary     with the pid, if it is a command that yields to an engine
+ *     held          when it has the lock
+ *     lost "TEXT"   before it closes, if the store is gone and its guests must stop too
+ *
+ * A temporary holder understands one request, `yield`. Versions before 0.3.0 know only the pid and `held`.
+ */
+
+const lockSocketName = /^[0-9a-f]{16}$/;
+
+/** The names of all processes that hold the lock or try to take it, dead ones included. */
+export async function listContenders(
+  lockDirectory: string,
+  { files }: LocalSystem,
+): Promise<readonly string[]> {
+  return (await files.readdir(lockDirectory)).filter((name) => lockSocketName.test(name));
+}
+
+export interface LockSocketOptions extends SocketOptions {
+  /** Makes this a temporary holder. Called when an engine is waiting for the lock. */
+  readonly onYield?: (() => void) | undefined;
+}
+
 /** Our own listening socket in a lock directory; see `directory-lock.ts`. */
-export class LockSocket implements DirectoryLock {
+export class LockSocket {
+  readonly #directory: string;
   readonly #id: string;
   readonly #system: LocalSystem;
-  readonly #connections = new Set<Socket>();
+  readonly #onYield: (() => void) | undefined;
+  /** Maps each connection to whether it has received our pid. */
+  readonly #connections = new Map<Socket, boolean>();
   #socket: NamedSocket | undefined;
   #isHeld = false;
-  #released: Promise<void> | undefined;
+  #closed: Promise<void> | undefined;
 
-  private constructor(id: string, system: LocalSystem) {
-    this.#system = system;
+  private constructor(directory: string, id: string, options: LockSocketOptions) {
+    this.#directory = directory;
     this.#id = id;
+    this.#system = options.system ?? localSystem;
+    this.#onYield = options.onYield;
   }
 
-  /** Listens as `id` in `directory`, visible to others from its first accepted connection on. */
-  static async publish(directory: string, id: string, options: SocketOptions): Promise<LockSocket> {
-    const { system = localSystem } = options;
-    const own = new LockSocket(id, system);
-    const server = system.net.createServer((socket) => own.#accept(socket));
+  static async publish(
+    directory: string,
+    id: string,
+    options: LockSocketOptions,
+  ): Promise<LockSocket> {
+    const own = new LockSocket(directory, id, options);
+    const server = own.#system.net.createServer((socket) => own.#accept(socket));
     own.#socket = await NamedSocket.publish(directory, id, server, options);
     return own;
   }
 
-  /** The path of another socket in the same directory. */
-  pathOf(name: string): string {
-    return this.#socket!.pathOf(name);
-  }
-
-  /** Tells everyone who asks, and those who wait, that the lock is taken. */
+  /** Announces that the lock is taken, now and to later connections. */
   hold(): void {
     this.#isHeld = true;
-    for (const socket of this.#connections) socket.write("held\n");
+    this.#announce("held");
   }
 
-  /** Goes away without having had the lock. */
-  withdraw(): Promise<void> {
-    return this.release();
+  announceLoss(message: string): void {
+    this.#announce(`lost ${JSON.stringify(message)}`);
   }
 
-  release(): Promise<void> {
-    this.#released ??= this.#close();
-    return this.#released;
+  /** As `NamedSocket.restore`. */
+  restore(): Promise<boolean> {
+    return this.#socket!.restore();
+  }
+
+  /** Gives up the lock, or the attempt to take it. Idempotent. */
+  close(): Promise<void> {
+    this.#closed ??= this.#close();
+    return this.#closed;
+  }
+
+  #announce(line: string): void {
+    for (const [socket, isGreeted] of this.#connections) if (isGreeted) socket.write(`${line}\n`);
   }
 
   #accept(socket: Socket): void {
     socket.unref();
-    this.#connections.add(socket);
+    this.#connections.set(socket, false);
     socket.on("error", () => socket.destroy());
     socket.on("close", () => this.#connections.delete(socket));
-    socket.write(`${this.#system.pid}\n`);
+    if (this.#onYield === undefined) this.#greet(socket, "");
+    else void this.#acceptAsTemporary(socket, this.#onYield);
+  }
+
+  async #acceptAsTemporary(socket: Socket, onYield: () => void): Promise<void> {
+    socket.on("data", onYield);
+    // Older versions cannot ask us to yield. They publish a socket, wait a second for our greeting, and go on
+    // if the connection closes first.
+    const names = await listContenders(this.#directory, this.#system).catch(() => []);
+    if (this.#isHeld && names.some((name) => name !== this.#id)) onYield();
+    else if (this.#connections.has(socket)) this.#greet(socket, "temporary\n");
+  }
+
+  #greet(socket: Socket, role: string): void {
+    this.#connections.set(socket, true);
+    socket.write(`${this.#system.pid}\n${role}`);
     if (this.#isHeld) socket.write("held\n");
   }
 
   async #close(): Promise<void> {
-    await this.#system.files.rm(this.pathOf(this.#id), { force: true });
-    for (const socket of this.#connections) socket.destroy();
-    await this.#socket?.close();
+    try {
+      await this.#socket!.removeName();
+    } finally {
+      const closed = this.#socket!.close();
+      for (const socket of this.#connections.keys()) socket.destroy();
+      await closed;
+    }
   }
 }

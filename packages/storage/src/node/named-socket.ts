@@ -1,122 +1,171 @@
-import type { FileHandle } from "node:fs/promises";
 import type { Server } from "node:net";
-import { errnoOf } from "../storage-errors.js";
+import { errnoOf, isMissing, isResourceShortage } from "../storage-errors.js";
 import { type LocalSystem, localSystem } from "./local-system.js";
 import { listenElsewhere, type SocketElsewhere } from "./lock-pointer.js";
+import { isShortEnough, withSocketPath } from "./socket-path.js";
 
-/** What a name ends with before its socket can be reached; what a crash leaves of that is harmless. */
+/** The suffix of a socket that cannot be reached yet. Leftovers of a crash are harmless. */
 export const unfinishedSocket = ".new";
 
-/** Each one that fails is another process that has taken the lock. */
+/** An attempt fails when another process has just taken the lock. */
 const attemptsMax = 20;
 
 export interface SocketOptions {
-  /** False where none can be made; otherwise it is found out. */
+  /** False for a directory that is known to hold no sockets. */
   readonly takesSockets?: boolean;
   readonly system?: LocalSystem;
 }
 
 /**
- * A Unix socket under a name in a lock directory. It is there from its first accepted connection on, and
- * takes the place of what another process has left under the name.
+ * A Unix socket with a name in a lock directory. The name appears only once the socket accepts
+ * connections, and replaces whatever another process has left under it.
  */
 export class NamedSocket {
-  readonly #system: LocalSystem;
-  readonly #directory: FileHandle | undefined;
-  readonly #base: string;
+  readonly #directory: string;
+  readonly #name: string;
   readonly #server: Server;
+  readonly #system: LocalSystem;
+  readonly #takesSockets: boolean;
   #elsewhere: SocketElsewhere | undefined;
+  #restoring: Promise<boolean> | undefined;
+  #isFinal = false;
 
-  private constructor(
-    system: LocalSystem,
-    directory: FileHandle | undefined,
-    base: string,
-    server: Server,
-  ) {
-    this.#system = system;
+  private constructor(directory: string, name: string, server: Server, options: SocketOptions) {
     this.#directory = directory;
-    this.#base = base;
+    this.#name = name;
     this.#server = server;
+    this.#system = options.system ?? localSystem;
+    this.#takesSockets = options.takesSockets ?? true;
+    // A failed accept concerns the process that connected, which tries again.
+    if (server.listenerCount("error") === 0) server.on("error", () => undefined);
   }
 
-  /** Listens with `server`, which keeps no process alive. */
+  /** Listens with `server`, which does not keep the process alive. */
   static async publish(
     directory: string,
     name: string,
     server: Server,
     options: SocketOptions = {},
   ): Promise<NamedSocket> {
+    const socket = new NamedSocket(directory, name, server, options);
+    await socket.#publish();
+    return socket;
+  }
+
+  /** The path of another socket in the same directory. */
+  pathOf(name: string): string {
+    return `${this.#directory}/${name}`;
+  }
+
+  /** Publishes the socket again if it was deleted, and resolves to whether it was. Connections stay open. */
+  restore(): Promise<boolean> {
+    if (this.#isFinal) return Promise.resolve(false);
+    this.#restoring ??= this.#restore().finally(() => {
+      this.#restoring = undefined;
+    });
+    return this.#restoring;
+  }
+
+  /** Removes the name and stops restoring it. It must still be ours. */
+  async removeName(): Promise<void> {
+    await this.#stopRestoring();
+    await this.#system.files.rm(this.pathOf(this.#name), { force: true });
+  }
+
+  /** Stops listening, and resolves when all connections have ended. The name may be another's by now, and stays. */
+  async close(): Promise<void> {
+    if (this.#restoring !== undefined) await this.#stopRestoring();
+    this.#isFinal = true;
+    if (this.#server.listening) {
+      await new Promise<void>((resolve) => this.#server.close(() => resolve()));
+    }
+    await this.#elsewhere?.remove();
+  }
+
+  async #stopRestoring(): Promise<void> {
+    this.#isFinal = true;
+    // Its failure is reported to the caller of `restore`.
+    await this.#restoring?.catch(() => undefined);
+  }
+
+  async #restore(): Promise<boolean> {
+    if (this.#server.listening && (await this.#exists())) return false;
+    await this.#unlisten();
+    await this.#publish();
+    return true;
+  }
+
+  async #exists(): Promise<boolean> {
+    try {
+      await this.#system.files.lstat(this.pathOf(this.#name));
+      if (this.#elsewhere !== undefined) await this.#system.files.lstat(this.#elsewhere.socket);
+      return true;
+    } catch (error) {
+      if (isMissing(error)) return false;
+      throw error;
+    }
+  }
+
+  async #publish(): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       try {
-        return await NamedSocket.#publish(directory, name, server, options);
+        // A socket looks dead between bind and listen, and libuv unlinks the bound path when it closes.
+        const unfinished = this.pathOf(`${this.#system.drawName()}${unfinishedSocket}`);
+        await this.#listenFor(unfinished);
+        await this.#system.files.rename(unfinished, this.pathOf(this.#name));
+        return;
       } catch (error) {
-        // Whoever has just taken the lock clears away what is unfinished, that of the living as well.
+        await this.#unlisten();
+        // A new holder of the lock removes unfinished sockets, even those of live processes.
         if (errnoOf(error) !== "ENOENT" || attempt === attemptsMax) throw error;
       }
     }
   }
 
-  static async #publish(
-    directory: string,
-    name: string,
-    server: Server,
-    { takesSockets = true, system = localSystem }: SocketOptions,
-  ): Promise<NamedSocket> {
-    const handle =
-      process.platform === "linux" ? await system.files.open(directory, "r") : undefined;
-    // A socket's path may have some 100 bytes; through the descriptor it is short everywhere.
-    const base = handle === undefined ? directory : `/proc/self/fd/${handle.fd}`;
-    const own = new NamedSocket(system, handle, base, server);
-    try {
-      // Between bind and listen a socket looks dead; and libuv removes the path that it has bound.
-      const unfinished = own.pathOf(`${system.drawName()}${unfinishedSocket}`);
-      await own.#listenFor(unfinished, takesSockets);
-      await system.files.rename(unfinished, own.pathOf(name));
-      return own;
-    } catch (error) {
-      await own.close();
-      throw error;
-    }
-  }
-
-  /** The path of another socket in the same directory. */
-  pathOf(name: string): string {
-    return `${this.#base}/${name}`;
-  }
-
-  /** Takes no more connections, and leaves the name as it is: it may be another's by now. */
-  async close(): Promise<void> {
-    if (this.#server.listening) {
-      await new Promise<void>((resolve) => this.#server.close(() => resolve()));
-    }
+  async #unlisten(): Promise<void> {
+    if (this.#server.listening) this.#server.close();
     await this.#elsewhere?.remove();
-    await this.#directory?.close();
+    this.#elsewhere = undefined;
   }
 
-  /** In the directory if it takes sockets, and otherwise somewhere else, with a file there that says where. */
-  async #listenFor(path: string, takesSockets: boolean): Promise<void> {
+  /** Listens in the directory if possible, and otherwise elsewhere, with a pointer file at `path`. */
+  async #listenFor(path: string): Promise<void> {
+    const system = this.#system;
     try {
-      if (!takesSockets) throw Object.assign(new Error("no sockets here"), { code: "ENOTSUP" });
-      await this.#listen(path);
+      if (!this.#takesSockets) throw systemError("ENOTSUP");
+      const fits = [path, this.pathOf(this.#name)].every((name) => isShortEnough(name, system));
+      if (!fits) throw systemError("ENAMETOOLONG");
+      await withSocketPath(path, system, (short) => this.#listen(short));
+      system.pinned?.adopt(path);
     } catch (cause) {
+      if (isResourceShortage(cause)) throw cause;
       this.#elsewhere = await listenElsewhere(
         path,
         (socket) => this.#listen(socket),
         cause,
-        this.#system,
+        system,
       );
     }
   }
 
   #listen(path: string): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#server.once("error", reject);
-      // `exclusive`: in a worker of `node:cluster` the primary would listen, and outlive us.
-      this.#server.listen({ path, exclusive: true }, () => {
-        this.#server.off("error", reject);
-        this.#server.unref();
+      const server = this.#server;
+      const onListening = (): void => {
+        server.off("error", onError).unref();
         resolve();
-      });
+      };
+      const onError = (error: Error): void => {
+        server.off("listening", onListening);
+        reject(error);
+      };
+      server.once("error", onError);
+      // Without `exclusive`, the primary of `node:cluster` would listen, and outlive its worker.
+      server.listen({ path, exclusive: true }, onListening);
     });
   }
+}
+
+function systemError(code: string): Error {
+  return Object.assign(new Error(`cannot create a socket: ${code}`), { code });
 }

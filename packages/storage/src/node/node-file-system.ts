@@ -7,12 +7,7 @@ import { lockDirectory } from "./directory-lock.js";
 
 /** The file system of this machine. Without state; one for the process is enough. */
 export const nodeFileSystem: FileSystem = {
-  async open(file: string, options: OpenFileOptions): Promise<FileHandle> {
-    const durable = options.durable && options.access !== "read";
-    const flags = accessFlags[options.access] | (durable ? (dataSyncFlag ?? 0) : 0);
-    const fd = await open(file, flags, ownerOnly);
-    return new NodeFileHandle(fd, durable && dataSyncFlag === undefined);
-  },
+  open: openNodeFile,
   rename: (from, to) => fs.promises.rename(from, to),
   unlink: (file) => fs.promises.unlink(file),
   readdir: (directory) => fs.promises.readdir(directory),
@@ -36,6 +31,16 @@ export const nodeFileSystem: FileSystem = {
 };
 
 const open = promisify(fs.open);
+
+export async function openNodeFile(
+  file: string,
+  options: OpenFileOptions,
+): Promise<NodeFileHandle> {
+  const durable = options.durable && options.access !== "read";
+  const flags = accessFlags[options.access] | (durable ? (dataSyncFlag ?? 0) : 0);
+  const fd = await open(file, flags, ownerOnly);
+  return new NodeFileHandle(fd, durable && dataSyncFlag === undefined);
+}
 
 /**
  * Set where the flag makes each write reach the medium. macOS has no such promise behind it, and
@@ -110,14 +115,40 @@ async function syncDirectory(directory: string): Promise<void> {
   }
 }
 
+/** Ties a log file to its name. */
+interface FileGuard {
+  /** Throws if the file is no longer at its path. */
+  assertLinked(): void;
+  onClose(): void;
+}
+
 /** A bare descriptor and callbacks: per write, a `FileHandle` of Node costs more than it gives. */
-class NodeFileHandle implements FileHandle {
+export class NodeFileHandle implements FileHandle {
   #fd: number | undefined;
+  #guard: FileGuard | undefined;
   readonly #syncAfterWrite: boolean;
 
   constructor(fd: number, syncAfterWrite: boolean) {
     this.#fd = fd;
     this.#syncAfterWrite = syncAfterWrite;
+  }
+
+  get fd(): number {
+    return this.#open();
+  }
+
+  /** Whether the file has hard links. */
+  get hasOtherNames(): boolean {
+    return fs.fstatSync(this.#open()).nlink > 1;
+  }
+
+  /** From now on, a write succeeds only if the file still has its name once the bytes are durable. */
+  guard(guard: FileGuard): void {
+    this.#guard = guard;
+  }
+
+  assertLinked(): void {
+    this.#guard?.assertLinked();
   }
 
   async read(
@@ -148,7 +179,8 @@ class NodeFileHandle implements FileHandle {
       };
       writeFrom(start, position);
     });
-    return this.#syncAfterWrite ? written.then(() => this.sync()) : written;
+    const durable = this.#syncAfterWrite ? written.then(() => this.sync()) : written;
+    return this.#guard === undefined ? durable : durable.then(this.#guard.assertLinked);
   }
 
   async sync(): Promise<void> {
@@ -163,6 +195,7 @@ class NodeFileHandle implements FileHandle {
     const fd = this.#fd;
     this.#fd = undefined;
     if (fd === undefined) return Promise.resolve();
+    this.#guard?.onClose();
     return new Promise((resolve, reject) => {
       fs.close(fd, (error) => (error === null || error === undefined ? resolve() : reject(error)));
     });

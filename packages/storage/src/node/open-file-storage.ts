@@ -8,13 +8,13 @@ import type { FileSystem } from "../file-system.js";
 import { DirectoryRepair } from "../repair/directory-repair.js";
 import type { FileStorageOptions, FileStorageTuning } from "../storage-options.js";
 import { nodeClock } from "./node-clock.js";
-import { nodeFileSystem } from "./node-file-system.js";
 import { nodeSha256 } from "./node-sha256.js";
+import { OwnedDirectory } from "./owned-directory.js";
 
 export interface NodeFileStorageOptions extends FileStorageTuning {
   /** @defaultValue the clocks of this process */
   readonly clock?: Clock;
-  /** @defaultValue `nodeFileSystem` */
+  /** @defaultValue the file system of this machine, bound to the directory while it is open */
   readonly fileSystem?: FileSystem;
 }
 
@@ -31,7 +31,10 @@ export function openDirectoryRepair(
   directory: string,
   options: NodeFileStorageOptions = {},
 ): Promise<DirectoryRepair> {
-  return DirectoryRepair.open(storageOptions(directory, options));
+  // An engine that starts meanwhile waits until the repair is done, instead of failing.
+  const { fileSystem = new OwnedDirectory(directory, { onYield: () => undefined }).fileSystem } =
+    options;
+  return DirectoryRepair.open(storageOptions(directory, { ...options, fileSystem }));
 }
 
 /** Puts a data directory in a place that has none, as `fillDirectory` does. */
@@ -46,7 +49,7 @@ function storageOptions(directory: string, options: NodeFileStorageOptions): Fil
   return {
     ...options,
     directory: path.resolve(directory),
-    fileSystem: options.fileSystem ?? nodeFileSystem,
+    fileSystem: options.fileSystem ?? new OwnedDirectory(directory).fileSystem,
     clock: options.clock ?? nodeClock,
     crc32,
     sha256: nodeSha256,

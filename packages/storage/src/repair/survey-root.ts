@@ -1,5 +1,4 @@
 import type { NodeIdentity } from "@d-engine/core";
-import { parseCheckedJson } from "../directory/checked-json.js";
 import { LOG_NAME, SNAPSHOTS_NAME } from "../directory/data-directory.js";
 import {
   EXCHANGE_NAME,
@@ -14,9 +13,7 @@ import {
   IDENTITY_TEMPORARY_NAME,
   readIdentity,
 } from "../directory/identity-file.js";
-import { STARTS_NAME } from "../directory/start-file.js";
-import { checkStartsShape } from "../directory/starts-shape.js";
-import { readSmallFile } from "../small-file.js";
+import { LONE_STARTS_NAME, STARTS_NAME } from "../directory/start-file.js";
 import { FileDamage, naming } from "../storage-errors.js";
 
 /** The files of a data directory besides its log and snapshots. */
@@ -58,9 +55,6 @@ export async function surveyRoot(context: ExchangeContext): Promise<RootSurvey> 
   const identity = isDamaged(IDENTITY_NAME)
     ? undefined
     : await collecting(damages, () => identityOf(context));
-  if (present.includes(STARTS_NAME) && !isDamaged(STARTS_NAME)) {
-    await collecting(damages, () => checkStarts(context));
-  }
   const isHalfReplaced = isDamaged(EXCHANGE_NAME) && present.includes(PREPARED_NAME);
   return { identity, damages, finished, isHalfReplaced };
 }
@@ -70,6 +64,8 @@ const fileNames = [
   `${EXCHANGE_NAME}.tmp`,
   IDENTITY_NAME,
   IDENTITY_TEMPORARY_NAME,
+  LONE_STARTS_NAME,
+  `${LONE_STARTS_NAME}.tmp`,
   STARTS_NAME,
   `${STARTS_NAME}.tmp`,
 ];
@@ -96,14 +92,4 @@ async function identityOf({
   const identity = await readIdentity(fileSystem, directory, crc32);
   if (identity !== undefined) return identity;
   throw pathDamage(`${directory}/${IDENTITY_NAME}`, "it is missing");
-}
-
-/** A wrong checksum is not reported, because a start replaces such a file by itself. */
-async function checkStarts({ directory, fileSystem, crc32 }: ExchangeContext): Promise<void> {
-  const path = `${directory}/${STARTS_NAME}`;
-  const bytes = await naming("reading", path, async () =>
-    readSmallFile(fileSystem, path, (await fileSystem.stat(path))?.bytes ?? 0),
-  );
-  const fields = await collecting([], async () => parseCheckedJson(path, bytes, crc32));
-  if (fields !== undefined) checkStartsShape(path, fields);
 }

@@ -94,7 +94,8 @@ async function add(
     admin.addMember({ id, address, status }, versionOption(options)),
   );
   const start = `d-engine start --data-dir ./data-${id} --node-id ${id} --advertise ${address}`;
-  const next = `start it with: ${start} --join ${options.endpoints.join(",")}`;
+  const join = options.dataDir === undefined ? options.endpoints.join(",") : "MEMBER:PORT";
+  const next = `start it with: ${start} --join ${join}`;
   report(options, io, version, `node ${id} at ${address} is a learner; ${next}`);
   return EXIT.ok;
 }

@@ -1,4 +1,5 @@
 import { type ClusterView, type ProbeResult, probeEndpoints } from "@d-engine/client";
+import { fitsSocket, localPortName } from "@d-engine/server/internal";
 import { type Command, Option } from "commander";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
@@ -7,11 +8,13 @@ import { readDurationMs } from "../numbers.js";
 import { addRemoteOptions, type RemoteOptions } from "../remote-options.js";
 import { type WatchStatusOptions, watchStatus } from "../status/watch-status.js";
 import { readTls } from "../tls-options.js";
+import { openStoreDirectory } from "../with-directory.js";
 
 const EXAMPLES = `
 Examples:
   d-engine status
   d-engine status --endpoints 10.0.0.1:9081,10.0.0.2:9081 --json
+  d-engine status --data-dir ./data
   d-engine status --watch
   d-engine status --watch --json | jq -c '.nodes[] | {id, role, ok}'
 
@@ -38,9 +41,28 @@ export function addStatusCommand(program: Command, io: CliIo, finish: Finish): v
     .addHelpText("after", EXAMPLES)
     .action((options: StatusOptions) =>
       finish("reads", options, () =>
-        options.watch ? watchStatus(options, io) : status(options, io),
+        withStatusEndpoints(options, (given) =>
+          given.watch ? watchStatus(given, io) : status(given, io),
+        ),
       ),
     );
+}
+
+/** Unlike other commands, `status` never opens a directory itself: it reports on the engine that runs there. */
+async function withStatusEndpoints(
+  options: StatusOptions,
+  use: (options: StatusOptions) => Promise<ExitCode>,
+): Promise<ExitCode> {
+  if (options.dataDir === undefined) return await use(options);
+  const directory = await openStoreDirectory(options.dataDir);
+  try {
+    // The endpoint is printed, so prefer the path that the user knows.
+    const path = `${directory.lockDirectory}/${localPortName}`;
+    const endpoint = fitsSocket(path) ? `unix:${path}` : directory.link.endpoint;
+    return await use({ ...options, endpoints: [endpoint] });
+  } finally {
+    directory.close();
+  }
 }
 
 async function status(options: RemoteOptions, io: CliIo): Promise<ExitCode> {

@@ -1,0 +1,99 @@
+import { EngineError, isEngineError, type Timer } from "@d-engine/core";
+import { Presence } from "@d-engine/server";
+import { DIRECTORY_CHECK_MS, type GuestDirectory } from "@d-engine/server/internal";
+import type { PlacePorts } from "./place-ports.js";
+
+/**
+ * The state of a process in a shared directory, as host or guest: the pinned directory and store, and the
+ * presence that lists its leases.
+ */
+export class JoinedDirectory {
+  /** Absolute, with symbolic links as the user gave them. */
+  readonly path: string;
+  readonly #ports: PlacePorts;
+  readonly #onLost: (error: EngineError) => void;
+  #directory: GuestDirectory | undefined;
+  #presence: Presence | undefined;
+  #timer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(path: string, ports: PlacePorts, onLost: (error: EngineError) => void) {
+    this.path = path;
+    this.#ports = ports;
+    this.#onLost = onLost;
+  }
+
+  get current(): GuestDirectory | undefined {
+    return this.#directory;
+  }
+
+  /** Pins the directory if it exists by now. Throws `DATA_DIR_LOST` if the pinned one is gone. */
+  async find(): Promise<GuestDirectory | undefined> {
+    this.#directory ??= await this.#ports.openDirectory(this.path);
+    this.#directory?.assertUnchanged();
+    return this.#directory;
+  }
+
+  /** The same after an engine has tried to lock the directory, which creates it. */
+  async require(): Promise<GuestDirectory> {
+    const directory = await this.find();
+    if (directory !== undefined) return directory;
+    const message = `the data directory ${this.path} was deleted during the start`;
+    throw new EngineError("DATA_DIR_LOST", message);
+  }
+
+  async showPresence({ lockDirectory, system }: GuestDirectory): Promise<void> {
+    if (process.platform !== "win32") this.#presence ??= await Presence.show(lockDirectory, system);
+  }
+
+  /** The number of processes that should try to take over before this one. */
+  async rank(): Promise<number> {
+    return (await this.#presence?.rank()) ?? 0;
+  }
+
+  /** Makes a lease end with this process, until it is lost. */
+  hold(lease: number, lost: AbortSignal): void {
+    const presence = this.#presence;
+    if (presence === undefined || lost.aborted) return;
+    presence.hold(lease);
+    lost.addEventListener("abort", () => presence.letGo(lease), { once: true });
+  }
+
+  /** Pins the store that is being served, and checks it every second from now on. */
+  watchStore(directory: GuestDirectory): void {
+    directory.pinStore();
+    directory.assertUnchanged();
+    if (this.#timer === undefined) this.#schedule();
+  }
+
+  /** Checks now whether the directory or its store is gone, and calls `onLost` if so. */
+  isLost(): boolean {
+    try {
+      this.#directory?.assertUnchanged();
+      return false;
+    } catch (error) {
+      // Other errors, such as a shortage of descriptors, prove nothing.
+      if (!isEngineError(error, "DATA_DIR_LOST")) return false;
+      this.#onLost(error);
+      return true;
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    // The next host removes what cannot be removed now.
+    await this.#presence?.close().catch(() => undefined);
+    this.#directory?.close();
+  }
+
+  /** The host checks too, and tells its guests. But it may be frozen, or there may be none. */
+  #schedule(): void {
+    this.#timer = this.#ports.clock.setTimer(DIRECTORY_CHECK_MS, () => {
+      if (this.#isClosed || this.isLost()) return;
+      this.#schedule();
+      // This fails until the host has restored the lock directory. Meanwhile our leases rely on their time to live.
+      this.#presence?.restore().catch(() => undefined);
+    });
+  }
+}

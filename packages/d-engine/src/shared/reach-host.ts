@@ -1,0 +1,80 @@
+import { EngineError } from "@d-engine/core";
+import { askLockHolder, type LockHolder, lockHolder } from "@d-engine/server";
+import type { GuestDirectory } from "@d-engine/server/internal";
+import { notAnswering } from "./silent-host.js";
+
+/** A host without a heartbeat for this long is stopped or blocked. */
+export const frozenMs = 10_000;
+/** How long to wait for a host that writes no record, as version 0.1.0 does not. */
+const unknownMs = 30_000;
+const askMs = 1_000;
+
+/**
+ * Waits until the host answers a call, and returns its record if it has one. `dataDir` is for messages.
+ *
+ * @throws EngineError `DATA_DIR_LOCKED` if the host is frozen, or too old to take guests
+ */
+export async function reachHost(
+  directory: GuestDirectory,
+  dataDir: string,
+  signal: AbortSignal,
+): Promise<LockHolder | undefined> {
+  const { lockDirectory, system, link } = directory;
+  const client = link.client(askMs);
+  const sinceMs = system.clock.nowMs();
+  try {
+    for (;;) {
+      const hasAnswered = await client.refresh({ timeoutMs: askMs, signal }).then(
+        () => true,
+        () => false,
+      );
+      signal.throwIfAborted();
+      const holder = await lockHolder(lockDirectory, system);
+      if (hasAnswered) return holder;
+      // The first record may be that of a dead host, whose successor is about to replace it.
+      const waitedMs = system.clock.nowMs() - sinceMs;
+      const silentMs = Math.min(waitedMs, holder?.silentMs ?? waitedMs - unknownMs + frozenMs);
+      if (silentMs < frozenMs) continue;
+      if (holder !== undefined)
+        throw new EngineError("DATA_DIR_LOCKED", notAnswering(holder, dataDir));
+      const who = (await askLockHolder(lockDirectory, system)) ?? "another process";
+      const message = `${who} has ${dataDir} open and cannot share it: end it, or upgrade it if it runs d-engine 0.1.0`;
+      throw new EngineError("DATA_DIR_LOCKED", message);
+    }
+  } finally {
+    await client.close();
+  }
+}
+
+/** Whether the directory is open on another machine. A socket that answers outweighs what the record says. */
+export async function isHostRemote({ lockDirectory, system }: GuestDirectory): Promise<boolean> {
+  const holder = await lockHolder(lockDirectory, system);
+  if (holder === undefined || holder.isHere || holder.silentMs >= frozenMs) return false;
+  return (await askLockHolder(lockDirectory, system)) === undefined;
+}
+
+/** The error for a directory that stays locked although its holder has no socket that accepts connections. */
+export async function hiddenHostError(
+  { lockDirectory, system }: GuestDirectory,
+  dataDir: string,
+): Promise<EngineError> {
+  const holder = await lockHolder(lockDirectory, system);
+  const message =
+    holder === undefined
+      ? `another process has locked ${dataDir} and does not answer: find it with 'fuser ${dataDir}', and ` +
+        "resume or end it; deleting lock files does not release the lock"
+      : notAnswering(holder, dataDir);
+  return new EngineError("DATA_DIR_LOCKED", message);
+}
+
+/** The error for a host whose socket this user may not connect to. */
+export async function otherUserError(
+  { lockDirectory, system }: GuestDirectory,
+  dataDir: string,
+  cause: unknown,
+): Promise<EngineError> {
+  const holder = await lockHolder(lockDirectory, system).catch(() => undefined);
+  const who = holder === undefined ? "a process" : `process ${holder.pid} (${holder.program})`;
+  const message = `${who} of another user has ${dataDir} open: run both as the same user`;
+  return new EngineError("STORAGE_PERMISSION_DENIED", message, { cause });
+}

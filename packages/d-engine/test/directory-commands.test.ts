@@ -1,0 +1,147 @@
+import { existsSync, readFileSync, rmSync } from "node:fs";
+import { Socket } from "node:net";
+import { join } from "node:path";
+import type { Command } from "commander";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { freePort } from "../../server/test/free-port.js";
+import { buildProgram, runCli } from "../src/cli/run-cli.js";
+import { EmbeddedEngine, SharedEngine } from "../src/index.js";
+import { capture } from "./captured-io.js";
+import { command, filesIn, scratchFolder, small } from "./engine-processes.js";
+import { threeEngines } from "./three-engines.js";
+
+async function run(args: readonly string[], stdin = "") {
+  const { io, result } = capture(stdin, { D_ENGINE_NEW_PASSWORD: "secret" });
+  return { code: await runCli(args, io), ...result() };
+}
+
+/** A directory with one key, and no engine. */
+async function stoppedDirectory(): Promise<string> {
+  const dataDir = join(scratchFolder(), "data");
+  await using engine = await EmbeddedEngine.start(dataDir, small);
+  await engine.client().put("key", "value");
+  return dataDir;
+}
+
+function hostOf(dataDir: string): number | undefined {
+  const path = join(dataDir, "lock/holder");
+  return existsSync(path) ? JSON.parse(readFileSync(path, "utf8")).pid : undefined;
+}
+
+describe.skipIf(process.platform === "win32")("a command with --data-dir", () => {
+  it.each([
+    {
+      owner: "an EmbeddedEngine",
+      start: (dataDir: string) => EmbeddedEngine.start(dataDir, small),
+    },
+    { owner: "a SharedEngine", start: (dataDir: string) => SharedEngine.start(dataDir, small) },
+  ])("yields to $owner, also after a restart, and continues as its guest", async ({ start }) => {
+    const dataDir = await stoppedDirectory();
+    const watch = command("watch", "key", "--progress", "--data-dir", dataDir);
+    await watch.says(/progress/);
+    for (const value of ["first", "second"]) {
+      await expect.poll(() => hostOf(dataDir)).toBe(watch.child.pid);
+      await using engine = await start(dataDir);
+      expect(hostOf(dataDir)).toBe(process.pid);
+      await engine.client().put("key", value);
+      await watch.says(new RegExp(value));
+    }
+  });
+
+  it("yields to d-engine start, and keeps its lock", async () => {
+    const dataDir = await stoppedDirectory();
+    const job = [process.execPath, "-e", "console.log('working'); setInterval(() => {}, 1000)"];
+    const lock = await command("lock", "job", "--data-dir", dataDir, "--", ...job).says(/working/);
+    const address = `127.0.0.1:${await freePort()}`;
+    await command("start", "--data-dir", dataDir, "--listen", address).ready();
+    const second = command("lock", "job", "--wait", "200ms", "--endpoints", address, "--", "true");
+    expect(await second.ended).toMatchObject({ status: 1 });
+    expect(await lock.kill("SIGTERM")).toMatchObject({ status: 143 });
+  });
+
+  it("stops its job when the directory is deleted, and says why", async () => {
+    const dataDir = await stoppedDirectory();
+    const job = [process.execPath, "-e", "console.log('working'); setInterval(() => {}, 1000)"];
+    const lock = await command(
+      "lock",
+      "job",
+      "--ttl",
+      "10m",
+      "--data-dir",
+      dataDir,
+      "--",
+      ...job,
+    ).says(/working/);
+    const watch = await command("watch", "key", "--progress", "--data-dir", dataDir).says(
+      /progress/,
+    );
+    rmSync(dataDir, { recursive: true, maxRetries: 5 });
+    const stderr = expect.stringContaining("was deleted");
+    expect(await lock.ended).toMatchObject({ status: 5, stderr });
+    expect(await watch.ended).toMatchObject({ status: 1, stderr });
+  });
+
+  it("does not act as the member whose directory it opens", async () => {
+    const directories = [1, 2, 3].map((id) => join(scratchFolder(), String(id)));
+    await using cluster = await threeEngines(directories);
+    await (await cluster.leader()).client().put("key", "value");
+    const follower = await cluster.follower();
+    const dataDir = directories[follower.identity.nodeId - 1]!;
+    await cluster[Symbol.asyncDispose]();
+    const dialed = vi.spyOn(Socket.prototype, "connect");
+    onTestFinished(() => dialed.mockRestore());
+
+    expect(await run(["get", "key", "--data-dir", dataDir, "--timeout", "300"])).toMatchObject({
+      code: 1,
+      err: expect.stringContaining("its node is not running"),
+    });
+    const backup = join(scratchFolder(), "backup");
+    const save = ["snapshot", "save", backup, "--consistency", "eventual", "--data-dir", dataDir];
+    expect(await run(save)).toMatchObject({ code: 0 });
+    expect(
+      (dialed.mock.calls.flat(2) as { port?: number }[]).filter((options) => options?.port),
+    ).toEqual([]);
+  });
+
+  it("is honored by every command that has --endpoints", async () => {
+    const absent = join(scratchFolder(), "absent");
+    const leaves = (parent: Command): Command[] =>
+      parent.commands.flatMap((child) => (child.commands.length > 0 ? leaves(child) : [child]));
+    const remote = leaves(buildProgram(capture().io, async () => undefined)).filter(({ options }) =>
+      options.some(({ long }) => long === "--endpoints"),
+    );
+    expect(remote.length).toBeGreaterThan(35);
+    const samples = new Map([
+      ["host:port", "127.0.0.1:1"],
+      ["file", join(scratchFolder(), "file")],
+      ["right", "read"],
+      ["time", "5s"],
+    ]);
+    for (const leaf of remote) {
+      const names = leaf.parent?.parent ? [leaf.parent.name(), leaf.name()] : [leaf.name()];
+      const args = leaf.registeredArguments.map((argument) => samples.get(argument.name()) ?? "1");
+      const extra = { cas: ["--absent"], txn: [] }[names.join(" ")] ?? [];
+      const given = [...names, "--endpoints", "127.0.0.1:1", "--data-dir", absent, ...extra];
+      const { err } = await run(
+        [...given, ...(leaf.name() === "txn" ? [] : args)],
+        "\nput key value\n",
+      );
+      expect.soft(err, names.join(" ")).toContain(`there is no data in ${absent}`);
+    }
+    expect(existsSync(absent)).toBe(false);
+  });
+
+  it("makes status report on that directory, without opening it", async () => {
+    const dataDir = await stoppedDirectory();
+    const status = ["status", "--data-dir", dataDir, "--endpoints", "127.0.0.1:1"];
+    const before = filesIn(dataDir);
+    expect(await run(status)).toMatchObject({ code: 1, out: expect.stringContaining(dataDir) });
+    expect(filesIn(dataDir)).toEqual(before);
+    await using _engine = await EmbeddedEngine.start(dataDir, small);
+    expect(await run(status)).toMatchObject({
+      code: 0,
+      out: expect.stringMatching(/^leader +node 1/),
+    });
+    await command(...status, "--watch").says(/node 1 leads/);
+  });
+});

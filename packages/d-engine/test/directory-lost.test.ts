@@ -1,0 +1,202 @@
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from "node:fs";
+import { join } from "node:path";
+import { describe, expect, it } from "vitest";
+import { freePort } from "../../server/test/free-port.js";
+import { EmbeddedEngine, SharedEngine } from "../src/index.js";
+import { command, filesIn, scratchFolder, small, startedProcess } from "./engine-processes.js";
+
+const lost = { code: "DATA_DIR_LOST" };
+const remove = (path: string): void => rmSync(path, { recursive: true, maxRetries: 5 });
+const empty = (path: string): void => {
+  for (const name of readdirSync(path)) remove(join(path, name));
+};
+const losses = [
+  { what: "deleted", lose: remove, says: "was deleted" },
+  { what: "moved", lose: (path: string) => renameSync(path, `${path}.old`), says: "data.old" },
+];
+
+describe.skipIf(process.platform !== "linux")("an engine whose directory is taken away", () => {
+  describe.each(losses)("$what", ({ lose, says }) => {
+    it.each([
+      { kind: "embedded", count: 1 },
+      { kind: "threaded", count: 1 },
+      { kind: "shared", count: 3 },
+    ] as const)(
+      "stops in every idle process, and ends their locks: $kind",
+      async ({ kind, count }) => {
+        const dataDir = join(scratchFolder(), "data");
+        const all = await Promise.all(
+          Array.from({ length: count }, () => startedProcess(dataDir, { kind })),
+        );
+        for (const each of all) await each.call("lock", `job-${each.pid}`);
+        lose(dataDir);
+        for (const each of all) {
+          await expect.poll(() => each.closed).toMatchObject(lost);
+          expect(each.closed?.message).toContain(says);
+          await expect.poll(() => each.lostLocks).toEqual([`job-${each.pid}`]);
+          await expect(each.call("put", "key", "value")).rejects.toMatchObject({
+            ...lost,
+            outcome: "rejected",
+          });
+        }
+        expect(existsSync(dataDir)).toBe(false);
+      },
+    );
+
+    it("ends d-engine start with the exit code that prevents a restart", async () => {
+      const dataDir = join(scratchFolder(), "data");
+      const node = await command(
+        "start",
+        "--data-dir",
+        dataDir,
+        "-l",
+        `127.0.0.1:${await freePort()}`,
+      ).ready();
+      lose(dataDir);
+      expect(await node.ended).toMatchObject({ status: 6, stderr: expect.stringContaining(says) });
+    });
+  });
+
+  it.each(["linux", "darwin"])(
+    "acknowledges no write into a deleted log file on %s",
+    async (platform) => {
+      const dataDir = scratchFolder();
+      const engine = await startedProcess(dataDir, { kind: "embedded", platform });
+      await engine.call("put", "before", "value");
+      remove(join(dataDir, "log"));
+      await expect(engine.call("put", "after", "value")).rejects.toThrow(/\.log was deleted/);
+    },
+  );
+
+  it.each(["linux", "darwin"])(
+    "never touches a backup that is restored in its place on %s",
+    async (platform) => {
+      const folder = scratchFolder();
+      const [dataDir, backup] = [join(folder, "data"), join(folder, "backup")];
+      await (await EmbeddedEngine.start(dataDir, small)).close();
+      cpSync(dataDir, backup, { recursive: true });
+      const before = filesIn(backup);
+      const all = [
+        await startedProcess(dataDir, { platform }),
+        await startedProcess(dataDir, { platform }),
+      ];
+      // Each put fills an eighth of a log file, so new files are due all the time.
+      const writing = all.map(async (each) => {
+        for (;;) await each.call("put", "key", "x".repeat(8_000));
+      });
+      const ended = Promise.allSettled(writing);
+      await all[1]!.call("put", "key", "value");
+      for (const each of all) each.signal("SIGSTOP");
+      renameSync(dataDir, `${dataDir}.old`);
+      for (const each of all) each.signal("SIGCONT");
+      // Without descriptor paths, an operation that has passed its check may still be on its way.
+      if (platform === "darwin") await all[0]!.call("hostPid");
+      renameSync(backup, dataDir);
+
+      await ended;
+      for (const each of all) await expect.poll(() => each.closed).toMatchObject(lost);
+      for (const each of all) await each.end("idle");
+      expect(filesIn(dataDir)).toEqual(before);
+    },
+  );
+
+  it.each([
+    { what: "a new store", isRestored: false, mayHost: true },
+    { what: "a restored copy", isRestored: true, mayHost: true },
+    { what: "a restored copy, as a guest only", isRestored: true, mayHost: false },
+  ])("does not continue with $what in the same directory", async ({ isRestored, mayHost }) => {
+    const folder = scratchFolder();
+    const [dataDir, backup] = [join(folder, "data"), join(folder, "backup")];
+    await (await EmbeddedEngine.start(dataDir, small)).close();
+    cpSync(dataDir, backup, { recursive: true });
+    const host = await startedProcess(dataDir);
+    const guest = await startedProcess(dataDir, { settings: { mayHost } });
+    guest.signal("SIGSTOP");
+    await host.end("kill");
+    empty(dataDir);
+    if (isRestored) cpSync(backup, dataDir, { recursive: true });
+    await using other = await EmbeddedEngine.start(dataDir, small);
+
+    const put = guest.call("put", "key", "value");
+    guest.signal("SIGCONT");
+    await expect(put).rejects.toMatchObject(lost);
+    expect(await other.client().get("key")).toBeUndefined();
+  });
+
+  it("gives a new engine to a process that starts one on the new directory", async () => {
+    const dataDir = join(scratchFolder(), "data");
+    await using first = await SharedEngine.start(dataDir, small);
+    await first.client().put("key", "value");
+    remove(dataDir);
+    await using second = await SharedEngine.start(dataDir, small);
+    expect(await first.closed).toMatchObject(lost);
+    expect(await second.client().get("key")).toBeUndefined();
+  });
+
+  it.each(["linux", "darwin"])(
+    "is not affected when a link to it is removed on %s",
+    async (platform) => {
+      const folder = scratchFolder();
+      const [dataDir, link] = [join(folder, "data"), join(folder, "link")];
+      mkdirSync(dataDir);
+      symlinkSync(dataDir, link);
+      const [host, guest] = [
+        await startedProcess(link, { platform }),
+        await startedProcess(link, { platform }),
+      ];
+      rmSync(link);
+      for (let put = 0; put < 30; put++) await host.call("put", "key", "x".repeat(8_000));
+      await host.end("kill");
+      await guest.call("put", "key", "value", 30_000);
+      expect([guest.closed, existsSync(link)]).toEqual([undefined, false]);
+    },
+  );
+});
+
+describe.skipIf(process.platform !== "linux")("a cleaner of old files", () => {
+  async function usedDirectory(settings: object) {
+    const dataDir = scratchFolder();
+    const host = await startedProcess(dataDir, { settings });
+    const guest = await startedProcess(dataDir, { settings });
+    const matching = (pattern: RegExp) =>
+      Object.keys(filesIn(dataDir))
+        .filter((name) => pattern.test(name))
+        .sort();
+    const write = () => host.call("put", "key", "x".repeat(8_000));
+    for (let put = 0; put < 70; put++) await write();
+    return { dataDir, host, guest, matching, write };
+  }
+
+  it.each([
+    { what: "the identity", pattern: /^identity\.json$/, at: 0 },
+    { what: "the oldest log file", pattern: /\.log$/, at: 0 },
+    { what: "the next log file", pattern: /\.log$/, at: -1 },
+    { what: "the snapshots", pattern: /^snapshots\/.*\.pb$/, at: undefined },
+  ])("stops host and guest by deleting $what", async ({ pattern, at }) => {
+    const { dataDir, host, guest, matching } = await usedDirectory({ snapshotEntries: 50 });
+    await expect.poll(() => host.lines.join()).toContain("snapshot up to");
+    const names = at === undefined ? matching(pattern) : [matching(pattern).at(at)!];
+    for (const name of names) rmSync(join(dataDir, name));
+    for (const each of [host, guest]) {
+      await expect.poll(() => each.closed).toMatchObject(lost);
+      expect(names.some((name) => each.closed?.message?.includes(name))).toBe(true);
+    }
+  });
+
+  it("does no harm by deleting spare log files", async () => {
+    const purging = { snapshotEntries: 20, logTailBytes: 0 };
+    const { dataDir, host, matching, write } = await usedDirectory(purging);
+    while (matching(/\.spare$/).length === 0) await write();
+    for (const name of matching(/\.spare$/)) rmSync(join(dataDir, name), { force: true });
+    for (let put = 0; put < 30; put++) await write();
+    expect(host.closed).toBeUndefined();
+  });
+});

@@ -1,0 +1,72 @@
+import { spawnSync } from "node:child_process";
+import { lstatSync, mkdtempSync, readdirSync, realpathSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { onTestFinished } from "vitest";
+import {
+  type EngineOptions,
+  EngineProcess,
+} from "../../../tools/chaos/ownership/engine-process.js";
+import { CommandProcess } from "./node-processes.js";
+
+/** Log files that are quick to create and to fill. */
+export const small = { segmentBytes: 64 * 1024, valueBytesMax: 8 * 1024 };
+
+/** A folder that is removed when the test ends. */
+export function scratchFolder(): string {
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), "d-engine-dir-")));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
+  return folder;
+}
+
+/** A process that has not started its engine yet, and is killed when the test ends. */
+export function engineProcess(
+  dataDir: string,
+  options: Partial<EngineOptions> = {},
+): EngineProcess {
+  const child = new EngineProcess({
+    dataDir,
+    ...options,
+    settings: { ...small, ...options.settings },
+  });
+  onTestFinished(() => child[Symbol.asyncDispose]());
+  return child;
+}
+
+export async function startedProcess(
+  dataDir: string,
+  options: Partial<EngineOptions> = {},
+): Promise<EngineProcess> {
+  const child = engineProcess(dataDir, options);
+  await child.call("start");
+  return child;
+}
+
+/** Runs the command line. It is killed when the test ends. */
+export function command(...args: readonly string[]): CommandProcess {
+  const running = new CommandProcess(args);
+  onTestFinished(async () => void (await running.kill("SIGKILL")));
+  return running;
+}
+
+/** The files below a folder, each with its inode, size and time of last change. */
+export function filesIn(folder: string): Record<string, string> {
+  const names = readdirSync(folder, { recursive: true, encoding: "utf8" });
+  const entries = names.flatMap((name) => {
+    const stats = lstatSync(join(folder, name), { bigint: true, throwIfNoEntry: false });
+    if (stats === undefined || stats.isDirectory()) return [];
+    return [[name, `${stats.ino} ${stats.size} ${stats.mtimeNs}`]];
+  });
+  return Object.fromEntries(entries);
+}
+
+/** Why a test that needs namespaces is skipped; `undefined` if it can run. */
+export function whyNoNamespaces(): string | undefined {
+  const { status } = spawnSync("unshare", ["--mount", "--net", "--uts", "true"]);
+  return status === 0 ? undefined : "needs root and unshare";
+}
+
+/** A wrapper that runs a shell command in new namespaces, and then the process. */
+export function inNamespaces(flags: readonly string[], setup: string): readonly string[] {
+  return ["unshare", ...flags, "sh", "-c", `${setup} && exec "$@"`, "sh"];
+}

@@ -1,0 +1,49 @@
+import { describe, expect, it } from "vitest";
+import { runCli } from "../src/cli/run-cli.js";
+import { EmbeddedEngine } from "../src/index.js";
+import { SharedPlace } from "../src/shared/shared-place.js";
+import { capture } from "./captured-io.js";
+import { filesIn, scratchFolder } from "./engine-processes.js";
+
+describe.skipIf(process.platform === "win32")("a command that hosts a directory", () => {
+  it("leaves history, snapshots and log files as the owner keeps them", async () => {
+    const dataDir = scratchFolder();
+    const settings = {
+      ...{ segmentBytes: 1024 * 1024, valueBytesMax: 8 * 1024, snapshotsKept: 5 },
+      ...{ historyEventsMax: 1_000_000, historyRetentionMs: 0 },
+    };
+    const owner = await EmbeddedEngine.start(dataDir, settings);
+    const client = owner.client();
+    await client.grantLease(600_000, { keepAlive: false });
+    for (let round = 0; round < 4; round++) {
+      await Promise.all(Array.from({ length: 26_000 }, (_, at) => client.put(`k/${at % 100}`, "")));
+      await owner.admin.saveSnapshot();
+    }
+    await owner.close();
+    const sizes = () =>
+      Object.entries(filesIn(dataDir))
+        .map(([name, stats]) => `${name} ${stats.split(" ")[1]}`)
+        .filter((line) => /^(log|snapshots)/.test(line));
+    const before = sizes();
+
+    const place = await SharedPlace.open({ dataDir, isTemporary: true });
+    const engine = place.engine as EmbeddedEngine;
+    // Compaction is decided in the same tick that logs the time.
+    await expect.poll(() => engine.metrics().timeEntries).toBeGreaterThan(1);
+    await place.close();
+    const args = ["get", "k/0", "--rev", "1", "--data-dir", dataDir];
+    expect(await runCli(args, capture().io)).toBe(0);
+    expect(sizes()).toEqual(expect.arrayContaining(before));
+  });
+
+  it("makes no snapshot, and so purges nothing, however long the log is", async () => {
+    const dataDir = scratchFolder();
+    await (await EmbeddedEngine.start(dataDir, { segmentBytes: 4 * 1024 * 1024 })).close();
+    const place = await SharedPlace.open({ dataDir, isTemporary: true, snapshotEntries: 1 });
+    const engine = place.engine as EmbeddedEngine;
+    await engine.client().grantLease(600_000, { keepAlive: false });
+    await expect.poll(() => engine.metrics().timeEntries).toBeGreaterThan(1);
+    expect(engine.metrics().snapshotsMade).toBe(0);
+    await place.close();
+  });
+});

@@ -1,0 +1,61 @@
+import { readlinkSync } from "node:fs";
+import type { LocalSystem } from "@d-engine/storage";
+import { bestEffort, errnoOf, thisMachine } from "@d-engine/storage/internal";
+
+/*
+ * Each process that shares a data directory has a socket `lock/ID.guest`, which lives as long as it does.
+ * Next to it, `lock/ID.leases` lists the leases that end with it:
+ *
+ *     {"pid":12,"pidNamespace":"…","origin":"…"}     missing in lists of version 0.2.0, which skips this line
+ *     4711
+ *     4712
+ *
+ * A line counts only with its newline: the start of a number is the id of another lease.
+ */
+export const guestEnding = ".guest";
+export const leasesEnding = ".leases";
+
+/** Identifies the writer of a list. */
+export interface ListHeader {
+  readonly pid: number;
+  /** Where the pid has its meaning, on Linux. */
+  readonly pidNamespace: string;
+  /** The machine and the directory. A copy of the directory, or of the whole disk, has another origin. */
+  readonly origin: string;
+}
+
+export interface LeaseList extends Partial<ListHeader> {
+  readonly leases: ReadonlySet<number>;
+}
+
+export async function ownHeader(system: LocalSystem): Promise<ListHeader> {
+  let pidNamespace = "";
+  bestEffort(() => {
+    pidNamespace = readlinkSync("/proc/self/ns/pid");
+  });
+  const origin = `${(await thisMachine(system)).id} ${system.pinned?.id ?? ""}`;
+  return { pid: system.pid, pidNamespace, origin };
+}
+
+export function formatLeaseList(header: ListHeader, leases: Iterable<number>): string {
+  return [JSON.stringify(header), ...leases, ""].join("\n");
+}
+
+/** A process that never had a lease has no file. */
+export async function readLeaseList(path: string, { files }: LocalSystem): Promise<LeaseList> {
+  const text = await files.readFile(path, "utf8").catch((error: unknown) => {
+    if (errnoOf(error) === "ENOENT") return "";
+    throw error;
+  });
+  const lines = text.split("\n").slice(0, -1);
+  const leases = new Set(lines.filter((line) => /^[1-9]\d*$/.test(line)).map(Number));
+  return { ...parseHeader(lines[0] ?? ""), leases };
+}
+
+function parseHeader(line: string): Partial<ListHeader> {
+  try {
+    return { ...(JSON.parse(line) as Partial<ListHeader>) };
+  } catch {
+    return {};
+  }
+}

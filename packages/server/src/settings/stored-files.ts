@@ -1,0 +1,45 @@
+import { problemOf } from "@d-engine/core";
+import { STORAGE_BOUNDS } from "@d-engine/storage";
+import {
+  LOG_NAME,
+  naming,
+  type OwnedDirectory,
+  parseSegmentName,
+} from "@d-engine/storage/internal";
+import type { ResolvedSettings } from "../options.js";
+
+/**
+ * Adjusts the settings of a command that opens another program's directory, so that it neither removes the
+ * snapshots and spare segments that the owner keeps, nor creates segments of another size.
+ */
+export async function keepingStoredFiles(
+  settings: ResolvedSettings,
+  directory: OwnedDirectory,
+): Promise<ResolvedSettings> {
+  const storage = {
+    ...settings.storage,
+    segmentBytes: (await newestSegmentBytes(directory)) ?? settings.storage.segmentBytes,
+    snapshotsKept: 1_000,
+    spareSegmentsMax: 1_024,
+  };
+  return { ...settings, storage };
+}
+
+/** `undefined` for a log that is missing or damaged, which the start then reports. */
+async function newestSegmentBytes({
+  path,
+  fileSystem,
+}: OwnedDirectory): Promise<number | undefined> {
+  const log = `${path}/${LOG_NAME}`;
+  return await naming("reading", log, async () => {
+    if ((await fileSystem.stat(log))?.kind !== "directory") return undefined;
+    const names = await fileSystem.readdir(log);
+    const newest = names
+      .filter((name) => parseSegmentName(name).kind === "segment")
+      .sort()
+      .at(-1);
+    const bytes =
+      newest === undefined ? undefined : (await fileSystem.stat(`${log}/${newest}`))?.bytes;
+    return problemOf(STORAGE_BOUNDS.segmentBytes, bytes) === undefined ? bytes : undefined;
+  });
+}

@@ -1,0 +1,140 @@
+import { EngineError, type Logger, type RecoveryProgress, silentLogger } from "@d-engine/core";
+import { KvStateMachine, StoreRoom } from "@d-engine/kv";
+import { KvNode, kvStamps, type LeaseFeed, type Member, RoomKeeper } from "@d-engine/node";
+import { type LogCounters, nodeClock, nodeFileStorage } from "@d-engine/storage";
+import { naming, OwnedDirectory } from "@d-engine/storage/internal";
+import { Attempts } from "./auth/attempts.js";
+import { forgetPendingJoin, pendingInstanceId } from "./join/pending-join.js";
+import { returnWithNewDirectory } from "./join/return-to-cluster.js";
+import { DiskSpace } from "./observability/disk-space.js";
+import type { ResolvedSettings } from "./options.js";
+import type { PeerTransport } from "./peers/peer-transport.js";
+import type { NodeSecurity } from "./security/node-security.js";
+import { settingAdvice } from "./settings/setting-conflicts.js";
+import { ownRoom, watchHeap } from "./settings/store-room.js";
+import { keepingStoredFiles } from "./settings/stored-files.js";
+import { givenAddresses, type StartSurroundings, startNode, waysToJoin } from "./start-node.js";
+import { type NodePorts, nodePorts } from "./wire/node-ports.js";
+
+/** A running node of the key-value store. */
+export interface StartedKvNode {
+  readonly node: KvNode;
+  readonly lease: LeaseFeed;
+  /** Bounds and counts the passwords that are checked here. */
+  readonly attempts: Attempts;
+  readonly peers: PeerTransport;
+  readonly security: NodeSecurity;
+  readonly instances: Member<unknown, PeerTransport>["instances"];
+  readonly founding: Member<unknown, PeerTransport>["founding"];
+  readonly search: Member<unknown, PeerTransport>["search"];
+  /** Bounds and counts of the ports that are opened for the node. */
+  readonly ports: NodePorts;
+  readonly logger: Logger;
+  readonly diskSpace: DiskSpace;
+  readonly logCounters: Readonly<LogCounters>;
+  /** @internal */
+  readonly directory?: OwnedDirectory;
+}
+
+/**
+ * Starts the key-value store over a data directory, which is made if it is missing.
+ *
+ * @throws EngineError `DATA_DIR_LOCKED`, `DATA_CORRUPTION`, `VERSION_MISMATCH`, `DISK_FULL`,
+ *   `STORAGE_PERMISSION_DENIED`, `STORAGE_IO_ERROR`, or `INVALID_REQUEST` for a bad directory
+ */
+export async function startKvNode(
+  dataDir: string,
+  settings: ResolvedSettings,
+  hooks: StartSurroundings = {},
+): Promise<StartedKvNode> {
+  if (typeof dataDir !== "string" || dataDir === "") {
+    throw new EngineError("INVALID_REQUEST", "dataDir must be the path of a directory");
+  }
+  hooks.signal?.throwIfAborted();
+  const directory = new OwnedDirectory(dataDir, hooks.claim, hooks.logger);
+  const { path, fileSystem } = directory;
+  await naming("creating", path, () => fileSystem.mkdir(path));
+  // The storage may be closed and reopened during a start, and must find the same directory each time.
+  const unpin = await naming("opening", path, () => directory.pin());
+  try {
+    const isTemporary = hooks.claim?.onYield !== undefined;
+    const effective = isTemporary ? await keepingStoredFiles(settings, directory) : settings;
+    const started = await openOrRejoin(directory, effective, hooks);
+    void started.node.driver.closed.then(unpin);
+    return started;
+  } catch (error) {
+    unpin();
+    throw error;
+  }
+}
+
+async function openOrRejoin(
+  directory: OwnedDirectory,
+  settings: ResolvedSettings,
+  hooks: StartSurroundings,
+): Promise<StartedKvNode> {
+  const started = await openKvNode(directory, settings, hooks);
+  const { node, founding, search, security } = started;
+  const { members } = node.driver.configuration;
+  // Beside the others, which are greeted where they were.
+  void search?.greetNew(members);
+  const objection = node.status().lastLogIndex > 0 && (await founding?.objection(members));
+  if (!objection) return started;
+  const addresses = givenAddresses(settings);
+  const way = { ...waysToJoin(security, settings), settings, hooks, members, addresses };
+  await node.driver.close();
+  const files = { directory: directory.path, fileSystem: directory.fileSystem };
+  await returnWithNewDirectory(files, node.identity, objection, way);
+  return await openKvNode(directory, settings, hooks);
+}
+
+async function openKvNode(
+  owned: OwnedDirectory,
+  settings: ResolvedSettings,
+  hooks: StartSurroundings,
+): Promise<StartedKvNode> {
+  const { path: directory, fileSystem } = owned;
+  const logger = hooks.logger ?? silentLogger;
+  for (const line of settingAdvice(settings.limits, settings.ports)) logger.warn(line);
+  const room = new StoreRoom(ownRoom(settings.room));
+  const store = new KvStateMachine({ ...settings.limits, room });
+  store.appliesInParts = true;
+  const storage = nodeFileStorage(directory, { ...settings.storage, clock: nodeClock, fileSystem });
+  const joinInstanceId = (): Promise<string> => pendingInstanceId(directory, fileSystem);
+  const stamps = kvStamps(store);
+  const checkHeap = watchHeap((line) => logger.error(line));
+  const onProgress = (progress: RecoveryProgress): void => {
+    checkHeap();
+    hooks.onProgress?.(progress);
+  };
+  const machine = { stateMachine: store, stamps, room: room.own };
+  const files = { storage, joinInstanceId, directory, fileSystem };
+  const started = await startNode({ ...hooks, ...machine, ...files, onProgress, settings });
+  const { driver, peers, security, instances, founding, search } = started;
+  const { features, diagnostics, lease } = started;
+  if (driver.identity.joinedAt > 0) await forgetPendingJoin(directory, fileSystem);
+  const node = new KvNode(driver, store, features, settings.watch);
+  keepRoom({ node, peers, logger });
+  const nowMs = (): number => nodeClock.nowMs();
+  const ports = nodePorts(settings.ports, logger, nowMs, (refused) =>
+    diagnostics.connectionRefused(refused),
+  );
+  const diskSpace = new DiskSpace(owned.realPath, nowMs);
+  const attempts = new Attempts(nowMs);
+  const { logCounters } = storage;
+  const running = { node, lease, attempts, peers, security, instances, founding, search };
+  return { ...running, ports, logger, diskSpace, logCounters, directory: owned };
+}
+
+function keepRoom({ node, peers, logger }: Pick<StartedKvNode, "node" | "peers" | "logger">): void {
+  const { driver, store } = node;
+  const keeper = new RoomKeeper({
+    self: driver.identity.nodeId,
+    store,
+    configuration: () => driver.status().configuration,
+    announced: (id) => peers.admission.roomOf(id),
+    clock: nodeClock,
+    logger,
+  });
+  driver.ticks.subscribe(() => keeper.tick());
+}

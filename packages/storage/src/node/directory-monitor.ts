@@ -1,0 +1,175 @@
+import { statSync } from "node:fs";
+import { EngineError, isEngineError, type Logger, type Timer } from "@d-engine/core";
+import { LOCK_NAME } from "../directory/data-directory.js";
+import { IDENTITY_NAME } from "../directory/identity-file.js";
+import type { DirectoryLock, WatchedStore } from "../file-system.js";
+import { atExit } from "./at-exit.js";
+import { HeldLock, removeHolderSync } from "./held-lock.js";
+import { ensureLegacyHolder, updateLegacyHolder } from "./legacy-holder.js";
+import { nodeClock } from "./node-clock.js";
+import { lostError, type PinnedDirectory } from "./pinned-directory.js";
+import type { PinnedFileSystem } from "./pinned-file-system.js";
+import { PinnedStore } from "./pinned-store.js";
+
+/** Half of the two seconds within which an engine stops after its directory is deleted or moved. */
+export const DIRECTORY_CHECK_MS = 1_000;
+
+export interface MonitorSetup {
+  readonly directory: PinnedDirectory;
+  readonly files: PinnedFileSystem;
+  readonly lock: DirectoryLock;
+  readonly needsStore: boolean;
+  readonly logger: Logger;
+  readonly onReleased: () => void;
+}
+
+/**
+ * The lock of a pinned directory, together with a check once a second. If a file that a restart needs is gone,
+ * the store is stopped. If only files of the lock are gone, they are restored.
+ */
+export class DirectoryMonitor implements DirectoryLock {
+  readonly #setup: MonitorSetup;
+  /** Windows locks a pipe, which has no files. */
+  readonly #lock: HeldLock | undefined;
+  readonly #repairs = new Set<() => Promise<unknown>>();
+  readonly #cancelExit: (() => void) | undefined;
+  #store: WatchedStore | undefined;
+  #identity: PinnedStore | undefined;
+  #failure: Error | undefined;
+  #timer: Timer | undefined;
+  #repairing: Promise<void> | undefined;
+  #hasWarned = false;
+  #hasLegacyGuest = false;
+  #released: Promise<void> | undefined;
+
+  constructor(setup: MonitorSetup) {
+    this.#setup = setup;
+    const { directory, lock } = setup;
+    this.#lock = lock instanceof HeldLock ? lock : undefined;
+    if (lock instanceof HeldLock) {
+      const socket = `${directory.path}/${LOCK_NAME}/${lock.id}`;
+      this.#cancelExit = atExit(() => removeHolderSync(directory.resolve(socket)));
+    }
+    this.#schedule();
+  }
+
+  /** The real path of the lock socket, for the main thread to clean up after a worker. */
+  get lockSocket(): string | undefined {
+    return this.#lock && `${this.#setup.directory.realPath}/${LOCK_NAME}/${this.#lock.id}`;
+  }
+
+  assertMayCreate(): void {
+    const { needsStore, directory } = this.#setup;
+    if (needsStore) throw lostError(`${directory.path}/${IDENTITY_NAME}`, { kind: "deleted" });
+  }
+
+  watch(store: WatchedStore): void {
+    if (this.#failure !== undefined) throw this.#failure;
+    this.#identity = new PinnedStore(this.#setup.directory);
+    this.#store = store;
+    this.#setup.files.addCompanionFiles();
+  }
+
+  /** Runs `repair` after each check, once the lock is known to be intact. */
+  addRepair(repair: () => Promise<unknown>): void {
+    this.#repairs.add(repair);
+  }
+
+  /** Call this before serving a new guest. Returns whether any guest runs version 0.2.0. */
+  guestConnected(): boolean {
+    if (this.#released !== undefined) return false;
+    this.#hasLegacyGuest = updateLegacyHolder(this.#setup.directory);
+    return this.#hasLegacyGuest;
+  }
+
+  /** Stops the store, and with `DATA_DIR_LOST` its guests too. */
+  fail(error: Error): void {
+    if (this.#failure !== undefined) return;
+    this.#failure = error;
+    if (isEngineError(error, "DATA_DIR_LOST")) this.#lock?.announceLoss(error.message);
+    this.#store?.onLost(error);
+  }
+
+  release(): Promise<void> {
+    this.#released ??= this.#release();
+    return this.#released;
+  }
+
+  async #release(): Promise<void> {
+    this.#timer?.cancel();
+    // The host may be closing before its next check, and a guest must not take over what is left.
+    this.#check();
+    this.#identity?.close();
+    try {
+      await this.#setup.lock.release();
+    } finally {
+      this.#cancelExit?.();
+      this.#setup.onReleased();
+    }
+  }
+
+  #schedule(): void {
+    this.#timer = nodeClock.setTimer(DIRECTORY_CHECK_MS, () => {
+      this.#check();
+      if (this.#failure !== undefined) return;
+      this.#schedule();
+      // A guest that waits for a long start has not connected yet.
+      if (this.#hasLegacyGuest || this.#store === undefined) this.guestConnected();
+      this.#repairing ??= this.#repair().finally(() => {
+        this.#repairing = undefined;
+      });
+    });
+  }
+
+  #check(): void {
+    const { directory, files } = this.#setup;
+    try {
+      if (this.#identity === undefined) directory.assertInPlace();
+      else this.#identity.assertUnchanged();
+      files.assertLogLinked();
+      for (const path of this.#store?.snapshotFiles() ?? []) {
+        const isThere = statSync(directory.resolve(path), { throwIfNoEntry: false }) !== undefined;
+        if (!isThere) throw lostError(path, { kind: "deleted" });
+      }
+    } catch (error) {
+      if (isEngineError(error, "DATA_DIR_LOST")) this.fail(error);
+      else this.#warn("cannot check the data directory", error);
+    }
+  }
+
+  async #repair(): Promise<void> {
+    const { directory, files, logger } = this.#setup;
+    const lockDirectory = `${directory.path}/${LOCK_NAME}`;
+    if (this.#lock === undefined) return;
+    try {
+      const hasFolder = statSync(directory.resolve(lockDirectory), { throwIfNoEntry: false });
+      if (!hasFolder) await files.mkdir(lockDirectory);
+      const state = await this.#lock.restore();
+      if (this.#released !== undefined) return;
+      if (typeof state === "object") return this.fail(takenError(directory.path, state.takenBy));
+      if (state === "restored") {
+        logger.warn(`files in ${lockDirectory} were deleted while in use, and have been restored`);
+        if (this.#store !== undefined) ensureLegacyHolder(directory);
+      }
+      for (const repair of this.#repairs) await repair();
+      this.#hasWarned = false;
+    } catch (error) {
+      this.#warn(`cannot restore the sockets in ${lockDirectory}`, error);
+    }
+  }
+
+  /** Logs the first failure of a series. The next check tries again. */
+  #warn(message: string, error: unknown): void {
+    if (this.#hasWarned || this.#released !== undefined) return;
+    this.#hasWarned = true;
+    this.#setup.logger.warn(`${message}; retrying every second`, { error });
+  }
+}
+
+function takenError(path: string, pid: number | undefined): EngineError {
+  return new EngineError(
+    "DATA_DIR_LOCKED",
+    `process ${pid} opened ${path} after its lock files were deleted, so this engine has stopped; both ` +
+      "may have written to the log: stop that process, and run 'd-engine repair'",
+  );
+}

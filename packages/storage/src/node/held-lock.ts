@@ -1,0 +1,84 @@
+import { existsSync, rmSync } from "node:fs";
+import { dirname } from "node:path";
+import type { DirectoryLock } from "../file-system.js";
+import { HOLDER_NAME } from "./holder-record.js";
+import type { KernelLock } from "./kernel-lock.js";
+import type { LocalSystem } from "./local-system.js";
+import type { LockHeartbeat } from "./lock-heartbeat.js";
+import { askOwner } from "./lock-inquiry.js";
+import { removeSocketSync, socketBehind } from "./lock-pointer.js";
+import { type LockSocket, listContenders } from "./lock-socket.js";
+
+/** The socket in the lock directory at which the holder serves its guests. */
+export const HOST_SOCKET_NAME = "node";
+
+interface HeldLockParts {
+  readonly directory: string;
+  readonly id: string;
+  readonly system: LocalSystem;
+  readonly socket: LockSocket;
+  readonly heartbeat: LockHeartbeat;
+  readonly kernelLock: KernelLock | undefined;
+}
+
+/** A directory lock that this process holds. */
+export class HeldLock implements DirectoryLock {
+  readonly #parts: HeldLockParts;
+  /** The socket was missing, and we have not yet made sure that no other process took the lock meanwhile. */
+  #isInDoubt = false;
+  #released: Promise<void> | undefined;
+
+  constructor(parts: HeldLockParts) {
+    this.#parts = parts;
+  }
+
+  /** The name of the lock socket. */
+  get id(): string {
+    return this.#parts.id;
+  }
+
+  /**
+   * Restores the lock's files if they were deleted. Until then, a process that does not see the kernel's lock
+   * can take the directory; `taken` names it.
+   */
+  async restore(): Promise<"intact" | "restored" | { readonly takenBy: number | undefined }> {
+    const { directory, id, system, socket, heartbeat } = this.#parts;
+    if (await socket.restore()) this.#isInDoubt = true;
+    if (!this.#isInDoubt) return "intact";
+    for (const name of await listContenders(directory, system)) {
+      if (name === id) continue;
+      const path = await socketBehind(`${directory}/${name}`, system);
+      const status = await askOwner(path, { awaitsDecision: true, evicts: false }, system);
+      if (status.kind === "alive" && status.saidHeld) return { takenBy: status.pid };
+    }
+    this.#isInDoubt = false;
+    if (this.#released === undefined) await heartbeat.beat();
+    return "restored";
+  }
+
+  /** Makes the guests that wait for this holder stop instead of taking over. */
+  announceLoss(message: string): void {
+    this.#parts.socket.announceLoss(message);
+  }
+
+  release(): Promise<void> {
+    const { heartbeat, socket, kernelLock } = this.#parts;
+    this.#released ??= heartbeat
+      .stop()
+      .finally(() => socket.close())
+      .finally(kernelLock?.release);
+    return this.#released;
+  }
+}
+
+/**
+ * Removes the sockets of a holder whose process is exiting, because `fs.cp` refuses to copy sockets. If its
+ * lock socket is gone, the directory has another holder, whose files stay.
+ */
+export function removeHolderSync(lockSocket: string): void {
+  if (!existsSync(lockSocket)) return;
+  const directory = dirname(lockSocket);
+  removeSocketSync(`${directory}/${HOST_SOCKET_NAME}`);
+  rmSync(`${directory}/${HOLDER_NAME}`, { force: true });
+  removeSocketSync(lockSocket);
+}

@@ -1,0 +1,96 @@
+import type { FileHandle } from "node:fs/promises";
+import { errnoOf } from "../storage-errors.js";
+import type { LocalSystem } from "./local-system.js";
+import type { Machine } from "./this-machine.js";
+
+/*
+ * The holder of a directory lock describes itself in `lock/holder`, one line of JSON that it replaces at
+ * every heartbeat. Version 0.2.0 writes and reads `lock/holder.json` instead, which made file watchers
+ * restart the program. We read both, and keep a copy of ours under the old name (`legacy-holder.ts`).
+ */
+export const HOLDER_NAME = "holder";
+export const LEGACY_HOLDER_NAME = "holder.json";
+
+export interface HolderFields {
+  /** The id of the machine, as version 0.2.0 computes it. */
+  readonly id: string;
+  /** The name of the machine. */
+  readonly name: string;
+  readonly pid: number;
+  readonly program: string;
+  readonly sinceMs: number;
+  /** Makes each heartbeat differ from the last. */
+  readonly beats: number;
+  /** `Machine.id`. This field and the following ones are missing in records of 0.2.0. */
+  readonly machine: string;
+  /** The name of the holder's lock socket. */
+  readonly lock: string;
+  /** The id of the data directory, which shows that a record was copied along with it. */
+  readonly directory: string | undefined;
+  /** Whether the holder has a `flock(2)` on the data directory. */
+  readonly flock: boolean;
+}
+
+/** A record as it was found. Any field may be missing, for example after a power loss. */
+export interface HolderRecord extends Partial<HolderFields> {
+  readonly text: string;
+  /** The time of the last heartbeat, by the clock of the file system. */
+  readonly changedMs: number;
+}
+
+/** Returns the records of this and earlier versions, in that order. Their writers may be dead. */
+export async function readRecords(
+  lockDirectory: string,
+  system: LocalSystem,
+): Promise<readonly HolderRecord[]> {
+  const own = await readRecord(`${lockDirectory}/${HOLDER_NAME}`, system);
+  const legacy = await readRecord(`${lockDirectory}/${LEGACY_HOLDER_NAME}`, system);
+  const isOurCopy = legacy?.lock !== undefined;
+  return [own, isOurCopy ? undefined : legacy].filter((record) => record !== undefined);
+}
+
+/** The record that may belong to the lock socket `name`. Version 0.2.0 does not name its socket. */
+export function recordFor(
+  records: readonly HolderRecord[],
+  name: string,
+): HolderRecord | undefined {
+  return records.find(({ lock }) => lock === name || lock === undefined);
+}
+
+export function isFromMachine(record: HolderRecord, machine: Machine): boolean {
+  if (record.machine !== undefined) return record.machine === machine.id;
+  return record.id === (machine.legacyId ?? machine.id);
+}
+
+/** Whether the record was written on this machine, but into another directory. */
+export function isCopied(record: HolderRecord, machine: Machine, { pinned }: LocalSystem): boolean {
+  if (pinned === undefined || record.directory === undefined) return false;
+  return record.directory !== pinned.id && isFromMachine(record, machine);
+}
+
+/** Opens the file each time, which makes a network file system bypass its cache. */
+async function readRecord(path: string, { files }: LocalSystem): Promise<HolderRecord | undefined> {
+  let file: FileHandle;
+  try {
+    file = await files.open(path, "r");
+  } catch (error) {
+    if (errnoOf(error) === "ENOENT") return undefined;
+    throw error;
+  }
+  try {
+    const { mtimeMs: changedMs } = await file.stat();
+    const text = await file.readFile("utf8");
+    return { ...parseRecord(text), changedMs, text };
+  } finally {
+    await file.close();
+  }
+}
+
+export function parseRecord(text: string): Partial<HolderFields> {
+  try {
+    return { ...(JSON.parse(text) as Partial<HolderFields>) };
+  } catch {
+    // A torn record still shows when its writer was last alive.
+    return {};
+  }
+}

@@ -1,0 +1,78 @@
+import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { commandEntries, LogSession, openOptions } from "../testing/log-session.js";
+import { awaitHolderExit } from "./lock-holder.js";
+import { nodeFileStorage } from "./open-file-storage.js";
+import { type DirectoryClaim, OwnedDirectory } from "./owned-directory.js";
+
+const lost = { code: "DATA_DIR_LOST" };
+
+let path: string;
+beforeEach(() => {
+  const root = mkdtempSync(join(tmpdir(), "owned-"));
+  path = join(root, "data");
+  return () => rmSync(root, { recursive: true });
+});
+
+async function open(claim: DirectoryClaim = {}) {
+  const { fileSystem } = new OwnedDirectory(path, claim);
+  const opened = await nodeFileStorage(path, { fileSystem, segmentBytes: 4096 }).open(
+    openOptions(),
+  );
+  onTestFinished(() => opened.close());
+  const session = new LogSession(opened);
+  await expect.poll(() => session.log.bytes, { interval: 2 }).toBe(2 * 4096);
+  return { session, fileSystem };
+}
+
+describe.skipIf(process.platform !== "linux")("OwnedDirectory", () => {
+  it("stays locked when no other process can find the holder's socket", async () => {
+    await open();
+    // The holder sees its socket as present, and so does not restore it.
+    const [socket = ""] = readdirSync(join(path, "lock")).filter((name) =>
+      /^[0-9a-f]+$/.test(name),
+    );
+    rmSync(join(path, "lock", socket));
+    mkdirSync(join(path, "lock", socket));
+    await expect(open()).rejects.toMatchObject({ code: "DATA_DIR_LOCKED" });
+  });
+
+  it("fails a write whose file has been deleted, and tells those who wait for the lock", async () => {
+    const { session } = await open();
+    const exit = awaitHolderExit(join(path, "lock"), new AbortController().signal);
+    await expect(open()).rejects.toMatchObject({ code: "DATA_DIR_LOCKED" });
+    await session.persist({ entries: commandEntries(1, 2) });
+    rmSync(join(path, "log", "0000000000000001.log"));
+    await expect(session.persist({ entries: commandEntries(2, 3) })).rejects.toMatchObject(lost);
+    await session.opened.close();
+    expect(await exit).toEqual({ kind: "lost", message: session.failures[0]?.message });
+  });
+
+  it("leaves a log that opens when the next file has been deleted", async () => {
+    const { session } = await open();
+    rmSync(join(path, "log", "0000000000000002.log"));
+    const fill = async (): Promise<never> => {
+      for (let index = 1; ; index++)
+        await session.persist({ entries: commandEntries(index, index + 1) });
+    };
+    await expect(fill()).rejects.toMatchObject(lost);
+    await session.opened.close();
+    expect((await open()).session.log.recovered.last.index).toBe(session.persistedTo);
+  });
+
+  it("creates nothing in a directory that has taken its place", async () => {
+    const { fileSystem } = await open();
+    renameSync(path, `${path}.old`);
+    mkdirSync(path);
+    await (await fileSystem.open(`${path}/new`, { access: "create", durable: false })).close();
+    expect(readdirSync(path)).toEqual([]);
+  });
+
+  it("creates no store where one is expected", async () => {
+    mkdirSync(path);
+    await expect(open({ needsStore: true })).rejects.toMatchObject(lost);
+    expect(readdirSync(path)).toEqual(["lock"]);
+  });
+});

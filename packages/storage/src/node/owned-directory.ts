@@ -1,0 +1,150 @@
+import { existsSync } from "node:fs";
+import { dirname, resolve } from "node:path";
+import { EngineError, type Logger, silentLogger } from "@d-engine/core";
+import { LOCK_NAME } from "../directory/data-directory.js";
+import type { FileSystem, LockOutcome } from "../file-system.js";
+import { giveTo, ownerBesidesRoot } from "./data-owner.js";
+import { lockDirectory } from "./directory-lock.js";
+import { DirectoryMonitor } from "./directory-monitor.js";
+import { takeKernelLock } from "./kernel-lock.js";
+import { type LocalSystem, localSystem } from "./local-system.js";
+import { nodeFileSystem } from "./node-file-system.js";
+import { type DirectoryRef, PinnedDirectory } from "./pinned-directory.js";
+import { PinnedFileSystem } from "./pinned-file-system.js";
+
+/** How an engine takes its data directory. */
+export interface DirectoryClaim {
+  /** The directory that this process has been using. No other is opened, and none is created. */
+  readonly directory?: DirectoryRef | undefined;
+  /** Whether the directory must hold a store already. */
+  readonly needsStore?: boolean | undefined;
+  /** Makes this a temporary holder, as commands are. Called when an engine is waiting for the lock. */
+  readonly onYield?: (() => void) | undefined;
+}
+
+interface Pinned {
+  readonly directory: PinnedDirectory;
+  readonly files: PinnedFileSystem;
+}
+
+/**
+ * A data directory on this machine, from the side of the process that opens it. `fileSystem` is pinned to
+ * the directory while it is locked, or for longer if the caller pins it. Constructing does no I/O.
+ */
+export class OwnedDirectory {
+  /** Absolute, with symbolic links as the user gave them. */
+  readonly path: string;
+  readonly fileSystem: FileSystem;
+  readonly #claim: DirectoryClaim;
+  readonly #logger: Logger;
+  #pinning: Promise<Pinned> | undefined;
+  #pinned: Pinned | undefined;
+  #pins = 0;
+  #monitor: DirectoryMonitor | undefined;
+
+  constructor(path: string, claim: DirectoryClaim = {}, logger: Logger = silentLogger) {
+    this.path = resolve(path);
+    this.#claim = claim;
+    this.#logger = logger;
+    const files = () => this.#pinned?.files ?? nodeFileSystem;
+    this.fileSystem = {
+      open: async (file, options) => await this.#pinnedFiles().open(file, options),
+      rename: async (from, to) => await this.#pinnedFiles().rename(from, to),
+      unlink: async (file) => await this.#pinnedFiles().unlink(file),
+      readdir: (directory) => files().readdir(directory),
+      mkdir: (directory) => this.#pinned?.files.mkdir(directory) ?? this.#create(directory),
+      rmdir: (directory) => files().rmdir(directory),
+      stat: (file) => files().stat(file),
+      syncDirectory: (directory) => files().syncDirectory(directory),
+      lock: (directory) => this.#lock(directory),
+      pin: () => this.pin(),
+    };
+  }
+
+  /** Files and sockets, bound to the directory while it is pinned. */
+  get system(): LocalSystem {
+    return this.#pinned?.directory.system ?? localSystem;
+  }
+
+  get realPath(): string {
+    return this.#pinned?.directory.realPath ?? this.path;
+  }
+
+  /** Set while the directory is locked. */
+  get monitor(): DirectoryMonitor | undefined {
+    return this.#monitor;
+  }
+
+  /** Pins the directory, which must exist, until the returned function is called. */
+  async pin(): Promise<() => void> {
+    this.#pins += 1;
+    let isPinned = true;
+    const unpin = (): void => {
+      if (!isPinned) return;
+      isPinned = false;
+      this.#pins -= 1;
+      if (this.#pins > 0) return;
+      this.#pinned?.directory.close();
+      this.#pinned = undefined;
+      this.#pinning = undefined;
+    };
+    try {
+      this.#pinning ??= this.#open();
+      this.#pinned = await this.#pinning;
+      return unpin;
+    } catch (error) {
+      unpin();
+      throw error;
+    }
+  }
+
+  /** A late operation must not touch whatever is at the path after the directory was given up. */
+  #pinnedFiles(): PinnedFileSystem {
+    if (this.#pinned === undefined) throw new EngineError("CLOSED", `${this.path} is closed`);
+    return this.#pinned.files;
+  }
+
+  async #open(): Promise<Pinned> {
+    const directory = await PinnedDirectory.open(this.path, this.#claim.directory);
+    const files = new PinnedFileSystem(directory, (error) => this.#monitor?.fail(error));
+    return { directory, files };
+  }
+
+  /** A directory that root creates in another user's folder is given to that user. */
+  async #create(path: string): Promise<void> {
+    if (this.#claim.directory !== undefined) return;
+    const missing: string[] = [];
+    let parent = path;
+    for (; !existsSync(parent) && parent !== dirname(parent); parent = dirname(parent)) {
+      missing.push(parent);
+    }
+    await nodeFileSystem.mkdir(path);
+    const owner = missing.length === 0 ? undefined : ownerBesidesRoot(parent);
+    for (const created of missing) giveTo(owner, created);
+  }
+
+  async #lock(path: string): Promise<LockOutcome> {
+    const unpin = await this.pin();
+    const { directory, files } = this.#pinned!;
+    const { system } = directory;
+    let monitor: DirectoryMonitor | undefined;
+    try {
+      // A repair builds its result in a directory inside this one, under this one's lock.
+      if (path !== `${this.path}/${LOCK_NAME}`) return await lockDirectory(path, { system });
+      const { onYield, needsStore = false } = this.#claim;
+      const options = { system, onYield, takeKernelLock: () => takeKernelLock(directory) };
+      const outcome = await lockDirectory(path, options);
+      if (outcome.kind === "held") return outcome;
+      const onReleased = (): void => {
+        if (this.#monitor === monitor) this.#monitor = undefined;
+        unpin();
+      };
+      const [lock, logger] = [outcome.lock, this.#logger];
+      monitor = new DirectoryMonitor({ directory, files, lock, needsStore, logger, onReleased });
+      this.#monitor = monitor;
+      return { kind: "locked", lock: monitor };
+    } finally {
+      if (monitor === undefined) unpin();
+    }
+  }
+}

@@ -1,0 +1,83 @@
+import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
+import { EXCHANGE_NAME } from "../directory/exchange.js";
+import { IDENTITY_NAME } from "../directory/identity-file.js";
+import { isMissing, isResourceShortage, storageError } from "../storage-errors.js";
+import type { FileLink } from "./file-link.js";
+import { lostError, type PinnedDirectory } from "./pinned-directory.js";
+
+interface OpenIdentity {
+  readonly fd: number;
+  readonly link: FileLink;
+  readonly clusterId: unknown;
+  readonly instanceId: unknown;
+}
+
+/**
+ * The store in a pinned directory, known by its identity file. The directory's inode is not enough:
+ * `rm -r data/*`, followed by a restore or a new start, puts another store into the same directory.
+ */
+export class PinnedStore {
+  readonly #directory: PinnedDirectory;
+  readonly #path: string;
+  #identity: OpenIdentity;
+
+  /** Throws `DATA_DIR_LOST` if the directory holds no store. */
+  constructor(directory: PinnedDirectory) {
+    this.#directory = directory;
+    this.#path = `${directory.path}/${IDENTITY_NAME}`;
+    this.#identity = this.#open();
+  }
+
+  /** Throws `DATA_DIR_LOST` if the store or its directory has been deleted, moved or replaced. */
+  assertUnchanged(): void {
+    this.#directory.assertInPlace();
+    if (this.#identity.link.checkQuickly() === undefined) return;
+    // A cluster member whose data is outdated exchanges its files and stays a member.
+    if (existsSync(this.#directory.resolve(`${this.#directory.path}/${EXCHANGE_NAME}`))) return;
+    const [before, now] = [this.#identity, this.#reopen()];
+    const isSuccessor = now.clusterId === before.clusterId && now.instanceId !== before.instanceId;
+    closeSync(isSuccessor ? before.fd : now.fd);
+    if (!isSuccessor) throw this.#lost();
+    this.#identity = now;
+  }
+
+  close(): void {
+    closeSync(this.#identity.fd);
+  }
+
+  /** The old file is certainly gone, so a store that cannot be examined counts as another one. */
+  #reopen(): OpenIdentity {
+    try {
+      return this.#open();
+    } catch (error) {
+      throw isResourceShortage((error as Error).cause) ? error : this.#lost();
+    }
+  }
+
+  #open(): OpenIdentity {
+    let fd: number | undefined;
+    try {
+      fd = openSync(this.#directory.resolve(this.#path), "r");
+      return {
+        fd,
+        link: this.#directory.linkOf(fd, this.#path),
+        ...idsIn(readFileSync(fd, "utf8")),
+      };
+    } catch (error) {
+      if (fd !== undefined) closeSync(fd);
+      if (!isMissing(error)) throw storageError("reading", this.#path, error);
+      this.#directory.assertInPlace();
+      throw this.#lost();
+    }
+  }
+
+  #lost(): Error {
+    return lostError(this.#path, { kind: "deleted" });
+  }
+}
+
+/** A damaged file is reported by the start that reads it. */
+function idsIn(text: string): Pick<OpenIdentity, "clusterId" | "instanceId"> {
+  const field = (name: string) => new RegExp(`"${name}":\\s*"(\\w*)"`).exec(text)?.[1];
+  return { clusterId: field("clusterId"), instanceId: field("instanceId") };
+}

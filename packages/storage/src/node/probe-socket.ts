@@ -1,0 +1,35 @@
+import { errnoOf, isResourceShortage } from "../storage-errors.js";
+import { type LocalSystem, localSystem } from "./local-system.js";
+import { socketBehind } from "./lock-pointer.js";
+import { isRefusal, refusalProvesDeath, talkTo } from "./socket-path.js";
+
+/**
+ * - `alive`: the socket accepted a connection.
+ * - `dead`: its owner is proven dead.
+ * - `unreachable`: nothing listens there, but the owner may still run.
+ * - `unknown`: the attempt failed for another reason, such as a full backlog or missing permissions.
+ */
+export type SocketState = "alive" | "dead" | "unreachable" | "unknown";
+
+/** Connects to the socket that a name in a lock directory stands for. Rejects if we are out of descriptors. */
+export async function probeSocket(name: string, system: LocalSystem): Promise<SocketState> {
+  const path = await socketBehind(name, system);
+  const error = await talkTo(path, system, (socket) =>
+    new Promise<unknown>((resolve) => {
+      socket.on("connect", () => resolve(undefined));
+      socket.on("error", resolve);
+    }).finally(() => socket.destroy()),
+  );
+  if (error === undefined) return "alive";
+  if (isResourceShortage(error)) throw error;
+  if (errnoOf(error) === "ENOENT") return "unreachable";
+  if (!isRefusal(error)) return "unknown";
+  // A process that is exiting leaves a plain file in place of its socket, and runs on for a moment.
+  const isFile = (await system.files.lstat(path).catch(() => undefined))?.isFile() ?? true;
+  return refusalProvesDeath(system) && !isFile ? "dead" : "unreachable";
+}
+
+/** Whether the socket alone proves that its owner is dead. */
+export async function isDead(name: string, system: LocalSystem = localSystem): Promise<boolean> {
+  return (await probeSocket(name, system)) === "dead";
+}
