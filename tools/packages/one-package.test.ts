@@ -1,3 +1,5 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import {
   mkdirSync,
   mkdtempSync,
@@ -9,7 +11,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { blocksOf } from "../readme/blocks.js";
 import { readText } from "../tidy/checkout.js";
 import { nodeBinary } from "./node-binary.mjs";
@@ -99,6 +101,22 @@ describe("the one file that npm pack makes", () => {
   );
 });
 
+/** Runs `app.mjs` under nodemon with its default settings, until the test ends. */
+function underNodemon(cwd: string): { text: string } {
+  const nodemon = spawn(join(tools, ".bin", "nodemon"), ["app.mjs"], {
+    cwd,
+    env: { ...env, NO_UPDATE_NOTIFIER: "1" },
+    detached: true,
+  });
+  onTestFinished(async () => {
+    process.kill(-nodemon.pid!, "SIGKILL");
+    await once(nodemon, "close");
+  });
+  const output = { text: "" };
+  nodemon.stdout.on("data", (chunk) => (output.text += chunk));
+  return output;
+}
+
 const requiring = (body: string) => `
 const engine = require("d-engine");
 const { withLock } = require("d-engine/coordination");
@@ -119,6 +137,38 @@ describe("a project with that package", () => {
         })();`);
       writeFileSync(join(project, "main.cjs"), code);
       expect(await run(project, node, "main.cjs")).toBe("v20.15.0 true true\n");
+    },
+    timeoutMs,
+  );
+
+  it(
+    "runs the README's first example under nodemon, twice at once",
+    async () => {
+      const [, example = ""] = /Save this as `app.mjs`:\n+```js [^\n]*\n(.*?)^```/ms.exec(
+        readText("README.md"),
+      )!;
+      // Below a folder with a dot in front, nodemon watches hidden files too.
+      const cwd = makeProject(".nodemon", { "app.mjs": example });
+      await run(cwd, "npm", "install", "--offline", archive);
+      const outputs = [1, 2].map(() => underNodemon(cwd));
+      const mails = () =>
+        outputs.flatMap(({ text }) => text.match(/\d+(?= sends the mail)/g) ?? []);
+      const restarts = () =>
+        outputs.map(({ text }) => text.match(/restarting due to changes/g)?.length ?? 0);
+      const senderOf = (count: number) =>
+        mails().find((pid, _, all) => all.filter((each) => each === pid).length >= count);
+      await expect.poll(() => senderOf(3), { timeout: 60_000 }).toBeDefined();
+      // Creating the directory may restart a program, so the senders before do not count.
+      const [sender, before] = [senderOf(3), restarts()];
+      for (const { text } of outputs)
+        expect(text.match(/starting `node/g)!.length).toBeLessThanOrEqual(2);
+      await expect.poll(() => senderOf(8), { timeout: 60_000 }).toBe(sender);
+
+      process.kill(Number(sender), "SIGKILL");
+      const others = () => mails().filter((pid) => pid !== sender).length;
+      const earlier = others();
+      await expect.poll(others, { timeout: 60_000 }).toBeGreaterThan(earlier + 3);
+      expect(restarts()).toEqual(before);
     },
     timeoutMs,
   );

@@ -8,6 +8,7 @@ const dependencies = {
   "@yarnpkg/cli-dist": "^4.18.0",
   esbuild: "^0.28.0",
   jest: "^30.0.0",
+  nodemon: "^3.1.0",
   pnpm: "^12.0.0",
   "typescript-5.4": "npm:typescript@~5.4.5",
 };
