@@ -9,6 +9,7 @@ import { identityMutations } from "./identity-mutations.js";
 import { limitMutations } from "./limit-mutations.js";
 import type { Mutation } from "./mutation.js";
 import { nodeMutations } from "./node-mutations.js";
+import { ownershipMutations } from "./ownership-mutations.js";
 import { readMutations } from "./read-mutations.js";
 import { storageMutations } from "./storage-mutations.js";
 
@@ -26,4 +27,5 @@ export const MUTATIONS: readonly Mutation[] = [
   ...callMutations,
   ...identityMutations,
   ...handoverMutations,
+  ...ownershipMutations,
 ];
