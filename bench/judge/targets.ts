@@ -267,6 +267,16 @@ const sharedDirectory: readonly Target[] = [
     what: "until the next leader works",
     bound: { below: 1_000 },
   },
+  {
+    id: "shared-check",
+    row: "a put with the check that its log file exists, to one without",
+    scenario: "shared",
+    what: "a put in the host",
+    subject: "with the check",
+    to: "without the check",
+    figure: "ms",
+    bound: { below: 1.03 },
+  },
 ];
 
 /** The numbers to reach, on two processors, with keys of 8 bytes and values of 256. */

@@ -5,6 +5,7 @@ import { freeAddresses } from "../systems/free-addresses.js";
 import type { Scenario, ScenarioContext } from "./scenario.js";
 
 const NETWORK = "over loopback TCP";
+const UNCHECKED = "without the check";
 const keys = 10_000;
 /** So many hosts are killed for each repetition. */
 const killsShare = 20;
@@ -15,8 +16,9 @@ export const shared: Scenario = {
   beside: "the same calls over loopback TCP",
   run: async (context) => {
     const calls = await measureCalls(context);
+    const check = await measureCheck(context);
     const changes = await measureChanges(context);
-    return { references: [NETWORK], measurements: [...calls, ...changes] };
+    return { references: [NETWORK, UNCHECKED], measurements: [...calls, ...check, ...changes] };
   },
 };
 
@@ -55,6 +57,33 @@ async function measureCalls({
     return measurements;
   } finally {
     for (const process of [host, guest]) process.kill();
+  }
+}
+
+async function measureCheck({
+  folder,
+  repetitions,
+  durationMs,
+  valueBytes,
+  progress,
+}: ScenarioContext): Promise<readonly Measurement[]> {
+  const host = sharedProcess("host");
+  try {
+    await host.ask({ kind: "start", dataDir: join(folder, "check") });
+    const [checked, unchecked]: [{ ms: number }[], { ms: number }[]] = [[], []];
+    for (let repetition = 1; repetition <= repetitions; repetition++) {
+      progress(`the check before an acknowledgment, ${repetition} of ${repetitions}`);
+      const { ms, uncheckedMs } = await host.ask({ kind: "check", durationMs, valueBytes });
+      checked.push({ ms });
+      unchecked.push({ ms: uncheckedMs! });
+    }
+    const what = "a put in the host";
+    return [
+      { what, subject: UNCHECKED, repetitions: unchecked },
+      { what, subject: "with the check", repetitions: checked },
+    ];
+  } finally {
+    host.kill();
   }
 }
 

@@ -4,6 +4,7 @@ import { runAsLeader } from "@d-engine/coordination";
 import { SharedEngine } from "d-engine";
 import { answerRequests } from "../asked-process.js";
 import { median } from "../judge/statistics.js";
+import { measureCheckCost } from "./check-cost.js";
 import type { SharedAnswer, SharedRequest } from "./shared-requests.js";
 
 const fillersAtOnce = 200;
@@ -15,11 +16,14 @@ let client: EngineClient | undefined;
 let overNetwork: EngineClient | undefined;
 
 answerRequests<SharedRequest, SharedAnswer>(async (request) => {
-  const ms = await carryOut(request);
-  return { isHost: engine?.host?.isSelf === true, ms };
+  const figures =
+    request.kind === "check"
+      ? await measureCheckCost(client!, new Uint8Array(request.valueBytes), request.durationMs)
+      : { ms: await carryOut(request) };
+  return { isHost: engine?.host?.isSelf === true, ...figures };
 });
 
-async function carryOut(request: SharedRequest): Promise<number> {
+async function carryOut(request: Exclude<SharedRequest, { kind: "check" }>): Promise<number> {
   if (request.kind === "start") {
     const { dataDir, listen } = request;
     engine = await SharedEngine.start(listen === undefined ? dataDir : { dataDir, listen });

@@ -13,6 +13,8 @@ export type SharedRequest =
       readonly valueBytes: number;
       readonly address?: string;
     }
+  /** Puts with and without the check before an acknowledgment. */
+  | { readonly kind: "check"; readonly durationMs: number; readonly valueBytes: number }
   /** Answered when the work of a leader begins here. */
   | { readonly kind: "lead" };
 
@@ -20,6 +22,8 @@ export interface SharedAnswer {
   readonly isHost: boolean;
   /** The median of all calls. */
   readonly ms: number;
+  /** For `check`: the median of the puts without the check. */
+  readonly uncheckedMs?: number;
 }
 
 export type SharedProcess = AskedProcess<SharedRequest, SharedAnswer>;
