@@ -61,8 +61,9 @@ class Fixture {
   /** How often each directory was started, if it counts that. */
   get starts(): (number | undefined)[] {
     return this.configs.map(({ dataDir }) => {
-      const file = join(dataDir, ".starts.json");
-      return existsSync(file) ? JSON.parse(readFileSync(file, "utf8")).own.count : undefined;
+      // Since 0.3.0, a node that has always been alone counts in the first of these.
+      const file = [".starts", ".starts.json"].map((name) => join(dataDir, name)).find(existsSync);
+      return file && JSON.parse(readFileSync(file, "utf8")).own.count;
     });
   }
 
