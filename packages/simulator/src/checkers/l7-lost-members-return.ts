@@ -22,7 +22,13 @@ export async function lostMembersReturn(
   const missing = (): readonly number[] => {
     // Nobody starts a machine that was emptied for an addition which was then refused (seed 1786).
     const expected = nodes.filter((node) => node.isFirst && node.isEnrolled && roster.has(node.id));
-    return expected.filter((node) => !isBack(node, cluster, committed)).map(({ id }) => id);
+    // An empty node knows only the first members, and all of those may have been removed (seed 17983050150086).
+    const isCutOff = (node: SimulatedNode): boolean =>
+      node.isDamaged &&
+      !nodes.some((other) => other !== node && other.isFirst && roster.has(other.id));
+    return expected
+      .filter((node) => !isCutOff(node) && !isBack(node, cluster, committed))
+      .map(({ id }) => id);
   };
   const eachMs = replaceAfterMs + pausesMs + electionTimeouts * raft.electionTimeoutMs + copyMs;
   const withinMs = (missing().length + 1) * eachMs;
