@@ -139,7 +139,7 @@ export class SharedEngine implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the engine was closed in this process, or cannot go on, with the reason. That is
+   * Resolves when the engine is closed in this process. If it failed, the result is the error, such as
    * `DATA_DIR_LOST` within two seconds of the directory being deleted or moved. Never rejects.
    */
   get closed(): Promise<Error | undefined> {

@@ -64,7 +64,7 @@ const permanent: ReadonlySet<string> = new Set([
  */
 export class SharedPlace implements SharedSurroundings {
   readonly host = new HostSource();
-  /** Resolves when it was closed, or with the reason why it cannot go on. */
+  /** Resolves when it is closed, with the error if it failed. */
   readonly closed: Promise<Error | undefined>;
   readonly exactlyOnce: boolean;
   readonly #config: PlaceConfig;

@@ -60,8 +60,8 @@ async function tryState(
 }
 
 /**
- * Whether the node is the only member, as far as anything tells: a change of the members, also one
- * behind the damage, or a vote for somebody else.
+ * Whether the node appears to be the only member. A membership change, even one after the damage, or
+ * a vote for another node shows that it is not.
  */
 async function isOnlyMember(
   repair: DirectoryRepair,

@@ -94,7 +94,7 @@ export class LockSocket {
 
   async #acceptAsTemporary(socket: Socket, onYield: () => void): Promise<void> {
     socket.on("data", onYield);
-    // Older versions cannot ask us to yield. They publish a socket, wait a second for our greeting, and go on
+    // Older versions cannot ask us to yield. They publish a socket, wait a second for our greeting, and proceed
     // if the connection closes first.
     const names = await listContenders(this.#directory, this.#system).catch(() => []);
     if (this.#isHeld && names.some((name) => name !== this.#id)) onYield();

@@ -33,9 +33,9 @@ export interface LogSurvey {
 }
 
 /**
- * Reads all of a log and changes nothing. What is damage and what a torn end is judged as at a
- * start; behind a damage it goes on with the next valid batch of the log. Unlike a start, it decodes
- * every entry. The batches in `rejected` count as damaged although they are well-formed.
+ * Reads a whole log without changing it. It tells damage from a torn tail the way a start does, and
+ * resumes at the next valid batch after any damage. Unlike a start, it decodes every entry.
+ * The batches in `rejected` count as damaged although they are well-formed.
  */
 export async function surveyLog(
   context: LogContext,
