@@ -8,6 +8,7 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vit
 import type { DirectoryLock } from "../file-system.js";
 import { lockDirectory } from "./directory-lock.js";
 import { localSystem } from "./local-system.js";
+import { judgeContender } from "./lock-contender.js";
 import { awaitHeartbeat, LockHeartbeat } from "./lock-heartbeat.js";
 import { thisMachine } from "./this-machine.js";
 
@@ -280,6 +281,24 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
       await mark.stop();
       await pointer("/absent/lock", Date.now() - 60_000);
       expect(await takeElsewhere()).toBe("locked");
+    });
+
+    it("does not take a read error for proof that a hidden holder is gone", async () => {
+      await pointer("/absent/lock");
+      const failure = Object.assign(new Error("lstat"), { code: "EIO" });
+      let lookups = 0;
+      // The first lookup follows the pointer, and the second reads its age.
+      const lstat = async (file: string) => {
+        if (++lookups === 2) throw failure;
+        return await fs.lstat(file);
+      };
+      const files = { ...localSystem.files, lstat: lstat as typeof fs.lstat };
+      const [machine, system] = [await thisMachine(), { ...localSystem, files }];
+      const contest = { directory, id: "f", machine, records: [], hasFlock: false, evicts: false };
+      await expect(judgeContender({ ...contest, system }, "0123456789abcdef")).rejects.toBe(
+        failure,
+      );
+      expect(await sockets()).toEqual(["0123456789abcdef"]);
     });
   });
 });

@@ -1,5 +1,6 @@
 import { uptime } from "node:os";
 import type { LockOutcome } from "../file-system.js";
+import { isMissing } from "../storage-errors.js";
 import {
   type HolderRecord,
   isCopied,
@@ -81,7 +82,9 @@ export async function judgeContender(contest: Contest, name: string): Promise<He
  */
 async function heldIfHidden(contest: Contest, name: string): Promise<Held | undefined> {
   const { directory, id, system } = contest;
-  const pointer = await system.files.lstat(`${directory}/${name}`).catch(() => undefined);
+  const pointer = await system.files.lstat(`${directory}/${name}`).catch((error: unknown) => {
+    if (!isMissing(error)) throw error;
+  });
   if (pointer === undefined) return undefined;
   const timeoutMs = id < name ? heartbeatTimeoutMs : 2 * heartbeatTimeoutMs;
   return await heldIfBeating(contest, pointer.mtimeMs, timeoutMs);
