@@ -92,7 +92,7 @@ function remedyLines(report: RepairReport, dataDir: string): readonly string[] {
     case "salvage":
       return [
         "",
-        "Who else was a member cannot be told. If others are, have this node join them anew.",
+        "The list of members cannot be read. If the cluster has other members, rejoin it instead.",
         ...salvage,
       ];
     case "nothingLeft":
@@ -122,8 +122,8 @@ function rejoin(report: RepairReport, directory: string, repair: string): readon
   }
   const advice = hasQuorumWithout(report)
     ? [
-        "The other members have everything. This one lacks what it has acknowledged, so it has to join",
-        "them anew; start it with its other settings as ever:",
+        "The other members have everything. This one has lost entries that it acknowledged, so it must",
+        "rejoin as a new member. Start it with its other settings unchanged:",
       ]
     : [
         "As far as the log can be read, the other members have no quorum without this one, and may lack",

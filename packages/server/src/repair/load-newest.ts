@@ -15,7 +15,7 @@ export interface NewestState {
 
 /**
  * Runs trial starts until one succeeds. Each entry or snapshot that fails a trial is added to the
- * findings of `repair`, and the next trial does without it. Returns `undefined` if no state is left.
+ * findings of `repair`, and the next trial skips it. Returns `undefined` if no state is left.
  *
  * @throws EngineError `VERSION_MISMATCH` for what a newer version wrote
  */
