@@ -20,7 +20,7 @@ const oneByOne = {
   nodes: [
     "packages/client/test/*.test.ts",
     "packages/server/{src/{peers,security,wire},test}/**/*.test.ts",
-    "packages/server/src/auth/every-rpc.test.ts",
+    "packages/server/src/auth/{every-rpc,member-services}.test.ts",
     "packages/d-engine/test/!(operator-files).test.ts",
     "packages/d-engine/src/*.test.ts",
     "packages/d-engine/src/cli/!(ask-secret|config-commands|log-sink|printable|run-cli|start-report).test.ts",

@@ -136,3 +136,14 @@ groups:
         annotations:
           summary: Node {{ $labels.node }} cannot use its new certificate files
           description: It keeps using the old ones. Its log says what is wrong.
+
+      - alert: DEngineClusterSecretMissing
+        expr: max by (cluster) (d_engine_cluster_secret_missing) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Cluster {{ $labels.cluster }} has users but no cluster secret
+          description: >-
+            A caller that poses as a member may be able to read and change all data without a user. Set the same
+            `cluster_secret` on all members (docs/authentication.md).

@@ -2,6 +2,7 @@
 export const ADVICE: Readonly<Record<string, string>> = {
   build_info: "several versions when nobody is upgrading",
   auth_enabled: "nodes that differ",
+  cluster_secret_missing: "1: set `cluster_secret` on all members",
   certificate_end_timestamp_seconds: "less than two weeks left: renew it",
   certificates_refused_total: "growth: the log says what is wrong with the files",
   auth_attempts_total: "many `wrong` or `limited`: somebody guesses, or uses an old password",

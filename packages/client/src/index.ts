@@ -20,6 +20,7 @@ export type {
   SnapshotInfo,
   SnapshotOptions,
 } from "./admin/cluster-admin.js";
+export { NO_CLUSTER_SECRET_WARNING } from "./admin/cluster-secret-warning.js";
 export { connectAdmin } from "./admin/remote-admin.js";
 export { replaceMember } from "./admin/replace-member.js";
 export { keyArgument } from "./argument-bytes.js";

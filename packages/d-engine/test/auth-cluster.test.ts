@@ -46,7 +46,11 @@ describe("a cluster that asks for users", () => {
     expect(early).toMatchObject({ code: 1, err: expect.stringContaining("role root") });
     expect(await run("correct horse\n", "user", "add", "root")).toMatchObject({ code: 0 });
     await runs("user", "grant-role", "root", "root");
-    await runs("auth", "enable");
+    expect(await runs("status")).not.toContain("cluster_secret");
+    const warning = expect.stringContaining("set the same tls.cluster_secret");
+    expect(await run("", "auth", "enable")).toMatchObject({ code: 0, err: warning });
+    expect(await runs("status")).toEqual(warning);
+    expect(JSON.parse(await runs("status", "--json"))).toMatchObject({ warnings: [warning] });
     const refused = await run("", "put", "k", "v");
     expect(refused).toMatchObject({ code: 1, err: expect.stringContaining("requires a user") });
     expect((await run("", "get", "k", "--json")).err).toContain('"code":"UNAUTHENTICATED"');

@@ -107,13 +107,14 @@ async function openKvNode(
     checkHeap();
     hooks.onProgress?.(progress);
   };
-  const machine = { stateMachine: store, stamps, room: room.own };
+  const isAuthEnabled = (): boolean => store.auth.enabled;
+  const machine = { stateMachine: store, stamps, room: room.own, isAuthEnabled };
   const files = { storage, joinInstanceId, directory, fileSystem };
   const started = await startNode({ ...hooks, ...machine, ...files, onProgress, settings });
   const { driver, peers, security, instances, founding, search } = started;
   const { features, diagnostics, lease } = started;
   if (driver.identity.joinedAt > 0) await forgetPendingJoin(directory, fileSystem);
-  const node = new KvNode(driver, store, features, settings.watch);
+  const node = new KvNode(driver, store, features, settings.watch, peers.admission.guard);
   keepRoom({ node, peers, logger });
   const nowMs = (): number => nodeClock.nowMs();
   const ports = nodePorts(settings.ports, logger, nowMs, (refused) =>

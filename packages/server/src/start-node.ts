@@ -64,6 +64,8 @@ export interface StartNodeSetup<Result> extends StartSurroundings {
   readonly stamps?: StampSource | undefined;
   /** What the store may take in memory, for the other members to know. */
   readonly room?: MemorySize | undefined;
+  /** Whether the applied state requires users. @defaultValue the state machine has no users */
+  readonly isAuthEnabled?: (() => boolean) | undefined;
   /**
    * The instance id of a directory that joins a cluster, the same after a crash on the way.
    * @defaultValue one that is drawn at each start
@@ -138,6 +140,7 @@ async function startSecured<Result>(
     skipsMaintenance: isTemporary,
     greet: isTemporary ? undefined : greeter(waysToJoin(security, settings).connect),
     secret: security.secret,
+    isAuthEnabled: setup.isAuthEnabled,
     room: setup.room,
     place:
       setup.reachedAt === undefined ? undefined : { address: setup.reachedAt, zone: settings.zone },

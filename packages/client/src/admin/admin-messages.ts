@@ -111,6 +111,8 @@ export function decodeStatus(body: Uint8Array): NodeReport {
     watches: Number(status.watches),
     uptimeMs: Number(status.uptimeMs),
     version: status.version,
+    authEnabled: status.authEnabled,
+    lacksClusterSecret: status.lacksClusterSecret,
     peers: peers.map((peer) => ({
       id: checkedId(peer.nodeId),
       matchIndex: Number(peer.matchIndex),

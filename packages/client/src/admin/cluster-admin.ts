@@ -35,6 +35,13 @@ export interface NodeReport {
   readonly uptimeMs: number;
   /** Of d-engine; empty where a node does not tell it. */
   readonly version: string;
+  /** Whether clients need a user. Nodes before version 0.3.0 report `false`. */
+  readonly authEnabled?: boolean;
+  /**
+   * Whether the cluster has several members and this node has no `cluster_secret`. Authentication cannot fully
+   * protect such a cluster. Nodes before version 0.3.0 report `false`.
+   */
+  readonly lacksClusterSecret?: boolean;
   /** What a leader knows about the other nodes. Empty for other nodes. */
   readonly peers: readonly PeerReport[];
 }

@@ -11,6 +11,7 @@ import {
 } from "@d-engine/core";
 import { abortable } from "../driver/abortable.js";
 import { firstOthers } from "../members/first-others.js";
+import { maskedInstanceId } from "../members/instance-mask.js";
 import {
   decodeGreeting,
   encodeGreetRequest,
@@ -119,9 +120,11 @@ function placeFor(
   pending: string | undefined,
 ): Place | undefined {
   const place = { replaces: knownAs };
+  const hasJoined =
+    pending !== undefined && (knownAs === pending || knownAs === maskedInstanceId(pending));
   switch (standing) {
     case "replaced":
-      return mayReplace || knownAs === pending ? place : undefined;
+      return mayReplace || hasJoined ? place : undefined;
     case "removed":
       // Perhaps in favor of another member, or for this very node: the leader knows.
       return mayReplace ? place : undefined;

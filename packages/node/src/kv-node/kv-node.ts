@@ -22,6 +22,7 @@ import { type Health, judgeHealth } from "../driver/condition/health.js";
 import type { Driver } from "../driver/driver.js";
 import { notServing } from "../driver/driver-errors.js";
 import { LongRead } from "../driver/pending-read.js";
+import type { MemberGuard } from "../members/member-guard.js";
 import type { LocalWatch, WatchSpec } from "../watch/local-watch.js";
 import { WATCH_DEFAULTS, type WatchBounds } from "../watch/watch-bounds.js";
 import { WatchHub, type WatchMetrics } from "../watch/watch-hub.js";
@@ -53,20 +54,24 @@ export class KvNode implements LocalNode {
   readonly #upkeep = new Slab();
   readonly #watches: WatchHub;
   readonly #startedMs: number;
+  readonly #guard: MemberGuard | undefined;
 
   /**
    * The driver was started over the store, and with its stamps (`kvStamps`). `features` knows the
-   * versions of the other members; without it they are taken to be of this one's.
+   * versions of the other members; without it they are taken to be of this one's. `guard` is that of a
+   * member without a cluster secret.
    */
   constructor(
     driver: Driver<WriteOutcome>,
     store: KvStateMachine,
     features: FeatureGate = openGate,
     watchBounds: WatchBounds = WATCH_DEFAULTS,
+    guard?: MemberGuard,
   ) {
     invariant(driver.time.follows, "a driver of a key-value store needs its stamps");
     this.driver = driver;
     this.store = store;
+    this.#guard = guard;
     this.#startedMs = driver.time.clock.nowMs();
     this.#intake = new KvIntake(driver, store, features);
     const keeper = new KvKeeper({
@@ -93,7 +98,10 @@ export class KvNode implements LocalNode {
       options: watchBounds,
       keyBytesMax: store.limits.keyBytesMax,
     });
-    store.onAuthChanged = () => this.#watches.reviewReaders();
+    store.onAuthChanged = () => {
+      this.#watches.reviewReaders();
+      guard?.review();
+    };
     this.auth = new StoreAuth({
       store,
       propose: (command, options) => this.#changeAuth(command, options),
@@ -136,6 +144,8 @@ export class KvNode implements LocalNode {
       watches: this.#watches.metrics().watches,
       uptimeMs: driver.time.clock.nowMs() - this.#startedMs,
       peers: raft.peers,
+      authEnabled: store.auth.enabled,
+      lacksClusterSecret: this.#guard?.lacksClusterSecret ?? false,
     };
   }
 

@@ -49,6 +49,10 @@ export interface LocalNodeStatus {
   readonly uptimeMs: number;
   /** Of a leader: how far the others are. */
   readonly peers: readonly Pick<PeerStatus, "id" | "matchIndex" | "silentMs">[];
+  /** Whether clients need a user. @defaultValue false */
+  readonly authEnabled?: boolean;
+  /** Whether the cluster has several members and this node has no cluster secret. @defaultValue false */
+  readonly lacksClusterSecret?: boolean;
 }
 
 export interface DeadlineOptions {

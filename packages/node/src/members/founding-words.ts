@@ -1,5 +1,6 @@
 /** What operators are told while a cluster is founded, each with its way out. */
 import type { Member, NodeId } from "@d-engine/core";
+import { shortInstanceId } from "./instance-mask.js";
 import type { Introduction } from "./introduction.js";
 
 const wayOut = "list the members that are gone for good in found_without";
@@ -15,12 +16,9 @@ export const ASKS_AGAIN =
 export const JOINS_AGAIN = "it stops, and joins the cluster when it is started again";
 
 /** Why a directory is refused whose node is known as another. */
-export function replaced(
-  { nodeId: id, instanceId }: Introduction,
-  known: string | undefined,
-): string {
+export function replaced({ nodeId: id, instanceId }: Introduction, known = ""): string {
   return (
-    `node ${id} is known as instance ${known}, not ${instanceId}: its data directory was lost or replaced; run ` +
+    `node ${id} is known as instance ${shortInstanceId(known)}, not ${instanceId}: its data directory was lost or replaced; run ` +
     `"d-engine member replace ${id}", then start it again`
   );
 }

@@ -20,6 +20,7 @@ import {
   waitingFor,
 } from "./founding-words.js";
 import { type InstanceDirectory, refusePeer, removedReason } from "./handshake.js";
+import { maskedGreeting } from "./instance-mask.js";
 import {
   decodeGreeting,
   encodeGreetRequest,
@@ -28,6 +29,7 @@ import {
   type Introduction,
 } from "./introduction.js";
 import { LoggedMembers } from "./logged-members.js";
+import type { MemberGuard } from "./member-guard.js";
 import type { GivenAddress } from "./member-search.js";
 import type { MetStarts } from "./met-starts.js";
 import type { PeerProof } from "./peer-proof.js";
@@ -45,6 +47,7 @@ export interface FoundingSetup {
   readonly starts: MetStarts;
   readonly greet: Greet;
   readonly secret?: PeerProof | undefined;
+  readonly guard?: Pick<MemberGuard, "isActive"> | undefined;
   /** `host:port` at which this node is reached, if it can be called. */
   readonly address?: string | undefined;
   /** Where the settings of this start have the others, if not where the data directory does. */
@@ -166,7 +169,17 @@ export class Founding implements TakingPart {
     const knownAs = this.#instanceOf(from.nodeId) ?? applied.formerInstanceOf(from.nodeId);
     const { lastApplied } = applied;
     const leaderAddress = this.leaderAddress();
-    return { from: this.introduction, ...judged, knownAs, mustJoin, lastApplied, leaderAddress };
+    const known = { ...judged, knownAs, mustJoin, lastApplied, leaderAddress };
+    const greeting = { from: this.introduction, ...known };
+    return this.#isStranger(from) ? maskedGreeting(greeting) : greeting;
+  }
+
+  /** Whether instance ids are credentials here, and the caller has shown neither a current nor a former one. */
+  #isStranger({ nodeId, instanceId }: Introduction): boolean {
+    const { guard, applied } = this.#setup;
+    if (guard?.isActive !== true) return false;
+    const recorded = [this.#instanceOf(nodeId), applied.formerInstanceOf(nodeId)];
+    return !recorded.includes(instanceId);
   }
 
   /**
@@ -247,7 +260,9 @@ export class Founding implements TakingPart {
       const { starts } = this.#setup;
       const start = starts.judge(from, true);
       if (start.kind === "outdated") return { standing: "outdated", reason: start.reason };
-      if (start.kind === "current") {
+      // A greeting must not redirect the log of a member that has yet to join.
+      const mustJoinFirst = this.#isStranger(from) && this.#wasAdded(from.nodeId);
+      if (start.kind === "current" && !mustJoinFirst) {
         if (known(from.nodeId) !== undefined) starts.met(from);
         this.onMember?.(from);
       }

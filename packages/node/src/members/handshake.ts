@@ -8,6 +8,7 @@ import {
 } from "@d-engine/core";
 import type { MemorySize } from "@d-engine/kv";
 import { roomOf, textOfRoom } from "./announced-room.js";
+import { shortInstanceId } from "./instance-mask.js";
 import { placeHeaders, readPlace } from "./member-place.js";
 import type { Place } from "./system-command.js";
 
@@ -234,7 +235,7 @@ export function refusePeer(
   const known = directory.instanceOf(peer.nodeId);
   if (known !== undefined && known !== peer.instanceId && !knowsBetter(peer, directory)) {
     return (
-      `node ${peer.nodeId} is known as instance ${known}, not ${peer.instanceId}: its data ` +
+      `node ${peer.nodeId} is known as instance ${shortInstanceId(known)}, not ${peer.instanceId}: its data ` +
       `directory was replaced; run "d-engine member remove ${peer.nodeId}", then add it again`
     );
   }

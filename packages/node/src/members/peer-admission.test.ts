@@ -81,6 +81,23 @@ describe("PeerAdmission", () => {
     }
   });
 
+  it("gives a stranger no headers that it could replay", () => {
+    const admission = node(one, { secret: knows("sesame") });
+    const seen = admission.admitCaller(said(node(two)));
+    if (!("reason" in seen)) throw new Error("it was let in");
+    expect(admission.refusal(seen).headers).toEqual({});
+  });
+
+  it("forgets unrecorded callers beyond a limit, but no member", () => {
+    const admission = node(one);
+    recorded.set(two, node(two).identity.instanceId);
+    admission.admitCaller(said(node(two)));
+    for (let id = 3; id < 2_000; id++) {
+      admission.admitCaller(said(node(two), { "x-d-engine-node-id": String(id) }));
+    }
+    expect([2, 3, 1_999].map((id) => admission.featureLevelOf(nodeId(id)))).toEqual([3, 0, 3]);
+  });
+
   it("says why it refuses once, until the reason changes or the peer was let in", () => {
     const admission = node(one);
     const replaced = () => recorded.set(two, "9".repeat(32));

@@ -18,8 +18,10 @@ import {
   removalHeaders,
   removedReason,
 } from "./handshake.js";
+import type { MemberGuard } from "./member-guard.js";
 import type { MetStarts } from "./met-starts.js";
 import type { PeerProof } from "./peer-proof.js";
+import { PeerWarnings } from "./peer-warnings.js";
 import type { Place } from "./system-command.js";
 
 /** What came of a look at the other side of a connection. */
@@ -40,6 +42,8 @@ export interface PeerAdmissionOptions {
   readonly directory: InstanceDirectory;
   /** What a peer must prove to know; `undefined`: nothing. */
   readonly secret?: PeerProof | undefined;
+  /** Restricts callers while authentication is enabled and there is no secret. */
+  readonly guard?: MemberGuard | undefined;
   /** A member showed itself and nothing speaks against it; called at every connection. */
   readonly onContact: (peer: PeerIdentity) => void;
   /** Which starts of the members' data directories were met. */
@@ -51,9 +55,14 @@ export interface PeerAdmissionOptions {
   /** A member has called, and says that the entry `by` removed the directory of this node. */
   readonly onRemoved?: ((by: LogIndex) => void) | undefined;
   readonly logger: Logger;
+  /** Monotonic time, to rate-limit the log of refusals. @defaultValue the limit is never reset */
+  readonly nowMs?: (() => number) | undefined;
   /** Counts who was refused. */
   readonly metrics: { peersRefused: number };
 }
+
+/** Most peers whose announcements are kept. Without a secret or users, callers can choose any node id. */
+const peersMax = 1_024;
 
 /**
  * Decides who is on the other side of a connection, and says who this node is. Both ends ask it
@@ -61,18 +70,21 @@ export interface PeerAdmissionOptions {
  */
 export class PeerAdmission {
   readonly identity: PeerIdentity;
+  readonly guard: MemberGuard | undefined;
   readonly #options: PeerAdmissionOptions;
   readonly #ownHeaders: CallHeaders;
-  readonly #lastRefusal = new Map<NodeId, string>();
+  readonly #refusals: PeerWarnings;
   /** What each peer said of itself at its last contact. */
   readonly #peers = new Map<NodeId, PeerIdentity>();
   /** Kept ready, as every status of the node asks for all of them. */
   readonly #places = new Map<NodeId, Place | undefined>();
 
   constructor(options: PeerAdmissionOptions) {
-    const { identity, secret } = options;
+    const { identity, secret, logger, nowMs = () => 0 } = options;
     this.#options = options;
     this.identity = identity;
+    this.guard = options.guard;
+    this.#refusals = new PeerWarnings(logger, nowMs);
     const own = identityHeaders(identity);
     this.#ownHeaders = secret?.sign(own, identity) ?? own;
   }
@@ -104,9 +116,10 @@ export class PeerAdmission {
     const seen = this.#lookAt(headers);
     if ("reason" in seen) return seen;
     const { peer } = seen;
-    const ownRemoval = readOwnRemoval(headers, this.identity);
-    if (ownRemoval !== undefined) this.#options.onRemoved?.(ownRemoval);
     const by = this.#options.directory.removalOf?.(peer.nodeId, peer.instanceId);
+    // A removed node still knows our instance id, and must not be able to stop us with it.
+    const ownRemoval = by === undefined ? readOwnRemoval(headers, this.identity) : undefined;
+    if (ownRemoval !== undefined) this.#options.onRemoved?.(ownRemoval);
     if (by === undefined) return this.#refuseFormer(peer) ?? this.#metCaller(peer);
     return { ...this.#refuse(peer.nodeId, removedReason(peer, by)), removed: { peer, by } };
   }
@@ -121,8 +134,14 @@ export class PeerAdmission {
     return "reason" in seen ? seen : (this.#refuseFormer(seen.peer) ?? this.#met(seen.peer));
   }
 
-  /** How a call ends whose caller is refused: with who says so, that it may be believed. */
+  /**
+   * The error for a refused caller. Only a removed or outdated member gets our identity, which it needs to believe
+   * the refusal. A stranger could replay those headers, proof included, to pose as this node.
+   */
   refusal({ reason, removed, outdated }: Refused): StatusError {
+    if (removed === undefined && outdated === undefined) {
+      return new StatusError("PERMISSION_DENIED", reason);
+    }
     const own = this.ownHeaders();
     const headers = removed === undefined ? own : removalHeaders(own, removed.by);
     const all = outdated === undefined ? headers : outdatedHeaders(headers, outdated);
@@ -152,9 +171,19 @@ export class PeerAdmission {
       return this.#refuse(expected, `node ${peer.nodeId} answers at ${address}, not ${expected}`);
     }
     const { directory, secret } = this.#options;
-    const reason = secret?.refuse(headers, peer) ?? refusePeer(this.identity, peer, directory);
+    const isCaller = expected === undefined;
+    const reason =
+      secret?.refuse(headers, peer) ??
+      refusePeer(this.identity, peer, directory) ??
+      (isCaller ? this.#refuseUnrecorded(peer) : undefined);
     if (reason !== undefined) return this.#refuse(peer.nodeId, reason);
-    return this.#lookAtStart(peer, expected === undefined);
+    return this.#lookAtStart(peer, isCaller);
+  }
+
+  /** A removed directory passes here, to be refused with the entry that removed it. */
+  #refuseUnrecorded(peer: PeerIdentity): string | undefined {
+    const removedBy = this.#options.directory.removalOf?.(peer.nodeId, peer.instanceId);
+    return removedBy === undefined ? this.guard?.refuse(peer) : undefined;
   }
 
   #lookAtStart(peer: PeerIdentity, isCaller: boolean): Admission {
@@ -176,23 +205,27 @@ export class PeerAdmission {
   }
 
   #met(peer: PeerIdentity): Admission {
-    this.#lastRefusal.delete(peer.nodeId);
+    this.#refusals.clear(peer.nodeId);
     this.#peers.set(peer.nodeId, peer);
     const { address, zone = "" } = peer;
     this.#places.set(peer.nodeId, address === undefined ? undefined : { address, zone });
+    if (this.#peers.size > peersMax) this.#forgetUnrecorded();
     this.#options.starts?.met(peer);
     this.#options.onContact(peer);
     return { peer };
   }
 
-  /** Logged once until the reason changes. */
+  #forgetUnrecorded(): void {
+    const { directory } = this.#options;
+    const oldest = [...this.#peers.keys()].find((id) => directory.instanceOf(id) === undefined);
+    if (oldest === undefined) return;
+    this.#peers.delete(oldest);
+    this.#places.delete(oldest);
+  }
+
   #refuse(peer: NodeId, reason: string): Refused {
-    const { metrics, logger } = this.#options;
-    metrics.peersRefused++;
-    if (this.#lastRefusal.get(peer) !== reason) {
-      this.#lastRefusal.set(peer, reason);
-      logger.warn(`refused a peer: ${reason}`);
-    }
+    this.#options.metrics.peersRefused++;
+    this.#refusals.warn(peer, `refused a peer: ${reason}`);
     return { reason };
   }
 }

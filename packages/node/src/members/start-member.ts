@@ -5,10 +5,11 @@ import type { DriverSetup } from "../driver/driver-setup.js";
 import type { AnnouncedPlaces } from "../driver/member-places.js";
 import { FEATURE_LEVEL } from "../kv-node/feature-gate.js";
 import { FeatureLevels } from "./feature-levels.js";
-import { Founding, type FoundingState } from "./founding.js";
+import { Founding, type FoundingSetup } from "./founding.js";
 import { InstanceRegistrar } from "./instance-registrar.js";
 import type { Greet } from "./introduction.js";
 import { MemberDirectories } from "./member-directories.js";
+import { MemberGuard } from "./member-guard.js";
 import { isSameAddress } from "./member-place.js";
 import { type GivenAddress, MemberSearch } from "./member-search.js";
 import { MetStarts } from "./met-starts.js";
@@ -33,7 +34,7 @@ export interface PeerWay extends Transport {
 /** What the way to the others is made of, besides what carries it. */
 export type PeerWayParts = Pick<
   PeerAdmissionOptions,
-  "identity" | "directory" | "onContact" | "starts"
+  "identity" | "directory" | "onContact" | "starts" | "guard" | "nowMs"
 >;
 
 export interface MemberSetup<Result, Way extends PeerWay>
@@ -46,6 +47,8 @@ export interface MemberSetup<Result, Way extends PeerWay>
   readonly greet?: Greet | undefined;
   /** What members must prove to know, if anything. */
   readonly secret?: PeerProof | undefined;
+  /** Whether the applied state requires users. @defaultValue the state machine has no users */
+  readonly isAuthEnabled?: (() => boolean) | undefined;
   /** What the store may take on this node, which the others are told. */
   readonly room?: MemorySize | undefined;
   /** Where this node is, for the other members and clients; absent if it cannot be called. */
@@ -86,6 +89,7 @@ export async function startMember<Result, Way extends PeerWay>(
   let registrar: InstanceRegistrar | undefined;
   const starts = new MetStarts(storage.starts);
   const directories = new MemberDirectories(stateMachine);
+  const guard = guardOf(setup, directories);
   const peers = setup.connect({
     identity: {
       ...{ clusterId, nodeId, instanceId, featureLevel: FEATURE_LEVEL, start: starts.own },
@@ -93,11 +97,13 @@ export async function startMember<Result, Way extends PeerWay>(
       ...setup.place,
     },
     starts,
+    guard,
+    nowMs: () => setup.clock.nowMs(),
     directory: directories,
     onContact: (peer) => registrar?.contact(peer),
   });
   directories.onAdded = (id) => peers.reconnect?.(id);
-  const founding = foundingOf(setup, stateMachine, starts);
+  const founding = foundingOf(setup, { applied: stateMachine, starts, guard });
   const search = searchOf(setup, { directory: stateMachine, starts, founding, peers });
   const { place } = setup;
   const announcedPlaces: AnnouncedPlaces = {
@@ -121,18 +127,13 @@ export async function startMember<Result, Way extends PeerWay>(
     },
     onLeaderSilence: () => search?.begin(),
   });
+  if (guard !== undefined) startGuard(guard, driver, setup.raftOptions.electionTimeoutMs);
   const propose = (command: Uint8Array): Promise<unknown> => driver.proposeSystem(command);
   const configuration = () => driver.status().configuration;
   const witnessed = new WitnessedSilence({ ...setup, self: nodeId, leader: driver.leader });
   driver.ticks.subscribe(() => witnessed.tick());
-  const succession = new Succession({
-    self: nodeId,
-    afterMs: setup.replaceAfterMs ?? 0,
-    electionTimeoutMs: setup.raftOptions.electionTimeoutMs,
-    witnessed,
-  });
   const instances = new InstanceRegistrar({
-    succession,
+    succession: successionOf(setup, witnessed),
     relocate: (id, address) => peers.relocate?.(id, address),
     reconnect: (id) => peers.reconnect?.(id),
     self: peers.admission.identity,
@@ -159,6 +160,40 @@ export async function startMember<Result, Way extends PeerWay>(
   });
   keepPlaces(setup, { ...announcedPlaces, driver, instances, gate: features });
   return { driver, peers, instances, features, founding, search };
+}
+
+function successionOf<Result, Way extends PeerWay>(
+  { storage, raftOptions, replaceAfterMs: afterMs = 0 }: MemberSetup<Result, Way>,
+  witnessed: WitnessedSilence,
+): Succession {
+  const { electionTimeoutMs } = raftOptions;
+  return new Succession({ self: storage.identity.nodeId, afterMs, electionTimeoutMs, witnessed });
+}
+
+/** A node with a secret needs no guard, because every caller proves that it knows the secret. */
+function guardOf<Result, Way extends PeerWay>(
+  { secret, isAuthEnabled, logger = silentLogger }: MemberSetup<Result, Way>,
+  directory: MemberDirectories,
+): MemberGuard | undefined {
+  if (secret !== undefined || isAuthEnabled === undefined) return undefined;
+  return new MemberGuard({ isAuthEnabled, directory, logger });
+}
+
+function startGuard<Result>(
+  guard: MemberGuard,
+  driver: Driver<Result>,
+  electionTimeoutMs: number,
+): void {
+  guard.start({
+    members: () => driver.recordedMembers,
+    isOnlyMember: () => driver.isOnlyMember && driver.recordedMembers.length === 1,
+    liveLeader: () => {
+      // A learner never forgets its leader, so silence has to count as well.
+      const isLive = driver.leads || driver.silence.leaderMs < electionTimeoutMs;
+      return isLive ? driver.leader.current?.leaderId : undefined;
+    },
+  });
+  driver.ticks.subscribe(() => guard.review());
 }
 
 /** Passes on what greetings say of the members. */
@@ -238,15 +273,14 @@ function foundingOf<Result, Way extends PeerWay>(
     replaceAfterMs = 0,
     addresses,
   }: MemberSetup<Result, Way>,
-  applied: FoundingState,
-  starts: MetStarts,
+  known: Pick<FoundingSetup, "applied" | "starts" | "guard">,
 ): Founding | undefined {
   if (greet === undefined) return undefined;
   const { identity, log } = storage;
   const isEmpty = log.recovered.last.index === 0;
   const way = { greet, secret, clock, logger, address: place?.address, addresses };
   const mayReplace = replaceAfterMs > 0;
-  return new Founding({ identity, isEmpty, foundWithout, mayReplace, applied, starts, ...way });
+  return new Founding({ identity, isEmpty, foundWithout, mayReplace, ...known, ...way });
 }
 
 function searchOf<Result, Way extends PeerWay>(

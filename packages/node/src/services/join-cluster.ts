@@ -11,6 +11,7 @@ import {
 } from "@d-engine/core";
 import { cluster, common, create, toBinary } from "@d-engine/proto";
 import type { LocalNode, LocalNodeStatus } from "../kv-node/local-node.js";
+import { shortInstanceId } from "../members/instance-mask.js";
 import type { PeerProof } from "../members/peer-proof.js";
 import { snapshotMetadata } from "../members/snapshot-metadata.js";
 import { decodeRequest } from "../streams/decode-request.js";
@@ -169,15 +170,15 @@ function checkPlace(
     refuseOther(known, joiner, recorded);
     return false;
   }
-  if (replaces !== "" && recorded !== replaces) {
-    const message = `another directory has taken the place of node ${id} meanwhile`;
-    throw new EngineError("CLUSTER_UNAVAILABLE", message);
-  }
   if (!isTrusted) {
     throw refused(
       `this cluster asks for users and has no cluster_secret, so node ${id} cannot prove who it is: somebody ` +
         `with the role root has to run "d-engine member replace ${id}"; then start it again`,
     );
+  }
+  if (replaces !== "" && recorded !== replaces) {
+    const message = `another directory has taken the place of node ${id} meanwhile`;
+    throw new EngineError("CLUSTER_UNAVAILABLE", message);
   }
   const objection = records.objectionTo?.(id, node.status());
   if (objection !== undefined) throw objection;
@@ -271,7 +272,8 @@ function refuseOther(known: Member, joiner: Joiner, recorded: string | undefined
     );
   }
   if (recorded !== undefined && recorded !== joiner.instanceId) {
-    throw refused(`node ${id} is known as instance ${recorded}, another directory: ${wayOut}`);
+    const shown = shortInstanceId(recorded);
+    throw refused(`node ${id} is known as instance ${shown}, another directory: ${wayOut}`);
   }
 }
 

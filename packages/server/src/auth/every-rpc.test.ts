@@ -1,290 +1,300 @@
+import { createServer, type Server } from "node:net";
 import { sessionNumberOf } from "@d-engine/client";
 import { decodeSessionResponse, Slab } from "@d-engine/codec";
-import * as proto from "@d-engine/proto";
-import { create, toBinary } from "@d-engine/proto";
-import { Client, credentials, Metadata, type StatusObject, status } from "@grpc/grpc-js";
+import { create, fromBinary, kvService, session, toBinary } from "@d-engine/proto";
+import * as etcd from "@d-engine/proto/etcd";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { type KvServer, startKvServer } from "../../../client/test/kv-server.js";
-import { addUsers, authChange } from "../../test/auth-changes.js";
-import { signToken } from "./token.js";
+import { callsOf } from "../../../console/src/api/calls.js";
+import type { Overview } from "../../../console/src/cluster/overview.js";
+import { consoleCall } from "../../../d-engine/test/console-call.js";
+import { ROUTES } from "../../../etcd/src/json/routes.js";
+import { identityHeaders } from "../../../node/src/members/handshake.js";
+import {
+  declaredMethods,
+  KEY,
+  LEASE,
+  type MethodRow,
+  methodTable,
+  PUT_COMMAND,
+  type Right,
+  SESSION_OPERATIONS,
+  VALUE,
+} from "../../test/access/method-table.js";
+import {
+  enableAuth,
+  type FullNode,
+  freeAddress,
+  leaderOf,
+  startFullNode,
+  stateOf,
+  tokenOf,
+} from "../../test/access/node-with-users.js";
+import { disclosedBy, type Outcome, rawCall } from "../../test/access/raw-call.js";
+import { authChange } from "../../test/auth-changes.js";
 
-const utf8 = new TextEncoder();
-const key = utf8.encode("k");
-const { client, cluster, kvService, admin, auth, session, health, kvCommand } = proto;
+const stranger = { nodeId: 9, instanceId: "9".repeat(32), address: await freeAddress() };
+const rows = methodTable({ ...stranger, clusterId: "c".repeat(32) });
 
-/** What a call takes. `peer`: no client's; those prove to be members, by the peers' own rules. */
-type Right = "nothing" | "user" | "keys" | "root" | "peer";
+/** Rights in ascending order. */
+const LEVELS = ["nobody", "user", "keys", "root"] as const;
+type Level = (typeof LEVELS)[number];
 
-interface Row {
-  readonly right: Right;
-  readonly request?: Uint8Array;
+interface Caller {
+  readonly name: string;
+  readonly level: Level;
+  readonly token: (node: FullNode) => string | undefined;
 }
 
-const empty = new Uint8Array(0);
-const put = create(client.WriteCommandSchema, {
-  operation: { case: "insert", value: { key, value: key } },
-});
-const putBytes = toBinary(client.WriteCommandSchema, put);
-const range = create(kvCommand.QuerySchema, { query: { case: "range", value: { key } } });
-
-/** Every method of every service; one that is missing here fails the first test. */
-const rows: Readonly<Record<string, Row>> = {
-  "d_engine.client.RaftClientService/HandleClientWrite": {
-    right: "keys",
-    request: toBinary(
-      client.ClientWriteRequestSchema,
-      create(client.ClientWriteRequestSchema, { command: put }),
-    ),
-  },
-  "d_engine.client.RaftClientService/HandleClientRead": {
-    right: "keys",
-    request: toBinary(
-      client.ClientReadRequestSchema,
-      create(client.ClientReadRequestSchema, { keys: [key] }),
-    ),
-  },
-  "d_engine.client.RaftClientService/HandleClientScan": {
-    right: "keys",
-    request: toBinary(client.ScanRequestSchema, create(client.ScanRequestSchema, { prefix: key })),
-  },
-  "d_engine.client.RaftClientService/Watch": {
-    right: "keys",
-    request: toBinary(
-      client.WatchRequestSchema,
-      create(client.WatchRequestSchema, { key, prefix: true }),
-    ),
-  },
-  "d_engine.client.RaftClientService/WatchMembership": { right: "user" },
-  "d_engine.server.cluster.ClusterManagementService/GetClusterMetadata": { right: "nothing" },
-  "d_engine.server.cluster.ClusterManagementService/DiscoverLeader": { right: "nothing" },
-  "d_engine.server.cluster.ClusterManagementService/JoinCluster": { right: "peer" },
-  "d_engine.server.cluster.ClusterManagementService/UpdateClusterConf": { right: "root" },
-  "d_engine.kv.v1.KvService/Query": {
-    right: "keys",
-    request: toBinary(
-      kvService.QueryRequestSchema,
-      create(kvService.QueryRequestSchema, { query: range }),
-    ),
-  },
-  "d_engine.kv.v1.KvService/Watch": {
-    right: "keys",
-    request: toBinary(
-      kvService.WatchStreamRequestSchema,
-      create(kvService.WatchStreamRequestSchema, {
-        request: { case: "create", value: { id: 1n, key, startRevision: 1n } },
-      }),
-    ),
-  },
-  "d_engine.session.v1.SessionService/Session": {
-    right: "keys",
-    request: operation({ case: "write", value: toBinary(client.WriteCommandSchema, put) }),
-  },
-  "d_engine.peer.v1.GreetingService/Greet": { right: "peer" },
-  "d_engine.admin.v1.AdminService/Status": { right: "nothing" },
-  "d_engine.admin.v1.AdminService/TransferLeadership": { right: "root" },
-  "d_engine.admin.v1.AdminService/SaveSnapshot": { right: "root" },
-  "d_engine.admin.v1.AdminService/DownloadSnapshot": { right: "root" },
-  "d_engine.auth.v1.AuthService/Authenticate": { right: "nothing" },
-  "d_engine.auth.v1.AuthService/Change": {
-    right: "root",
-    request: toBinary(
-      auth.ChangeRequestSchema,
-      create(auth.ChangeRequestSchema, {
-        change: { kind: kvCommand.AuthChange_Kind.DELETE_USER, user: utf8.encode("nobody") },
-      }),
-    ),
-  },
-  "d_engine.auth.v1.AuthService/Describe": { right: "user" },
-  "grpc.health.v1.Health/Check": { right: "nothing" },
-  "grpc.health.v1.Health/Watch": { right: "nothing" },
-  "d_engine.server.election.RaftElectionService/RequestVote": { right: "peer" },
-  "d_engine.server.replication.RaftReplicationService/AppendEntries": { right: "peer" },
-  "d_engine.server.replication.RaftReplicationService/StreamAppendEntries": { right: "peer" },
-  "d_engine.server.storage.SnapshotService/InstallSnapshot": { right: "peer" },
-  "d_engine.server.storage.SnapshotService/StreamSnapshot": { right: "peer" },
-  "d_engine.peer.v1.PeerService/PreVote": { right: "peer" },
-  "d_engine.peer.v1.PeerService/ReadIndex": { right: "peer" },
-  "d_engine.peer.v1.PeerService/StreamReadIndex": { right: "peer" },
-  "d_engine.peer.v1.PeerService/TimeoutNow": { right: "peer" },
-};
-
-function operation(kind: proto.session.Operation["kind"]): Uint8Array {
-  const request = create(session.SessionRequestSchema, { operations: [{ id: 1n, kind }] });
-  return toBinary(session.SessionRequestSchema, request);
-}
-
-/** The operations of a session, each with what it takes: as many as the message has kinds. */
-const operations: Readonly<Record<string, Uint8Array | undefined>> = {
-  write: rows["d_engine.session.v1.SessionService/Session"]?.request,
-  read: operation({ case: "read", value: create(session.ReadSchema, { keys: [key] }) }),
-  scan: operation({ case: "scan", value: create(session.ScanSchema, { prefix: key }) }),
-  query: operation({
-    case: "query",
-    value: create(session.QuerySchema, { query: toBinary(kvCommand.QuerySchema, range) }),
-  }),
-  // Answers nothing, and ends only what the same stream has begun.
-  cancel: undefined,
-};
-
-function allMethods(): string[] {
-  const found = Object.values(proto)
-    .flatMap((file) => (typeof file === "object" ? Object.values(file) : []))
-    .filter((one): one is proto.DescService => (one as { kind?: unknown }).kind === "service");
-  return found.flatMap(({ typeName, methods }) => methods.map(({ name }) => `${typeName}/${name}`));
-}
-
-let server: KvServer;
-let channel: Client;
-
-beforeAll(async () => {
-  server = await startKvServer();
-  channel = new Client(server.address, credentials.createInsecure());
-  await server.node.write(putBytes);
-  await addUsers(server.node.auth);
-  await server.node.auth.change(authChange("enable"));
-});
-
-afterAll(async () => {
-  channel.close();
-  await server[Symbol.asyncDispose]();
-});
-
-function tokenOf(user: string, parts: { lifetimeMs?: number; clusterId?: string } = {}): string {
-  const { state } = server.node.auth;
-  const epoch = state.users.get(user)?.epoch ?? 0;
-  const clusterId = parts.clusterId ?? server.node.identity.clusterId;
-  const ports = { clusterId, nowMs: () => Date.now() };
-  return signToken(state, { user, epoch, local: false }, parts.lifetimeMs ?? 60_000, ports);
-}
-
-const callers: Readonly<Record<string, { token: () => string | undefined; is: Right | "nobody" }>> =
+const callers: readonly Caller[] = [
+  { name: "no token", level: "nobody", token: () => undefined },
+  { name: "a malformed token", level: "nobody", token: () => "x" },
   {
-    "no token": { token: () => undefined, is: "nobody" },
-    "what is no token": { token: () => "x", is: "nobody" },
-    "a token past its time": { token: () => tokenOf("root", { lifetimeMs: -1 }), is: "nobody" },
-    "a token of another cluster": {
-      token: () => tokenOf("root", { clusterId: "other" }),
-      is: "nobody",
-    },
-    "a changed token": {
-      token: () => tokenOf("root").replace(/.{43}$/, "A".repeat(43)),
-      is: "nobody",
-    },
-    "a token of a user that is gone": { token: () => tokenOf("carol"), is: "nobody" },
-    "a user with other keys": { token: () => tokenOf("bob"), is: "user" },
-    "a user with the right": { token: () => tokenOf("alice"), is: "keys" },
-    root: { token: () => tokenOf("root"), is: "root" },
-  };
+    name: "an expired token",
+    level: "nobody",
+    token: (at) => tokenOf(at, "root", { lifetimeMs: -1 }),
+  },
+  {
+    name: "a token of another cluster",
+    level: "nobody",
+    token: (at) => tokenOf(at, "root", { clusterId: "other" }),
+  },
+  {
+    name: "a forged token",
+    level: "nobody",
+    token: (at) => tokenOf(at, "root").replace(/.{43}$/, "A".repeat(43)),
+  },
+  { name: "a token of a deleted user", level: "nobody", token: (at) => tokenOf(at, "carol") },
+  { name: "a user with rights for other keys", level: "user", token: (at) => tokenOf(at, "bob") },
+  { name: "a user with rights for the keys", level: "keys", token: (at) => tokenOf(at, "alice") },
+  { name: "root", level: "root", token: (at) => tokenOf(at, "root") },
+];
 
-const allowedTo: Readonly<Record<Right | "nobody", readonly Right[]>> = {
-  nobody: ["nothing"],
-  nothing: ["nothing"],
-  user: ["nothing", "user"],
-  keys: ["nothing", "user", "keys"],
-  root: ["nothing", "user", "keys", "root"],
-  peer: [],
-};
+function allows(right: Right, level: Level): boolean {
+  if (typeof right === "object") return true;
+  return right !== "member" && LEVELS.indexOf(level) >= LEVELS.indexOf(right);
+}
 
-/** Why a call was refused by whom it is from; `undefined`: it was not. */
-async function refusalOf(
-  method: string,
-  request: Uint8Array,
-  token: string | undefined,
-): Promise<string | undefined> {
-  const metadata = new Metadata();
-  if (token !== undefined) metadata.set("authorization", `Bearer ${token}`);
-  const call = channel.makeBidiStreamRequest(
-    `/${method}`,
-    asBuffer,
-    (body: Buffer) => body,
-    metadata,
+function authorization(token: string | undefined): Record<string, string> {
+  return token === undefined ? {} : { authorization: `Bearer ${token}` };
+}
+
+async function putKey(node: FullNode): Promise<void> {
+  const request = create(etcd.PutRequestSchema, { key: KEY, value: VALUE, lease: LEASE });
+  const bytes = toBinary(etcd.PutRequestSchema, request);
+  expect(await rawCall(node.address, "etcdserverpb.KV/Put", bytes)).toMatchObject({ status: "OK" });
+}
+
+/** A single node with users, data and no cluster secret, as in the documentation. */
+async function startWithData(): Promise<FullNode> {
+  const node = await startFullNode();
+  await leaderOf([node]);
+  const grant = create(etcd.LeaseGrantRequestSchema, { ID: LEASE, TTL: 600n });
+  await rawCall(
+    node.address,
+    "etcdserverpb.Lease/LeaseGrant",
+    toBinary(etcd.LeaseGrantRequestSchema, grant),
   );
-  call.write(request);
-  if (!method.endsWith("/Session")) call.end();
-  return await new Promise((resolve) => {
-    const done = (code: string | undefined): void => {
-      resolve(code);
-      call.cancel();
-    };
-    call.on("data", (body: Buffer) => {
-      const code = codeInBody(method, body);
-      if (code !== "wait") done(code);
-    });
-    // The contract's watch says nothing while nothing happens.
-    if (method.endsWith("RaftClientService/Watch")) {
-      call.on("metadata", () => void server.node.write(putBytes));
-    }
-    call.on("error", () => undefined);
-    call.on("status", ({ code }: StatusObject) => {
-      const name = status[code];
-      done(name === "UNAUTHENTICATED" || name === "PERMISSION_DENIED" ? name : undefined);
-    });
+  await putKey(node);
+  await node.node.auth.change(authChange("addUser", { user: "victim" }));
+  await node.node.auth.change(authChange("addRole", { role: "spare" }));
+  await node.node.auth.change(authChange("grantRole", { user: "victim", role: "spare" }));
+  await enableAuth(node);
+  return node;
+}
+
+/** Every call also claims to come from a member, which must not help. */
+function callGrpc(
+  node: FullNode,
+  at: number,
+  token: string | undefined,
+  wake = false,
+): Promise<Outcome> {
+  const { clusterId } = node.node.identity;
+  const { name, method, request } = methodTable({ ...stranger, clusterId })[at]!;
+  const identity = { ...stranger, clusterId, featureLevel: 1 } as Parameters<
+    typeof identityHeaders
+  >[0];
+  const isSilent = wake && name.endsWith("RaftClientService/Watch");
+  return rawCall(node.address, name, request, {
+    headers: { ...identityHeaders(identity), ...authorization(token) },
+    keepOpen: method.methodKind === "bidi_streaming",
+    until: (message) => method.methodKind !== "unary" && refusalIn(name, message) !== "pending",
+    // This watch sends nothing until a key changes.
+    onAccepted: () => void (isSilent && node.node.write(PUT_COMMAND)),
   });
 }
 
-function asBuffer(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes);
-}
-
-/** What a message says of the refusal; `wait`: the next one says more. */
-function codeInBody(method: string, body: Buffer): string | undefined {
-  if (method.endsWith("KvService/Watch")) {
-    const { response } = proto.fromBinary(kvService.WatchStreamResponseSchema, body);
+/** Streams that carry many requests refuse each of them in a message. */
+function refusalIn(name: string, message: Buffer): string | undefined {
+  const nameOf = (code: number): string | undefined =>
+    (["UNAUTHENTICATED", "PERMISSION_DENIED"] as const).find(
+      (one) => sessionNumberOf(one) === code,
+    );
+  if (name.endsWith("KvService/Watch")) {
+    const { response } = fromBinary(kvService.WatchStreamResponseSchema, message);
     return response.case === "canceled" ? nameOf(response.value.code) : undefined;
   }
-  if (!method.endsWith("/Session")) return undefined;
-  const [result] = decodeSessionResponse(body, new Slab()).results;
-  if (result === undefined) return "wait";
+  if (name === "etcdserverpb.Watch/Watch")
+    return fromBinary(etcd.WatchResponseSchema, message).cancelReason;
+  if (!name.endsWith("/Session")) return undefined;
+  const [result] = decodeSessionResponse(message, new Slab()).results;
+  if (result === undefined) return "pending";
   return result.kind === "failure" ? nameOf(result.code) : undefined;
 }
 
-function nameOf(code: number): string {
-  const codes = ["UNAUTHENTICATED", "PERMISSION_DENIED"] as const;
-  return codes.find((name) => sessionNumberOf(name) === code) ?? `${code}`;
+function verdictOf({ name }: MethodRow, { status, details, messages }: Outcome): string {
+  const last = messages.at(-1);
+  return `${status} ${details} ${last === undefined ? "" : refusalIn(name, last)}`;
 }
 
-function expectedFor(is: Right | "nobody", right: Right): string | undefined {
-  if (allowedTo[is].includes(right)) return undefined;
-  return is === "nobody" ? "UNAUTHENTICATED" : "PERMISSION_DENIED";
+/** etcd's API has its own codes, and its locks and elections report errors by text alone. */
+const unauthenticated = /UNAUTHENTICATED|user name is empty|invalid auth token/;
+const denied = /PERMISSION_DENIED|permission denied/;
+const notAMember = /is not a recorded member|is no member yet/;
+const anyRefusal = new RegExp(`${unauthenticated.source}|${denied.source}`);
+
+function refusalFor({ right }: MethodRow, level: Level): RegExp {
+  if (right === "member") return notAMember;
+  return level === "nobody" ? unauthenticated : denied;
 }
 
-describe("a node that asks for users", () => {
-  it("has said of every method of every service what it takes", () => {
-    expect(Object.keys(rows).sort()).toEqual(allMethods().sort());
+function expectNothingDisclosed(node: FullNode, text: string): void {
+  const secrets = [KEY, VALUE].map((bytes) => Buffer.from(bytes).toString("base64"));
+  for (const secret of [...secrets, "hidden-value", node.node.identity.instanceId]) {
+    expect(text).not.toContain(secret);
+  }
+}
+
+const base64Key = Buffer.from(KEY).toString("base64");
+const change = { key: base64Key, value: "eA==", modRevision: 2 };
+
+/** The console's API. A list that is `filtered` shows a user only what it may read. */
+const consoleRows: Readonly<Record<string, { right: Right; fields?: object; filtered?: true }>> = {
+  session: { right: { public: "the page must learn whether to ask for a user" } },
+  overview: { right: { public: "it has counts only, like the metrics" } },
+  login: { right: { public: "it is the login" }, fields: { user: "root", password: "guess" } },
+  keys: { right: "keys", fields: { prefix: "aw==", after: "" } },
+  key: { right: "keys", fields: { key: base64Key } },
+  watch: { right: "keys", fields: { prefix: "aw==", revision: 1 } },
+  leases: { right: "keys", filtered: true },
+  locks: { right: "root" },
+  schedules: { right: "root" },
+  put: { right: "keys", fields: change },
+  delete: { right: "keys", fields: change },
+  "revoke-lease": { right: "keys", fields: { id: Number(LEASE) } },
+  "transfer-leadership": { right: "root", fields: { id: 1 } },
+  "remove-member": { right: "root", fields: { id: 1, version: 0 } },
+};
+
+let strangerPort: Server;
+
+beforeAll(async () => {
+  strangerPort = createServer((socket) => socket.destroy());
+  const port = Number(stranger.address.split(":")[1]);
+  await new Promise<void>((resolve) => strangerPort.listen(port, "127.0.0.1", resolve));
+});
+
+afterAll(() => void strangerPort.close());
+
+describe("the table of methods", () => {
+  it("has every method of every service", () => {
+    expect([...new Set(rows.map(({ name }) => name))].sort()).toEqual(declaredMethods().toSorted());
+  });
+
+  it("has every kind of session operation", () => {
     const kinds = session.OperationSchema.oneofs[0]?.fields.map(({ localName }) => localName);
-    expect(Object.keys(operations).sort()).toEqual(kinds?.sort());
-    // A health check must not need a secret, nor must whoever has none yet.
-    expect(health.Health.typeName).toBe("grpc.health.v1.Health");
-    expect(cluster.ClusterManagementService.methods).toHaveLength(4);
-    expect(admin.AdminService.methods.length).toBeGreaterThan(0);
+    expect([...SESSION_OPERATIONS.map((kind) => kind.case), "cancel"].sort()).toEqual(
+      kinds?.sort(),
+    );
   });
 
-  it("lets no node join that root has not added", async () => {
-    const request = create(cluster.JoinRequestSchema, { nodeId: 9, address: "127.0.0.1:9" });
-    const call = new Promise((resolve) => {
-      const body = toBinary(cluster.JoinRequestSchema, request);
-      const path = "/d_engine.server.cluster.ClusterManagementService/JoinCluster";
-      channel.makeUnaryRequest(path, asBuffer, (bytes: Buffer) => bytes, body, resolve);
-    });
-    expect(await call).toMatchObject({ details: expect.stringContaining("member add 9") });
-    expect(server.node.status().configuration.members).toHaveLength(1);
+  it("has every call of the console", () => {
+    const paths = [...callsOf({} as Overview).keys()];
+    expect(
+      Object.keys(consoleRows)
+        .map((name) => `/api/${name}`)
+        .sort(),
+    ).toEqual(paths.sort());
   });
+});
 
-  const clientRows = Object.entries(rows).filter(([, { right }]) => right !== "peer");
-  const streams = Object.entries(operations).flatMap(([kind, request]) =>
-    request === undefined ? [] : [{ kind, request }],
+describe.each(callers)("a node with users, called with $name", ({ level, token }) => {
+  const indexed = rows.map((row, at) => ({ ...row, at }));
+  const refused = indexed.filter(({ right }) => !allows(right, level));
+  const isPublic = ({ right }: { readonly right: Right }): boolean => typeof right === "object";
+  let node: FullNode;
+  beforeAll(async () => {
+    node = await startWithData();
+  });
+  afterAll(() => node[Symbol.asyncDispose]());
+
+  async function withoutEffect(call: () => Promise<string>): Promise<void> {
+    const before = stateOf(node);
+    expectNothingDisclosed(node, await call());
+    expect(stateOf(node)).toEqual(before);
+  }
+
+  it.each(refused)("refuses $name", (row) =>
+    withoutEffect(async () => {
+      const outcome = await callGrpc(node, row.at, token(node));
+      expect(verdictOf(row, outcome)).toMatch(refusalFor(row, level));
+      return disclosedBy(outcome);
+    }),
   );
 
-  describe.each(Object.keys(callers))("called with %s", (name) => {
-    const { token, is } = callers[name]!;
+  it.each(indexed.filter(isPublic))("discloses no key in the public method $name", (row) =>
+    withoutEffect(async () => {
+      const disclosed = disclosedBy(await callGrpc(node, row.at, token(node)));
+      expect(disclosed).not.toContain("hidden-key");
+      return disclosed;
+    }),
+  );
 
-    it.each(clientRows)("%s", async (method, { right, request = empty }) => {
-      expect(await refusalOf(method, request, token())).toBe(expectedFor(is, right));
-    });
+  const routes = Object.entries(ROUTES).flatMap(([path, method]) =>
+    refused.filter((row) => row.method === method).map((row) => ({ ...row, path })),
+  );
 
-    it.each(streams)("an operation of a session: $kind", async ({ request }) => {
-      const method = "d_engine.session.v1.SessionService/Session";
-      expect(await refusalOf(method, request, token())).toBe(expectedFor(is, "keys"));
-    });
-  });
+  it.each(routes)("refuses $path on the JSON gateway", (row) =>
+    withoutEffect(async () => {
+      const { input } = row.method;
+      const body = JSON.stringify(etcd.toJson(input, fromBinary(input, row.request)));
+      const request = { method: "POST", body, headers: authorization(token(node)) };
+      const response = await fetch(`http://${node.address}/v3${row.path}`, request);
+      // A watch stays open after it has refused a request.
+      const reader = response.body!.getReader();
+      const text = Buffer.from((await reader.read()).value ?? []).toString();
+      await reader.cancel();
+      expect(text).toMatch(refusalFor(row, level));
+      return text;
+    }),
+  );
+
+  const consoleCalls = Object.entries(consoleRows).map(([path, row]) => ({ ...row, path }));
+
+  it.each(consoleCalls.filter((row) => isPublic(row) || !allows(row.right, level)))(
+    "discloses and changes nothing through /api/$path of the console",
+    (row) =>
+      withoutEffect(async () => {
+        const headers = authorization(token(node));
+        const { status, body } = await consoleCall(
+          node.adminAddress,
+          row.path,
+          row.fields,
+          headers,
+        );
+        const mayAnswer = isPublic(row) || (row.filtered === true && level !== "nobody");
+        if (!mayAnswer) expect(status).toBe(level === "nobody" ? 401 : 403);
+        return JSON.stringify(body);
+      }),
+  );
+
+  // These come last because they change the node. They show that the refusals above depend on the caller alone.
+  it.each(indexed.filter((row) => !isPublic(row) && allows(row.right, level)))(
+    "serves $name",
+    async (row) => {
+      expect(verdictOf(row, await callGrpc(node, row.at, token(node), true))).not.toMatch(
+        anyRefusal,
+      );
+    },
+  );
 });

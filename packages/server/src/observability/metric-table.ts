@@ -23,6 +23,11 @@ export const METRICS: readonly MetricRow[] = [
   },
   gauge("auth_enabled", "1 if clients need a user", ({ auth }) => (auth.enabled ? 1 : 0)),
   gauge(
+    "cluster_secret_missing",
+    "1 if the cluster has users and several members, but this node has no `cluster_secret`",
+    ({ auth }) => (auth.enabled && auth.lacksClusterSecret ? 1 : 0),
+  ),
+  gauge(
     "certificate_end_timestamp_seconds",
     "when the certificate expires, in seconds since 1970; +Inf without TLS",
     ({ security }) => security.certificateEndsMs / 1_000,

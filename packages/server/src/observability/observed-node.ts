@@ -19,7 +19,7 @@ export interface NodeReading {
   readonly log: Readonly<LogCounters>;
   readonly watch: WatchMetrics;
   readonly security: SecurityMetrics;
-  readonly auth: AuthMetrics & { readonly enabled: boolean };
+  readonly auth: AuthMetrics & { readonly enabled: boolean; readonly lacksClusterSecret: boolean };
   readonly ports: PortsReading;
   readonly peers: Readonly<PeerTransportMetrics>;
   readonly latencies: LatencyReadings;
@@ -57,6 +57,7 @@ export function readNode(
 ): NodeReading {
   const { driver, store } = node;
   const { revision, oldestRevision, lastApplied, keys, bytes, leaseCount: leases } = store;
+  const lacksClusterSecret = peers.admission.guard?.lacksClusterSecret ?? false;
   return {
     clusterId: driver.identity.clusterId,
     state: driver.state,
@@ -65,7 +66,7 @@ export function readNode(
     log: logCounters,
     watch: node.watchMetrics(),
     security: security.metrics(),
-    auth: { enabled: store.auth.enabled, ...attempts.metrics() },
+    auth: { enabled: store.auth.enabled, lacksClusterSecret, ...attempts.metrics() },
     ports: {
       clients: ports.clients.metrics(),
       operators: ports.operators.metrics(),

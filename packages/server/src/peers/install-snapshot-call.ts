@@ -1,6 +1,7 @@
 import type { InstallSnapshot, InstallSnapshotResponse, NodeId } from "@d-engine/core";
 import { type ServedCall, type ServedStream, type ServeStream, StatusError } from "@d-engine/node";
 import { InstallWindow } from "./install-window.js";
+import { memberStream } from "./member-stream.js";
 import type { PeerTransport } from "./peer-transport.js";
 import { decodeChunk, encodeSnapshotResponse, snapshotTag } from "./snapshot-codec.js";
 
@@ -15,10 +16,7 @@ const callsPerPeerMax = 2;
 export function installSnapshot(transport: PeerTransport): ServeStream {
   const { admission } = transport;
   const open = new Map<NodeId, number>();
-  return (call) => {
-    const admitted = admission.admitCaller(call.headers);
-    if ("reason" in admitted) throw admission.refusal(admitted);
-    const from = admitted.peer.nodeId;
+  return memberStream(admission, (call, { nodeId: from }) => {
     const count = open.get(from) ?? 0;
     if (count >= callsPerPeerMax) {
       const details = `${count} calls of node ${from} with a snapshot are under way`;
@@ -31,7 +29,7 @@ export function installSnapshot(transport: PeerTransport): ServeStream {
       if (rest > 0) open.set(from, rest);
       else open.delete(from);
     });
-  };
+  });
 }
 
 class InstallCall implements ServedStream {

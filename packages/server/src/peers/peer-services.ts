@@ -10,6 +10,7 @@ import {
 } from "@d-engine/node";
 import { election, peer, replication, storage } from "@d-engine/proto";
 import { installSnapshot } from "./install-snapshot-call.js";
+import { memberStream } from "./member-stream.js";
 import {
   type Addressed,
   decodePreVote,
@@ -117,8 +118,8 @@ function snapshotsOf(source: SnapshotSource, transport: PeerTransport): ServeStr
 }
 
 function streamAppendEntries(transport: PeerTransport): ServeStream {
-  return (call) => {
-    const member = greetMember(call, transport);
+  return memberStream(transport.admission, (call, member) => {
+    greetMember(call, transport);
     const from = member.nodeId;
     const slab = new Slab();
     const decode = (bytes: Uint8Array): Addressed<AppendEntries> =>
@@ -131,13 +132,13 @@ function streamAppendEntries(transport: PeerTransport): ServeStream {
       inputEnded: () => call.end(),
       closed: () => transport.inbound.remove(from, call),
     };
-  };
+  });
 }
 
 /** Each question is answered when the core has its answer; those of a broken stream are forgotten. */
 function streamReadIndex(transport: PeerTransport): ServeStream {
-  return (call) => {
-    const member = greetMember(call, transport);
+  return memberStream(transport.admission, (call, member) => {
+    greetMember(call, transport);
     const from = member.nodeId;
     const { kind, tag, encode } = readIndexAnswer;
     call.hurry?.();
@@ -154,17 +155,13 @@ function streamReadIndex(transport: PeerTransport): ServeStream {
       inputEnded: () => call.end(),
       closed: () => undefined,
     };
-  };
+  });
 }
 
-/** Lets a member in, and tells it who answers. */
-function greetMember(call: ServedCall, transport: PeerTransport): PeerIdentity {
-  const { admission } = transport;
-  const admitted = admission.admitCaller(call.headers);
-  if ("reason" in admitted) throw admission.refusal(admitted);
+/** Sends this node's identity to an admitted member. */
+function greetMember(call: ServedCall, transport: PeerTransport): void {
   transport.calledAt(call.authority);
-  call.greet(admission.ownHeaders());
-  return admitted.peer;
+  call.greet(transport.admission.ownHeaders());
 }
 
 function answerBy(rule: UnaryRule, transport: PeerTransport): ServeUnary {

@@ -1,6 +1,7 @@
 import { type CallStatus, formatLeaderTrailer, LEADER_TRAILER } from "@d-engine/client";
 import { isEngineError, type NodeId, type Term } from "@d-engine/core";
 import { type ServeStream, StatusError } from "@d-engine/node";
+import { memberStream } from "./member-stream.js";
 import type { PeerTransport } from "./peer-transport.js";
 import { SnapshotLearner } from "./snapshot-learner.js";
 import { type SendingOptions, SnapshotSending } from "./snapshot-sending.js";
@@ -38,9 +39,7 @@ export function streamSnapshot(
     const headers = leader && { [LEADER_TRAILER]: formatLeaderTrailer(leader) };
     return new StatusError(status, details, headers);
   };
-  return (call) => {
-    const admitted = admission.admitCaller(call.headers);
-    if ("reason" in admitted) throw refusal("PERMISSION_DENIED", admitted.reason);
+  return memberStream(admission, (call) => {
     const term = source.leadingTerm();
     if (term === undefined) {
       const details = `node ${nodeId} does not lead, and only leaders send`;
@@ -66,7 +65,7 @@ export function streamSnapshot(
         open--;
       });
     return learner;
-  };
+  });
 }
 
 async function serve(

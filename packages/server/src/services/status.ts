@@ -26,6 +26,8 @@ export function status(node: LocalNode): ServeUnary {
       watches: BigInt(now.watches),
       uptimeMs: BigInt(Math.round(now.uptimeMs)),
       version: VERSION,
+      authEnabled: now.authEnabled ?? false,
+      lacksClusterSecret: now.lacksClusterSecret ?? false,
       peers: peers.map(({ id, matchIndex, silentMs }) => ({
         nodeId: id,
         matchIndex: BigInt(matchIndex),

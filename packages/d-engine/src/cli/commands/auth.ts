@@ -1,9 +1,10 @@
-import type { AuthAdmin } from "@d-engine/client";
+import { type AuthAdmin, NO_CLUSTER_SECRET_WARNING } from "@d-engine/client";
 import type { Command } from "commander";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
 import type { Finish } from "../finish.js";
-import { addRemoteOptions, type RemoteOptions, withAuth } from "../remote-options.js";
+import { addRemoteOptions, type RemoteOptions, withAdmin, withAuth } from "../remote-options.js";
+import { jsonWarnings, reportIfAvailable } from "../status/cluster-warnings.js";
 
 const EXAMPLES = `
 Examples:
@@ -12,7 +13,8 @@ Examples:
   d-engine auth enable
   d-engine auth status --user root
 
-After "enable", every request needs a user, also on connections that are already open.`;
+After "enable", every request needs a user, also on connections that are already open.
+A cluster with several members also needs the same cluster_secret on all of them.`;
 
 export function addAuthCommand(program: Command, io: CliIo, finish: Finish): void {
   const auth = program.command("auth").description("turn authentication on or off");
@@ -29,7 +31,9 @@ export function addAuthCommand(program: Command, io: CliIo, finish: Finish): voi
   };
   add("enable", "require a user for every request", "writes", async (options) => {
     await withAuth(options, (admin) => admin.enable());
-    return report(options, io, true);
+    // The node that answers may not have applied the change yet, so its `authEnabled` does not count.
+    const node = await reportIfAvailable(() => withAdmin(options, (admin) => admin.status()));
+    return report(options, io, true, node?.lacksClusterSecret ? [NO_CLUSTER_SECRET_WARNING] : []);
   });
   add("disable", "let everybody do everything without a user", "writes", async (options) => {
     await withAuth(options, (admin) => admin.disable());
@@ -40,9 +44,17 @@ export function addAuthCommand(program: Command, io: CliIo, finish: Finish): voi
   });
 }
 
-function report(options: RemoteOptions, io: CliIo, enabled: boolean): ExitCode {
+function report(
+  options: RemoteOptions,
+  io: CliIo,
+  enabled: boolean,
+  warnings: readonly string[] = [],
+): ExitCode {
   const human = `ok, authentication is ${enabled ? "on" : "off"}`;
-  io.out(options.json ? `${JSON.stringify({ enabled })}\n` : `${human}\n`);
+  io.out(
+    options.json ? `${JSON.stringify({ enabled, ...jsonWarnings(warnings) })}\n` : `${human}\n`,
+  );
+  if (!options.json) for (const warning of warnings) io.err(`warning: ${warning}\n`);
   return EXIT.ok;
 }
 

@@ -6,6 +6,7 @@ import { EXIT, type ExitCode } from "../exit-codes.js";
 import type { Finish } from "../finish.js";
 import { readDurationMs } from "../numbers.js";
 import { addRemoteOptions, type RemoteOptions } from "../remote-options.js";
+import { clusterWarnings, jsonWarnings, nodeReports } from "../status/cluster-warnings.js";
 import { type WatchStatusOptions, watchStatus } from "../status/watch-status.js";
 import { readTls } from "../tls-options.js";
 import { openStoreDirectory } from "../with-directory.js";
@@ -66,13 +67,17 @@ async function withStatusEndpoints(
 }
 
 async function status(options: RemoteOptions, io: CliIo): Promise<ExitCode> {
-  const probes = await probeEndpoints(options.endpoints, {
-    timeoutMs: options.timeout,
-    ...(await readTls(options)),
-  });
+  const connection = { timeoutMs: options.timeout, ...(await readTls(options)) };
+  const probes = await probeEndpoints(options.endpoints, connection);
   const view = bestView(probes);
-  if (options.json) io.out(`${JSON.stringify(jsonStatus(view, probes))}\n`);
-  else io.out(`${humanStatus(view, probes).join("\n")}\n`);
+  const answered = probes.flatMap((probe) => (probe.kind === "answered" ? [probe.endpoint] : []));
+  const warnings = clusterWarnings(await nodeReports(answered, connection));
+  if (options.json)
+    io.out(`${JSON.stringify({ ...jsonStatus(view, probes), ...jsonWarnings(warnings) })}\n`);
+  else {
+    const lines = [...humanStatus(view, probes), ...warnings.map((line) => `warning    ${line}`)];
+    io.out(`${lines.join("\n")}\n`);
+  }
   return view?.leaderId === undefined ? EXIT.failed : EXIT.ok;
 }
 

@@ -6,6 +6,7 @@ import type { RemoteOptions } from "../remote-options.js";
 import { readTls } from "../tls-options.js";
 import { untilStopped } from "../until-stopped.js";
 import { ClusterPoller, type NodeStanding } from "./cluster-poller.js";
+import { clusterWarnings, jsonWarnings } from "./cluster-warnings.js";
 import { LiveScreen } from "./live-screen.js";
 import { statusTable } from "./status-table.js";
 
@@ -51,13 +52,20 @@ function show(
 ): void {
   const { terminal } = io;
   const time = new Date().toISOString();
+  const reports = nodes.flatMap((node) => (node.kind === "answers" ? [node.report] : []));
+  const warnings = clusterWarnings(reports);
+  const footer = warnings.map((warning) => `warning: ${warning}`);
   if (json) {
-    io.out(`${JSON.stringify({ time, nodes: nodes.map(jsonNode) })}\n`);
+    io.out(`${JSON.stringify({ time, nodes: nodes.map(jsonNode), ...jsonWarnings(warnings) })}\n`);
   } else if (screen === undefined || terminal === undefined) {
-    io.out(`${[time, ...statusTable(nodes, Number.POSITIVE_INFINITY)].join("\n")}\n\n`);
+    io.out(`${[time, ...statusTable(nodes, Number.POSITIVE_INFINITY), ...footer].join("\n")}\n\n`);
   } else {
     const clock = `${time.slice(11, 19)} UTC, Ctrl-C ends`;
-    screen.draw([...statusTable(nodes, terminal.columns), "", clock], terminal);
+    const { columns } = terminal;
+    const wrapped = footer.flatMap(
+      (line) => line.match(new RegExp(`.{1,${Math.max(1, columns)}}`, "g")) ?? [],
+    );
+    screen.draw([...statusTable(nodes, columns), ...wrapped, "", clock], terminal);
   }
 }
 

@@ -1,0 +1,47 @@
+import {
+  type ConnectOptions,
+  connectAdmin,
+  isEngineError,
+  NO_CLUSTER_SECRET_WARNING,
+  type NodeReport,
+} from "@d-engine/client";
+
+/** Problems that need an operator, although the cluster serves. */
+export function clusterWarnings(reports: readonly NodeReport[]): readonly string[] {
+  const isExposed = reports.some((report) => report.authEnabled && report.lacksClusterSecret);
+  return isExposed ? [NO_CLUSTER_SECRET_WARNING] : [];
+}
+
+/** JSON output has the field `warnings` only if there are any. */
+export function jsonWarnings(warnings: readonly string[]): { warnings?: readonly string[] } {
+  return warnings.length === 0 ? {} : { warnings };
+}
+
+/** The reports of those endpoints that provide one. */
+export async function nodeReports(
+  endpoints: readonly string[],
+  options: ConnectOptions,
+): Promise<readonly NodeReport[]> {
+  const reports = endpoints.map((endpoint) =>
+    reportIfAvailable(async () => {
+      await using admin = connectAdmin([endpoint], options);
+      return await admin.status();
+    }),
+  );
+  return (await Promise.all(reports)).filter((report) => report !== undefined);
+}
+
+/**
+ * Warnings must not fail a command that has succeeded: the node may have stopped since, and servers that implement
+ * only the common contract have no report.
+ */
+export async function reportIfAvailable(
+  read: () => Promise<NodeReport>,
+): Promise<NodeReport | undefined> {
+  try {
+    return await read();
+  } catch (error) {
+    if (isEngineError(error)) return undefined;
+    throw error;
+  }
+}

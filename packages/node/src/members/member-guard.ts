@@ -1,0 +1,116 @@
+import { NO_CLUSTER_SECRET_WARNING } from "@d-engine/client";
+import type { Logger, NodeId } from "@d-engine/core";
+import type { InstanceDirectory, Named } from "./handshake.js";
+
+/** What the guard needs to know about the running node. */
+export interface GuardedNode {
+  /** The members in effect, committed or not. */
+  members(): readonly { readonly id: NodeId }[];
+  /** Whether no other node can change the log, so that this node's records cannot be stale. */
+  isOnlyMember(): boolean;
+  /** This node if it leads and has applied its log, or a leader heard within an election timeout. */
+  liveLeader(): NodeId | undefined;
+}
+
+export interface MemberGuardSetup {
+  /** Whether authentication is enabled, as of the applied log. */
+  readonly isAuthEnabled: () => boolean;
+  readonly directory: InstanceDirectory;
+  readonly logger: Logger;
+}
+
+interface OpenStream {
+  readonly peer: Named;
+  readonly end: (reason: string) => void;
+}
+
+/**
+ * Protects the services for members on a node that has users but no cluster secret. The only proof left is the
+ * random instance id that the log records for each member, so every caller must present one.
+ *
+ * That fully protects a single node, which has no other member to admit. A cluster has two gaps that only a secret
+ * closes, and the guard warns about them:
+ * - A node without a leader may have missed membership changes. It has to believe a caller that claims a newer log,
+ *   or it could never catch up.
+ * - A member that was added but has not started yet has no instance id, so anyone can join in its place.
+ */
+export class MemberGuard {
+  readonly #setup: MemberGuardSetup;
+  readonly #streams = new Set<OpenStream>();
+  #node: GuardedNode | undefined;
+  #hasWarned = false;
+
+  constructor(setup: MemberGuardSetup) {
+    this.#setup = setup;
+  }
+
+  /** Call once the node runs, and before its port opens. */
+  start(node: GuardedNode): void {
+    this.#node = node;
+    this.review();
+  }
+
+  /** Whether callers must present a recorded instance id, which makes those ids confidential. */
+  get isActive(): boolean {
+    if (this.#setup.isAuthEnabled()) return true;
+    // After a crash, the entry that enables authentication may be among those that are not applied yet.
+    return this.#node?.isOnlyMember() === true && this.#node.liveLeader() === undefined;
+  }
+
+  /** Whether the cluster has other members, which this node cannot verify without a secret. */
+  get lacksClusterSecret(): boolean {
+    return this.#node?.isOnlyMember() === false;
+  }
+
+  /** Why `peer` may not use the services for members; `undefined` if it may. */
+  refuse(peer: Named): string | undefined {
+    if (!this.isActive || this.#admits(peer)) return undefined;
+    return (
+      `authentication is enabled, and the caller that claims to be node ${peer.nodeId} is not a recorded ` +
+      'member; to add a node, run "d-engine member add" as root and start the node with --join'
+    );
+  }
+
+  /** Calls `end` when the peer of an open stream is no longer admitted. Returns a function that unregisters it. */
+  track(peer: Named, end: (reason: string) => void): () => void {
+    const stream = { peer, end };
+    this.#streams.add(stream);
+    return () => void this.#streams.delete(stream);
+  }
+
+  /** Call when authentication changes, and periodically for changes of membership or leader. */
+  review(): void {
+    const isEnabled = this.#setup.isAuthEnabled();
+    const isExposed = isEnabled && this.lacksClusterSecret;
+    if (isExposed && !this.#hasWarned) this.#setup.logger.warn(NO_CLUSTER_SECRET_WARNING);
+    this.#hasWarned = isExposed;
+    if (!isEnabled) return;
+    for (const stream of this.#streams) {
+      const reason = this.refuse(stream.peer);
+      if (reason === undefined) continue;
+      this.#streams.delete(stream);
+      stream.end(reason);
+    }
+  }
+
+  #admits(peer: Named): boolean {
+    const { directory } = this.#setup;
+    const recorded = directory.instanceOf(peer.nodeId);
+    if (recorded === peer.instanceId) return true;
+    const node = this.#node;
+    if (node === undefined) return false;
+    const leader = node.liveLeader();
+    // The current leader may be missing from our records: we are catching up, or it has just removed itself.
+    if (leader !== undefined) return leader === peer.nodeId && this.#hasStream(peer);
+    if (node.isOnlyMember()) return false;
+    if ((peer.recordedAt ?? 0) > directory.lastApplied) return true;
+    // Only a leader records members, and electing one may take the vote of an unrecorded member.
+    return recorded === undefined && node.members().some(({ id }) => id === peer.nodeId);
+  }
+
+  #hasStream({ nodeId, instanceId }: Named): boolean {
+    return [...this.#streams].some(
+      ({ peer }) => peer.nodeId === nodeId && peer.instanceId === instanceId,
+    );
+  }
+}

@@ -1,0 +1,31 @@
+import {
+  type PeerAdmission,
+  type PeerIdentity,
+  type ServedCall,
+  type ServedStream,
+  type ServeStream,
+  StatusError,
+} from "@d-engine/node";
+
+/** Serves a stream to members only, and ends it as soon as its caller would no longer be admitted. */
+export function memberStream(
+  admission: PeerAdmission,
+  serve: (call: ServedCall, member: PeerIdentity) => ServedStream,
+): ServeStream {
+  return (call) => {
+    const admitted = admission.admitCaller(call.headers);
+    if ("reason" in admitted) throw admission.refusal(admitted);
+    const stream = serve(call, admitted.peer);
+    const untrack = admission.guard?.track(admitted.peer, (reason) =>
+      call.end(new StatusError("PERMISSION_DENIED", reason)),
+    );
+    return {
+      received: stream.received.bind(stream),
+      inputEnded: () => stream.inputEnded(),
+      closed: () => {
+        untrack?.();
+        stream.closed();
+      },
+    };
+  };
+}
