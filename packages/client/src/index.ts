@@ -175,6 +175,7 @@ export {
   tlsContextOf,
   tlsSourceOf,
 } from "./tls/client-tls.js";
+export { connectFailure } from "./tls/tls-failure.js";
 export { toBytes, toText } from "./to-bytes.js";
 export type { WatchInput, WatchOutput } from "./watch/watch-messages.js";
 export { leftOut } from "./watch/watch-messages.js";

@@ -30,6 +30,7 @@ import { KeepAlive } from "./keep-alive.js";
 import { Diagnostics } from "./observability/diagnostics.js";
 import type { JoinSettings, ResolvedSettings } from "./options.js";
 import { PeerTransport } from "./peers/peer-transport.js";
+import { loggingHandshakes } from "./security/handshake-log.js";
 import { NodeSecurity } from "./security/node-security.js";
 import { systemRandom } from "./system-random.js";
 import { dialer, dialNowhere } from "./wire/dial.js";
@@ -259,7 +260,10 @@ async function askToJoin<Result>(
 
 /** How this node reaches others, and what both sides prove to know. */
 function waysOut(security: NodeSecurity, { ports }: Pick<ResolvedSettings, "ports">) {
-  return { dial: dialer(security, ports.grpcFraming), secret: security.secret };
+  const { secret, handshakeWarnings } = security;
+  const dial = dialer(security, ports.grpcFraming);
+  if (security.tlsFor() === undefined) return { dial, secret };
+  return { dial: loggingHandshakes(dial, handshakeWarnings), secret };
 }
 
 /** The same for a node that is no member yet. */

@@ -39,13 +39,13 @@ export class Authority {
     this.ca = readFileSync(this.caFile);
   }
 
-  /** `names` as openssl writes them: `IP:127.0.0.1`, `DNS:node-1`. */
-  issue(name: string, names: string): Issued {
+  /** `names` as openssl writes them: `IP:127.0.0.1`, `DNS:node-1`. `more`: further extensions, one per line. */
+  issue(name: string, names: string, more = ""): Issued {
     const certFile = join(this.#directory, `${name}.pem`);
     const keyFile = join(this.#directory, `${name}-key.pem`);
     const request = join(this.#directory, `${name}.csr`);
     const extensions = join(this.#directory, `${name}.ext`);
-    writeFileSync(extensions, `subjectAltName=${names}\n`);
+    writeFileSync(extensions, `subjectAltName=${names}\n${more}\n`);
     openssl(
       ["req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"],
       ["-subj", `/CN=${name}`, "-keyout", keyFile, "-out", request],

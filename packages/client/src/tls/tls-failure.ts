@@ -15,12 +15,20 @@ const waysOut: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
+/**
+ * The reason in the details of a call that got no connection; empty if there is none.
+ * @internal
+ */
+export function connectFailure(details: string): string {
+  const text = lastError(details);
+  // OpenSSL packs its reason in numbers, functions and source files.
+  return /^[0-9A-F]+:error:[0-9A-F]+:[^:]*:[^:]*:([^:]+)/.exec(text)?.[1] ?? text;
+}
+
 /** Why a connection over TLS did not come about, as the gRPC library told it, in one line. */
 export function tlsFailure(details: string): string | undefined {
-  const text = lastError(details);
-  if (text === "") return undefined;
-  // OpenSSL packs its reason in numbers, functions and source files.
-  const line = /^[0-9A-F]+:error:[0-9A-F]+:[^:]*:[^:]*:([^:]+)/.exec(text)?.[1] ?? text;
+  const line = connectFailure(details);
+  if (line === "") return undefined;
   const wayOut = waysOut.find(([pattern]) => pattern.test(line))?.[1];
   return wayOut === undefined ? line : `${line}; ${wayOut}`;
 }

@@ -1,7 +1,9 @@
 import { stat } from "node:fs/promises";
 import { type ClientTls, type TlsContext, tlsContextOf } from "@d-engine/client";
-import type { Logger } from "@d-engine/core";
+import { EngineError, type Logger } from "@d-engine/core";
+import { PeerWarnings } from "@d-engine/node";
 import { ServerCredentials } from "@grpc/grpc-js";
+import { type CertificateProblem, certificateProblems } from "./certificate-problems.js";
 import { PeerSecret } from "./peer-secret.js";
 import type { SecuritySettings } from "./security-settings.js";
 import { ServerTls } from "./server-tls.js";
@@ -25,11 +27,15 @@ export interface SecurityMetrics {
 export class NodeSecurity {
   /** `undefined`: whoever gives a member's identity is believed. */
   readonly secret: PeerSecret | undefined;
+  /** The rate-limited log of failed handshakes with other nodes. */
+  readonly handshakeWarnings: PeerWarnings;
   readonly #settings: SecuritySettings;
   readonly #logger: Logger;
   readonly #server: ServerTls | undefined;
   #tls: ClientTls = {};
   #context: TlsContext | undefined;
+  /** Of the certificate in use. */
+  #problems: readonly CertificateProblem[] = [];
   #seen: string;
   #told: string | undefined;
   #expiresMs = Number.POSITIVE_INFINITY;
@@ -48,6 +54,7 @@ export class NodeSecurity {
     this.#settings = settings;
     this.#logger = logger;
     this.#seen = seen;
+    this.handshakeWarnings = new PeerWarnings(logger, () => performance.now());
     this.secret =
       settings.clusterSecret === "" ? undefined : new PeerSecret(settings.clusterSecret);
     if (material === undefined) return;
@@ -62,7 +69,11 @@ export class NodeSecurity {
     if (settings.tlsCert === "") return new NodeSecurity(settings, logger, "", undefined);
     const seen = await stampOf(settings);
     const material = await readTlsFiles(settings, Date.now());
-    return new NodeSecurity(settings, logger, seen, material);
+    const problems = await certificateProblems(settings, material);
+    const security = new NodeSecurity(settings, logger, seen, material);
+    // There is no older certificate to keep, and this one may be enough, for example on a single node.
+    security.#tolerate(problems);
+    return security;
   }
 
   metrics(): SecurityMetrics {
@@ -100,8 +111,13 @@ export class NodeSecurity {
     if (seen === this.#seen) return;
     try {
       const material = await readTlsFiles(this.#settings, Date.now());
+      const problems = await certificateProblems(this.#settings, material);
       if (this.#closed) return;
+      // A problem that the current certificate shares evidently does not matter here, and must not block renewals.
+      const added = problems.find(({ kind }) => !this.#problems.some((old) => old.kind === kind));
+      if (added !== undefined) throw new EngineError("INVALID_REQUEST", added.message);
       server.replace(material);
+      this.#tolerate(problems);
       this.#take(material);
       this.#seen = seen;
       this.#told = undefined;
@@ -133,6 +149,11 @@ export class NodeSecurity {
     this.#context = tlsContextOf(this.#tls);
     this.#expiresMs = expiresMs;
     this.#warnOfEnd();
+  }
+
+  #tolerate(problems: readonly CertificateProblem[]): void {
+    this.#problems = problems;
+    for (const { message } of problems) this.#logger.warn(message);
   }
 
   #warnOfEnd(): void {

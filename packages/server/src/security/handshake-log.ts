@@ -1,0 +1,51 @@
+import { CALL_STATUS, type CallEnd, connectFailure } from "@d-engine/client";
+import type { PeerWarnings } from "@d-engine/node";
+import type { Dial } from "../wire/dial.js";
+
+/** Errors from before the handshake: the member is down or unreachable. */
+const unreachable = /^(?:connect|getaddrinfo) |ECONNREFUSED|no answer in time/;
+/** With TLS 1.3, this is all that a client learns when the server rejects its certificate. */
+const closedByPeer = /closed|ECONNRESET|EPIPE|disconnected|hang up|Failed to connect/;
+
+/** Wraps the dial of a node that uses TLS, and logs why handshakes with other nodes fail. */
+export function loggingHandshakes(dial: Dial, warnings: PeerWarnings): Dial {
+  return (address, purpose) => {
+    const channel = dial(address, purpose);
+    const report = ({ code, details }: CallEnd): void => {
+      const reason = code === CALL_STATUS.UNAVAILABLE ? connectFailure(details) : "";
+      if (reason === "" || unreachable.test(reason)) return;
+      warnings.warn(address, `TLS handshake with ${address} failed: ${explained(reason)}`);
+    };
+    return {
+      get bytesReceived() {
+        return channel.bytesReceived;
+      },
+      ask: (start, request, done) =>
+        channel.ask(start, request, (response) => {
+          if (!(response instanceof Uint8Array)) report(response);
+          done(response);
+        }),
+      open: (start, listener) => {
+        const greeted: typeof start.greeted = (headers) => {
+          warnings.clear(address);
+          start.greeted?.(headers);
+        };
+        const ended = (end: CallEnd): void => {
+          report(end);
+          listener.ended(end);
+        };
+        return channel.open(
+          { ...start, greeted },
+          { received: listener.received.bind(listener), ended },
+        );
+      },
+      close: () => channel.close(),
+    };
+  };
+}
+
+function explained(reason: string): string {
+  return closedByPeer.test(reason)
+    ? "the node closed the connection; it may have rejected this node's certificate, or not use TLS (see its log)"
+    : `${reason}; check tls_cert and tls_ca on both nodes`;
+}
