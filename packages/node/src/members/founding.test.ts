@@ -10,7 +10,8 @@ import {
 import { fromBinary, peer } from "@d-engine/proto";
 import { describe, expect, it } from "vitest";
 import { VirtualClock } from "../driver/testing/virtual-clock.js";
-import { Founding, type FoundingSetup } from "./founding.js";
+import { Founding } from "./founding.js";
+import type { FoundingSetup } from "./founding-setup.js";
 import { encodeGreeting, type Greet, introductionOf } from "./introduction.js";
 import { MetStarts } from "./met-starts.js";
 import { encodeSystemCommand } from "./system-command.js";

@@ -1,16 +1,14 @@
 import {
-  type Clock,
   EngineError,
   type EngineErrorCode,
   type Entry,
-  type Logger,
   type Member,
   type NodeId,
-  type NodeIdentity,
   type Term,
 } from "@d-engine/core";
 import type { TakingPart, WaitingNode } from "../driver/taking-part.js";
 import { firstOthers } from "./first-others.js";
+import type { FoundingSetup } from "./founding-setup.js";
 import {
   ASKS_AGAIN,
   JOINS_AGAIN,
@@ -19,50 +17,16 @@ import {
   replaced,
   waitingFor,
 } from "./founding-words.js";
-import { type InstanceDirectory, refusePeer, removedReason } from "./handshake.js";
+import { refusePeer, removedReason } from "./handshake.js";
 import { maskedGreeting } from "./instance-mask.js";
 import {
   decodeGreeting,
   encodeGreetRequest,
-  type Greet,
   type Greeting,
   type Introduction,
 } from "./introduction.js";
 import { LoggedMembers } from "./logged-members.js";
-import type { MemberGuard } from "./member-guard.js";
-import type { GivenAddress } from "./member-search.js";
-import type { MetStarts } from "./met-starts.js";
 import type { PeerProof } from "./peer-proof.js";
-
-export interface FoundingSetup {
-  readonly identity: NodeIdentity;
-  /** Whether the log of this node has no entry, and no snapshot stands for any. */
-  readonly isEmpty: boolean;
-  /** First members that are gone for good. */
-  readonly foundWithout: readonly NodeId[];
-  /** Whether a start of this node would ask for the place of a directory that was lost. @defaultValue false */
-  readonly mayReplace?: boolean | undefined;
-  readonly applied: FoundingState;
-  /** Which starts of the members' data directories were met. */
-  readonly starts: MetStarts;
-  readonly greet: Greet;
-  readonly secret?: PeerProof | undefined;
-  readonly guard?: Pick<MemberGuard, "isActive"> | undefined;
-  /** `host:port` at which this node is reached, if it can be called. */
-  readonly address?: string | undefined;
-  /** Where the settings of this start have the others, if not where the data directory does. */
-  readonly addresses?: readonly GivenAddress[] | undefined;
-  readonly clock: Clock;
-  readonly logger: Logger;
-}
-
-/** What is applied here of the cluster. */
-export interface FoundingState extends InstanceDirectory {
-  readonly hasData: boolean;
-  isMember(id: NodeId): boolean;
-  /** The directory that a node had when it was removed last. */
-  formerInstanceOf(id: NodeId): string | undefined;
-}
 
 /** Pauses before a member is asked again double from the first to the last. */
 const pauseFirstMs = 50;

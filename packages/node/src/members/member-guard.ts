@@ -2,7 +2,7 @@ import { NO_CLUSTER_SECRET_WARNING } from "@d-engine/client";
 import type { Logger, NodeId } from "@d-engine/core";
 import type { InstanceDirectory, Named } from "./handshake.js";
 
-/** What the guard needs to know about the running node. */
+/** The guard's view of the running node. */
 export interface GuardedNode {
   /** The members in effect, committed or not. */
   members(): readonly { readonly id: NodeId }[];

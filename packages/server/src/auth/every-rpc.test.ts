@@ -36,7 +36,7 @@ const stranger = { nodeId: 9, instanceId: "9".repeat(32), address: await freeAdd
 const rows = methodTable({ ...stranger, clusterId: "c".repeat(32) });
 
 /** Rights in ascending order. */
-const LEVELS = ["nobody", "user", "keys", "root"] as const;
+const LEVELS = ["anonymous", "user", "keys", "root"] as const;
 type Level = (typeof LEVELS)[number];
 
 interface Caller {
@@ -46,24 +46,24 @@ interface Caller {
 }
 
 const callers: readonly Caller[] = [
-  { name: "no token", level: "nobody", token: () => undefined },
-  { name: "a malformed token", level: "nobody", token: () => "x" },
+  { name: "no token", level: "anonymous", token: () => undefined },
+  { name: "a malformed token", level: "anonymous", token: () => "x" },
   {
     name: "an expired token",
-    level: "nobody",
+    level: "anonymous",
     token: (at) => tokenOf(at, "root", { lifetimeMs: -1 }),
   },
   {
     name: "a token of another cluster",
-    level: "nobody",
+    level: "anonymous",
     token: (at) => tokenOf(at, "root", { clusterId: "other" }),
   },
   {
     name: "a forged token",
-    level: "nobody",
+    level: "anonymous",
     token: (at) => tokenOf(at, "root").replace(/.{43}$/, "A".repeat(43)),
   },
-  { name: "a token of a deleted user", level: "nobody", token: (at) => tokenOf(at, "carol") },
+  { name: "a token of a deleted user", level: "anonymous", token: (at) => tokenOf(at, "carol") },
   { name: "a user with rights for other keys", level: "user", token: (at) => tokenOf(at, "bob") },
   { name: "a user with rights for the keys", level: "keys", token: (at) => tokenOf(at, "alice") },
   { name: "root", level: "root", token: (at) => tokenOf(at, "root") },
@@ -155,7 +155,7 @@ const anyRefusal = new RegExp(`${unauthenticated.source}|${denied.source}`);
 
 function refusalFor({ right }: MethodRow, level: Level): RegExp {
   if (right === "member") return notAMember;
-  return level === "nobody" ? unauthenticated : denied;
+  return level === "anonymous" ? unauthenticated : denied;
 }
 
 function expectNothingDisclosed(node: FullNode, text: string): void {
@@ -198,7 +198,9 @@ afterAll(() => void strangerPort.close());
 
 describe("the table of methods", () => {
   it("has every method of every service", () => {
-    expect([...new Set(rows.map(({ name }) => name))].sort()).toEqual(declaredMethods().toSorted());
+    expect([...new Set(rows.map(({ name }) => name))].sort()).toEqual(
+      [...declaredMethods()].sort(),
+    );
   });
 
   it("has every kind of session operation", () => {
@@ -282,8 +284,8 @@ describe.each(callers)("a node with users, called with $name", ({ level, token }
           row.fields,
           headers,
         );
-        const mayAnswer = isPublic(row) || (row.filtered === true && level !== "nobody");
-        if (!mayAnswer) expect(status).toBe(level === "nobody" ? 401 : 403);
+        const mayAnswer = isPublic(row) || (row.filtered === true && level !== "anonymous");
+        if (!mayAnswer) expect(status).toBe(level === "anonymous" ? 401 : 403);
         return JSON.stringify(body);
       }),
   );

@@ -13,7 +13,7 @@ import {
 import { disclosedBy, type Outcome, rawCall } from "../../test/access/raw-call.js";
 import { authChange } from "../../test/auth-changes.js";
 
-/** Who a caller says it is. */
+/** The identity that a caller claims. */
 interface Claim {
   readonly nodeId: number;
   readonly instanceId: string;

@@ -1,7 +1,5 @@
 import { X509Certificate } from "node:crypto";
-import { once } from "node:events";
-import { Duplex } from "node:stream";
-import { connect, createServer, type TLSSocket } from "node:tls";
+import { verifyByHandshake } from "../wire/self-handshake.js";
 import type { SecuritySettings } from "./security-settings.js";
 import type { TlsMaterial } from "./tls-files.js";
 
@@ -55,50 +53,4 @@ export async function certificateProblems(
     );
   }
   return problems;
-}
-
-/** Runs a handshake in memory with the certificate on both ends. Returns OpenSSL's error code for each role. */
-async function verifyByHandshake({
-  cert,
-  key,
-  ca,
-}: TlsMaterial): Promise<Record<Usage, string | undefined>> {
-  const options = { cert, key, ...(ca === undefined ? {} : { ca }), rejectUnauthorized: false };
-  const [serverEnd, clientEnd] = connectedPair();
-  const server = createServer({ ...options, requestCert: true });
-  const client = connect({ ...options, socket: clientEnd, checkServerIdentity: () => undefined });
-  const accepted = new Promise<TLSSocket>((resolve, reject) => {
-    server.once("secureConnection", resolve).on("tlsClientError", reject);
-    client.on("error", reject);
-  });
-  try {
-    server.emit("connection", serverEnd);
-    const [socket] = await Promise.all([accepted, once(client, "secureConnect")]);
-    const errors = { serverAuth: errorOf(client), clientAuth: errorOf(socket) };
-    socket.destroy();
-    return errors;
-  } finally {
-    client.destroy();
-    serverEnd.destroy();
-  }
-}
-
-function errorOf({ authorized, authorizationError }: TLSSocket): string | undefined {
-  return authorized ? undefined : String(authorizationError);
-}
-
-function connectedPair(): readonly [Duplex, Duplex] {
-  const endFor = (other: () => Duplex): Duplex =>
-    new Duplex({
-      read: () => undefined,
-      write: (chunk, _encoding, done) => {
-        queueMicrotask(() => {
-          other().push(chunk);
-          done();
-        });
-      },
-    });
-  const first: Duplex = endFor(() => second);
-  const second: Duplex = endFor(() => first);
-  return [first, second];
 }

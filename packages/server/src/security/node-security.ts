@@ -34,7 +34,7 @@ export class NodeSecurity {
   readonly #server: ServerTls | undefined;
   #tls: ClientTls = {};
   #context: TlsContext | undefined;
-  /** Of the certificate in use. */
+  /** Known problems of the certificate in use. */
   #problems: readonly CertificateProblem[] = [];
   #seen: string;
   #told: string | undefined;

@@ -19,7 +19,7 @@ export interface MethodRow {
   readonly request: Uint8Array;
 }
 
-/** What the requests refer to. */
+/** Values that the requests refer to. */
 export interface Targets {
   readonly clusterId: string;
   /** The identity that the caller claims as a member. */

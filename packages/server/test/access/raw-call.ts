@@ -1,6 +1,6 @@
 import { Client, credentials, Metadata, type StatusObject, status } from "@grpc/grpc-js";
 
-/** What a caller has received. */
+/** Everything that a call received. */
 export interface Outcome {
   /** The name of the gRPC status; `undefined` if the call was canceled after a message. */
   readonly status: string | undefined;
