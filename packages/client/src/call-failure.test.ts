@@ -1,6 +1,8 @@
 import { Metadata, type ServiceError, status } from "@grpc/grpc-js";
 import { describe, expect, it } from "vitest";
 import { failureOfStatus } from "./call-failure.js";
+import { endOfHeaders } from "./http2/call-result.js";
+import { HeaderList } from "./http2/header-list.js";
 
 function failed(code: status, details: string): ServiceError {
   return Object.assign(new Error(details), { code, details, metadata: new Metadata() });
@@ -44,6 +46,22 @@ describe("failureOfStatus", () => {
         message: expect.stringContaining("raise requestBytesMax"),
       });
     }
+  });
+
+  it.each([
+    { http: 413, failure: { kind: "refused", code: "INVALID_REQUEST" }, cause: "too large" },
+    { http: 429, failure: { kind: "refused", code: "RATE_LIMITED" }, cause: "limits the rate" },
+    { http: 502, failure: { kind: "lost" }, cause: "could not reach the node" },
+    { http: 503, failure: { kind: "lost" }, cause: "no node available" },
+    { http: 504, failure: { kind: "lost" }, cause: "timed out waiting for the node" },
+  ])("maps HTTP $http from a proxy to $failure.kind", ({ http, failure, cause }) => {
+    const end = endOfHeaders(new HeaderList([{ name: ":status", value: String(http) }], false));
+    expect(failureOfStatus("n:1", end, 5_000)).toMatchObject({
+      ...failure,
+      message: expect.stringMatching(`${http}: .*${cause}`),
+    });
+    // Earlier messages of a stream may have reached the node.
+    expect(failureOfStatus("n:1", end).kind).toBe("lost");
   });
 
   it("says what a server in Rust leaves unsaid of a call that it does not know", () => {

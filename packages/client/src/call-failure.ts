@@ -1,6 +1,7 @@
 import type { EngineErrorCode } from "@d-engine/core";
-import { CALL_STATUS, callStatusName } from "./calls/call-status.js";
+import { CALL_STATUS } from "./calls/call-status.js";
 import type { CallEnd, ReceivedHeaders } from "./calls/call-types.js";
+import { describeEnd, httpStatusOf } from "./calls/describe-end.js";
 import type { TransportFailure } from "./client-transport.js";
 import {
   CODE_TRAILER,
@@ -34,11 +35,13 @@ export function failureOfStatus(
   error: CallEnd,
   requestBytes?: number,
 ): TransportFailure {
-  const message = `${address}: ${callStatusName(error.code)}: ${error.details || reasonOf(error)}`;
+  const message = describeEnd(address, error);
   // Ours and the peer's deadline alike; the peer sends it for every write it cannot vouch for.
   if (error.code === CALL_STATUS.DEADLINE_EXCEEDED) return { kind: "deadline", message };
   const code =
-    engineCodeOfSessionNumber(numberOf(error.metadata, CODE_TRAILER)) ?? REFUSALS.get(error.code);
+    engineCodeOfSessionNumber(numberOf(error.metadata, CODE_TRAILER)) ??
+    REFUSALS.get(error.code) ??
+    proxyRefusalOf(error, requestBytes);
   if (code === undefined) {
     const tooLarge = tooLargeOf(error, requestBytes);
     if (tooLarge === undefined) return { kind: "lost", message };
@@ -54,10 +57,16 @@ export function failureOfStatus(
   };
 }
 
-/** Servers in Rust refuse what they do not know without a word. */
-function reasonOf({ code }: CallEnd): string {
-  if (code !== CALL_STATUS.UNIMPLEMENTED) return "";
-  return "the server does not know this call; those in Rust have only the common contract of d-engine";
+/**
+ * A proxy returns 413 and 429 before it has forwarded the whole request, so a call with one message
+ * had no effect. Earlier messages of a stream may have arrived. 502, 503 and 504 prove nothing: a
+ * proxy also returns them when the node fails after it has received the request.
+ */
+function proxyRefusalOf(end: CallEnd, requestBytes?: number): EngineErrorCode | undefined {
+  if (requestBytes === undefined) return undefined;
+  const status = httpStatusOf(end);
+  if (status === 413) return "INVALID_REQUEST";
+  return status === 429 ? "RATE_LIMITED" : undefined;
 }
 
 /**

@@ -3,6 +3,7 @@ import { type Credentials, headersOf, lacksToken } from "./auth/credentials.js";
 import type { NodeChannel } from "./calls/call-types.js";
 import type { ConnectionPorts } from "./calls/connection-ports.js";
 import { pathOf } from "./calls/method-path.js";
+import { PROXY_LIMITS } from "./calls/request-limits.js";
 import type {
   TransportAnswer,
   TransportCallOptions,
@@ -75,10 +76,13 @@ export class Connection {
     this.#unaryCalls = new UnaryCalls(this.#way);
     this.#sessions = new SessionLink({
       address,
-      open: (listener) => {
+      open: (listener, greeted) => {
         this.#sessionToken = options.credentials?.token;
         const headers = headersOf(this.#sessionToken);
-        return this.#channel.open({ path: sessionPath, headers, isGathered: true }, listener);
+        return this.#channel.open(
+          { path: sessionPath, headers, isGathered: true, greeted },
+          listener,
+        );
       },
       bytesReceived: () => this.#channel.bytesReceived,
       clock: ports.clock,
@@ -88,6 +92,7 @@ export class Connection {
         silenceTimeoutMs: options.silenceTimeoutMs,
         idleTimeoutMs: sessionIdleTimeoutMs,
         answerBytesMax: options.answerBytesMax,
+        requestLimits: ports.requestLimits ?? PROXY_LIMITS,
       },
       elsewhere: (request, options) => this.#unary(request, options),
       onSilent: () => this.#renew(),

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { type RunningKvNode, startLeader } from "../../node/src/driver/testing/start-kv-node.js";
+import { PROXY_LIMITS } from "../src/calls/request-limits.js";
 import type { TransportAnswer } from "../src/index.js";
 import { SessionLink } from "../src/session/session-link.js";
 import { SessionWire } from "./session-wire.js";
@@ -40,7 +41,13 @@ beforeEach(async () => {
     bytesReceived: () => bytesReceived,
     clock: running.clock,
     random: { next: () => 0.5 },
-    options: { helloTimeoutMs: 500, silenceTimeoutMs, idleTimeoutMs: 2_000, answerBytesMax: 1e6 },
+    options: {
+      helloTimeoutMs: 500,
+      silenceTimeoutMs,
+      idleTimeoutMs: 2_000,
+      answerBytesMax: 1e6,
+      requestLimits: PROXY_LIMITS,
+    },
     elsewhere: async (): Promise<TransportAnswer> => expect.fail("elsewhere"),
     onSilent: () => void ends.push("silent"),
   });

@@ -2,6 +2,7 @@ import { decodeSessionRequest, encodePut, encodeSessionResponse, Slab } from "@d
 import { beforeEach, describe, expect, it } from "vitest";
 import { type RunningKvNode, startLeader } from "../../node/src/driver/testing/start-kv-node.js";
 import type { GrpcLimits } from "../../server/src/wire/limits.js";
+import { PROXY_LIMITS } from "../src/calls/request-limits.js";
 import type { TransportAnswer, TransportRequest } from "../src/index.js";
 import { SessionLink } from "../src/session/session-link.js";
 import { endedBy, SessionWire } from "./session-wire.js";
@@ -361,6 +362,7 @@ function begin(limits: Partial<GrpcLimits> = {}): void {
       silenceTimeoutMs: 3_000,
       idleTimeoutMs: 2_000,
       answerBytesMax: 1_000_000,
+      requestLimits: PROXY_LIMITS,
     },
     elsewhere: async (request): Promise<TransportAnswer> => {
       answers.push(`${names.get(request)} elsewhere`);

@@ -11,6 +11,7 @@ import {
   type CallStatus,
   type OpenCall,
 } from "../src/index.js";
+import type { OpenSessionCall } from "../src/session/request-stream.js";
 
 /** The end of a call with this status. */
 export function endedBy(status: CallStatus, details = ""): CallEnd {
@@ -30,6 +31,10 @@ export class SessionWire {
   mute = false;
   /** Whether the client's messages are lost. */
   deaf = false;
+  /** Whether the next streams reach the node at all. */
+  isGreeting = true;
+  /** Response headers of the next streams. */
+  headers: Readonly<Record<string, string>> = {};
   readonly #clock: VirtualClock;
   readonly #node: LocalNode;
   readonly #limits: GrpcLimits;
@@ -40,12 +45,13 @@ export class SessionWire {
     this.#limits = { ...GRPC_LIMITS, ...limits };
   }
 
-  readonly open = (listener: CallListener): OpenCall => {
+  readonly open: OpenSessionCall = (listener, onHeaders) => {
     const stream = new WireStream(this, this.#clock, listener);
     this.streams.push(stream);
-    const { refusal } = this;
-    if (refusal === undefined) stream.connect(this.#node, this.#limits);
-    else this.#clock.defer(() => listener.ended(refusal));
+    const { refusal, headers } = this;
+    onHeaders({ get: (name) => (headers[name] === undefined ? [] : [headers[name]]) });
+    if (refusal !== undefined) this.#clock.defer(() => listener.ended(refusal));
+    else if (this.isGreeting) stream.connect(this.#node, this.#limits);
     return stream;
   };
 
@@ -62,6 +68,8 @@ export class WireStream implements OpenCall {
   readonly #clock: VirtualClock;
   readonly #listener: CallListener;
   #session: ServedStream | undefined;
+  /** The client's messages that `stall` keeps from the node. */
+  #stalled: Uint8Array[] | undefined;
 
   constructor(wire: SessionWire, clock: VirtualClock, listener: CallListener) {
     this.#wire = wire;
@@ -107,6 +115,16 @@ export class WireStream implements OpenCall {
     });
   }
 
+  /** Keeps the client's messages on this stream from the node, until the returned function is called. */
+  stall(): () => void {
+    const stalled: Uint8Array[] = [];
+    this.#stalled = stalled;
+    return () => {
+      this.#stalled = undefined;
+      for (const message of stalled) this.#session?.received(message);
+    };
+  }
+
   /** The node is about to stop. */
   drain(): void {
     this.#session?.drain?.();
@@ -116,7 +134,8 @@ export class WireStream implements OpenCall {
     if (this.state !== "open") throw new Error(`sent on a stream that is ${this.state}`);
     this.sent.push(message);
     this.#later(() => {
-      if (!this.#wire.deaf) this.#session?.received(message);
+      if (this.#stalled !== undefined) this.#stalled.push(message);
+      else if (!this.#wire.deaf) this.#session?.received(message);
     });
   }
 

@@ -1,5 +1,6 @@
 import type { Clock, Random } from "@d-engine/core";
 import type { NodeChannel } from "./call-types.js";
+import type { RequestLimits } from "./request-limits.js";
 
 /**
  * The surroundings of whatever connects to nodes; replaced as a whole in simulation.
@@ -10,4 +11,6 @@ export interface ConnectionPorts {
   readonly openChannel: (address: string) => NodeChannel;
   readonly clock: Clock;
   readonly random: Random;
+  /** @defaultValue limits that fit the default settings of common proxies */
+  readonly requestLimits?: RequestLimits;
 }

@@ -6,6 +6,7 @@ import { GrpcChannel, type GrpcChannelOptions } from "./grpc-channel.js";
 import { Http2Channel } from "./http2-channel.js";
 import { withinCluster } from "./known-cluster.js";
 import { throughReached } from "./reached-nodes.js";
+import { NO_LIMITS } from "./request-limits.js";
 import { socketPlace } from "./socket-place.js";
 
 /**
@@ -49,7 +50,11 @@ export function socketPorts(
   { answerBytesMax, grpcFraming, placeOf = socketPlace }: GrpcChannelOptions,
 ): ConnectionPorts {
   const options = { answerBytesMax, grpcFraming, reconnectMaxMs, placeOf };
-  return { ...grpcPorts(options), openChannel: () => nodeChannel(socket, options) };
+  return {
+    ...grpcPorts(options),
+    openChannel: () => nodeChannel(socket, options),
+    requestLimits: NO_LIMITS,
+  };
 }
 
 /** On the same machine an attempt costs next to nothing, and another process takes over in a moment. */

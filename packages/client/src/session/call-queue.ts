@@ -4,8 +4,14 @@ import type { SessionCall } from "./session-call.js";
 export class CallQueue {
   #calls: SessionCall[] = [];
   #head = 0;
+  /** Calls set aside by `hold`. */
+  #held: SessionCall[] = [];
   /** Ended calls that may still be held. */
   #ended = 0;
+
+  get hasHeld(): boolean {
+    return this.#held.length > 0;
+  }
 
   push(call: SessionCall): void {
     this.#calls.push(call);
@@ -29,16 +35,33 @@ export class CallQueue {
     return call;
   }
 
+  /** Sets the first call aside, so that later ones can pass it. */
+  hold(): void {
+    const call = this.shift();
+    if (call !== undefined) this.#held.push(call);
+  }
+
+  /** Puts the held calls back at the front, in their order. */
+  release(): void {
+    if (!this.hasHeld) return;
+    this.#calls = this.#held.concat(this.#calls.slice(this.#head));
+    this.#head = 0;
+    this.#held = [];
+  }
+
   /** A call in here has ended. Without this, callers who give up in a loop would fill memory. */
   noteEnded(): void {
     this.#ended += 1;
-    if (this.#ended * 2 < this.#calls.length - this.#head || this.#ended < compactAt) return;
+    const length = this.#held.length + this.#calls.length - this.#head;
+    if (this.#ended * 2 < length || this.#ended < compactAt) return;
+    this.#held = this.#held.filter((call) => call.open);
     this.#calls = this.#calls.slice(this.#head).filter((call) => call.open);
     this.#head = 0;
     this.#ended = 0;
   }
 
   *[Symbol.iterator](): IterableIterator<SessionCall> {
+    for (const call of this.#held) if (call.open) yield call;
     for (let at = this.#head; at < this.#calls.length; at += 1) {
       const call = this.#calls[at] as SessionCall;
       if (call.open) yield call;

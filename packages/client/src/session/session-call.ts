@@ -80,13 +80,19 @@ export class SessionCall {
     return operationOf(this.id, this.#request, this.#options.timeoutMs);
   }
 
+  get isWrite(): boolean {
+    return this.#request.kind === "write";
+  }
+
   fail(failure: TransportFailure): void {
     this.#settle({ kind: "failed", failure });
   }
 
-  /** Not sent, and not to be sent here. */
-  goElsewhere(): void {
-    if (this.open) this.#settle(this.#owner.elsewhere(this.#request, this.#options));
+  /** Makes the call without a session, in the time that it has left. */
+  goElsewhere(nowMs: number): void {
+    if (!this.open) return;
+    const timeoutMs = Math.max(1, this.deadlineMs - nowMs);
+    this.#settle(this.#owner.elsewhere(this.#request, { ...this.#options, timeoutMs }));
   }
 
   /** Whether a part of the answer is there. */

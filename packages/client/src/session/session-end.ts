@@ -1,5 +1,6 @@
-import { CALL_STATUS, callStatusName } from "../calls/call-status.js";
+import { CALL_STATUS } from "../calls/call-status.js";
 import type { CallEnd } from "../calls/call-types.js";
+import { describeEnd } from "../calls/describe-end.js";
 
 /**
  * How the stream of a session ended.
@@ -13,9 +14,10 @@ export interface SessionEnd {
   readonly message: string;
 }
 
-export function sessionEndOf(address: string, { code, details }: CallEnd): SessionEnd {
+export function sessionEndOf(address: string, end: CallEnd): SessionEnd {
+  const { code } = end;
   if (code === CALL_STATUS.OK) return { kind: "over", message: `${address}: the session ended` };
-  const message = `${address}: ${callStatusName(code)}: ${details}`;
+  const message = describeEnd(address, end);
   if (code === CALL_STATUS.UNIMPLEMENTED) return { kind: "unknown", message };
   return { kind: code === CALL_STATUS.RESOURCE_EXHAUSTED ? "refused" : "over", message };
 }

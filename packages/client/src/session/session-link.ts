@@ -1,8 +1,9 @@
 import type { Clock, Random } from "@d-engine/core";
 import type { TransportAnswer, TransportCallOptions } from "../client-transport.js";
+import type { OpenSessionCall } from "./request-stream.js";
 import type { MakeCall, SessionRequest } from "./session-call.js";
 import type { SessionEnd } from "./session-end.js";
-import { type OpenSessionCall, type SessionOptions, SessionStream } from "./session-stream.js";
+import { type SessionOptions, SessionStream } from "./session-stream.js";
 
 export interface SessionLinkSetup {
   readonly address: string;

@@ -1,24 +1,20 @@
-import {
-  CodecError,
-  decodeSessionResponse,
-  encodeSessionRequest,
-  type SessionOperation,
-  type SessionWindow,
-  Slab,
-} from "@d-engine/codec";
+import { CodecError, decodeSessionResponse, type SessionOperation, Slab } from "@d-engine/codec";
 import type { Clock } from "@d-engine/core";
-import type { CallListener, OpenCall } from "../calls/call-types.js";
+import type { RequestLimits } from "../calls/request-limits.js";
 import type { TransportAnswer, TransportCallOptions } from "../client-transport.js";
 import { Alarm } from "./alarm.js";
 import { CallQueue } from "./call-queue.js";
+import type { OpenSessionCall, RequestStream } from "./request-stream.js";
 import {
   type MakeCall,
   SessionCall,
   type SessionCallOwner,
   type SessionRequest,
 } from "./session-call.js";
-import { type SessionEnd, sessionEndOf } from "./session-end.js";
+import type { SessionEnd } from "./session-end.js";
+import { StreamRotation } from "./stream-rotation.js";
 import { Watchdog } from "./watchdog.js";
+import { WriteOrder } from "./write-order.js";
 
 export interface SessionOptions {
   /** Milliseconds that the node may take to say hello. */
@@ -29,10 +25,8 @@ export interface SessionOptions {
   readonly idleTimeoutMs: number;
   /** Bytes of the largest answer that is read. */
   readonly answerBytesMax: number;
+  readonly requestLimits: RequestLimits;
 }
-
-/** Begins the call that a session is; all that it knows of the network. */
-export type OpenSessionCall = (listener: CallListener) => OpenCall;
 
 export interface SessionStreamSetup {
   /** For messages. */
@@ -64,26 +58,28 @@ const frameBytes = 8;
 /**
  * One session with one node. Calls of one turn of the event loop leave as one message, answers are
  * matched by id. What the node's window does not admit waits here; as many calls as callers make.
+ * A session outlives the HTTP/2 requests that carry it (`StreamRotation`).
  *
  * Every call ends once. One that was not sent, `unreachable`, had no effect; one that was sent and
  * not answered ends as `lost`, `deadline` or `aborted`. Nothing is ever sent twice.
  */
 export class SessionStream {
   readonly #setup: SessionStreamSetup;
-  readonly #stream: OpenCall;
+  readonly #streams: StreamRotation;
   readonly #queue = new CallQueue();
-  readonly #unanswered = new Map<number, SessionCall>();
+  readonly #writes = new WriteOrder(this.#queue);
   readonly #slab = new Slab();
   readonly #deadlines: Alarm;
   readonly #helloAlarm: Alarm;
   readonly #watchdog: Watchdog;
   #state: "opening" | "open" | "closing" | "ending" | "over" = "opening";
   #hasAnswered = false;
-  #window: SessionWindow = { operationsMax: 0, operationBytesMax: 0, messageBytesMax: 0 };
+  /** Calls in flight, on all streams together. */
+  #unanswered = 0;
   #unansweredBytes = 0;
   #cancels: number[] = [];
   #lastId = 0;
-  #pings = 0;
+  #lastCallMs = 0;
   /** Bytes that had come when the last message was whole, or the last look for a hello was made. */
   #bytesAtMessage = 0;
   #hellosMissed = 0;
@@ -108,16 +104,27 @@ export class SessionStream {
       clock,
       ...options,
       bytesReceived: setup.bytesReceived,
-      isOwed: () => this.#unanswered.size > 0,
-      onQuiet: () => this.#ping(),
+      isOwed: () => this.#unanswered > 0,
+      onQuiet: () => this.#streams.ping(),
+      onLook: () => this.#streams.sweep(),
       onSilent: () => {
         this.#break(`no answer at all for ${options.silenceTimeoutMs} ms`, true);
       },
       onIdle: () => this.#close(),
     });
-    this.#stream = setup.open({
-      received: (message) => this.#received(message),
-      ended: (end) => this.#over(sessionEndOf(setup.address, end), false),
+    this.#streams = new StreamRotation({
+      address: setup.address,
+      clock,
+      open: setup.open,
+      limits: options.requestLimits,
+      helloTimeoutMs: options.helloTimeoutMs * helloPatience,
+      onMessage: (stream, message) => this.#received(stream, message),
+      onEnd: (end) => this.#over(end, false),
+      onNoSuccessor: (end) => this.#missSuccessor(end),
+      onRetiredEnd: (stream, end) => {
+        this.#lose(stream, end);
+        this.#proceed();
+      },
     });
     this.#bytesAtMessage = setup.bytesReceived?.() ?? 0;
     this.#helloAlarm.set(clock.nowMs() + options.helloTimeoutMs);
@@ -129,7 +136,9 @@ export class SessionStream {
 
   /** Whether nobody waits for anything. */
   get isIdle(): boolean {
-    return this.#unanswered.size === 0 && this.#queue.peek() === undefined;
+    return (
+      this.#unanswered === 0 && this.#queue.peek() === undefined && !this.#writes.hasWritesInFlight
+    );
   }
 
   /** Whether the node has answered anything. */
@@ -139,7 +148,8 @@ export class SessionStream {
 
   /** Never rejects. */
   call(request: SessionRequest, options: TransportCallOptions): Promise<TransportAnswer> {
-    const deadlineMs = this.#setup.clock.nowMs() + options.timeoutMs;
+    this.#lastCallMs = this.#setup.clock.nowMs();
+    const deadlineMs = this.#lastCallMs + options.timeoutMs;
     this.#lastId += 1;
     const call = new SessionCall(this.#owner, this.#lastId, request, options, deadlineMs);
     this.#queue.push(call);
@@ -159,70 +169,137 @@ export class SessionStream {
     this.#scheduled = true;
     const { clock } = this.#setup;
     // Nobody else is on the way: a lone caller need not wait for another turn of the event loop.
-    if (clock.soon === undefined || this.#unanswered.size > 0) clock.defer(this.#flushTurn);
+    if (clock.soon === undefined || this.#unanswered > 0) clock.defer(this.#flushTurn);
     else clock.soon(this.#flushTurn);
   }
 
   #flush(): void {
-    while (this.#state === "open" || this.#state === "closing") {
-      const operations = this.#gather();
-      if (operations.length === 0) return;
-      this.#stream.send(encodeSessionRequest({ operations }));
+    if (this.#cancels.length > 0) {
+      const ids = this.#cancels.splice(0);
+      for (const stream of this.#streams.inUse) stream.cancelOperations(ids);
     }
+    while (this.#state === "open") {
+      const stream = this.#streams.current;
+      const operations = this.#gather(stream);
+      if (operations.length === 0) break;
+      stream.send(operations);
+    }
+    if (this.#state !== "open") return;
+    if (this.#needsSuccessor) this.#streams.rotate();
+    else this.#streams.rotateIfDue(this.#lastCallMs);
   }
 
-  /** What fits into the next message and the window: cancels first, for they make room. */
-  #gather(): SessionOperation[] {
-    const { operationsMax, operationBytesMax, messageBytesMax } = this.#window;
+  /** Takes the calls that fit into the next message, the window and the rest of the request. */
+  #gather(stream: RequestStream): SessionOperation[] {
+    const { operationsMax, operationBytesMax, messageBytesMax } = stream.window;
+    const callBytesMax = Math.min(messageBytesMax, stream.capacity);
     const operations: SessionOperation[] = [];
-    for (const target of this.#cancels.splice(0)) {
-      if (this.#unanswered.has(target)) operations.push({ kind: "cancel", target });
-    }
-    let bytes = operations.length * 2 * frameBytes;
+    let freeBytes = Math.min(messageBytesMax, stream.freeBytes);
     for (let call = this.#queue.peek(); call !== undefined; call = this.#queue.peek()) {
       const framed = call.bytes + frameBytes;
-      if (framed > messageBytesMax || call.bytes > operationBytesMax) {
+      const isOversized = framed > callBytesMax || call.bytes > operationBytesMax;
+      if (call.isWrite && !this.#writes.admits(isOversized ? call : stream)) {
+        this.#queue.hold();
+        continue;
+      }
+      if (isOversized) {
         this.#queue.shift();
-        call.goElsewhere();
+        this.#sendAlone(call);
         continue;
       }
       const isFull =
-        this.#unanswered.size >= operationsMax ||
-        this.#unansweredBytes + call.bytes > operationBytesMax;
-      if (isFull || bytes + framed > messageBytesMax) break;
+        this.#unanswered >= operationsMax || this.#unansweredBytes + call.bytes > operationBytesMax;
+      if (isFull || framed > freeBytes) break;
       this.#queue.shift();
-      this.#unanswered.set(call.id, call);
+      stream.unanswered.set(call.id, call);
+      this.#unanswered += 1;
       this.#unansweredBytes += call.bytes;
-      bytes += framed;
+      if (call.isWrite) this.#writes.sent(stream);
+      freeBytes -= framed;
       operations.push(call.operation);
     }
     return operations;
   }
 
-  #received(message: Uint8Array): void {
-    if (this.#state === "over") return;
+  /** Sends a call in a request of its own, so that a proxy which refuses it harms no other call. */
+  #sendAlone(call: SessionCall): void {
+    call.goElsewhere(this.#setup.clock.nowMs());
+    if (!call.isWrite) return;
+    this.#writes.sent(call);
+    void call.answer.then(() => {
+      this.#writes.settled();
+      this.#proceed();
+    });
+  }
+
+  /** Whether the next call does not fit into the rest of the current request. */
+  get #needsSuccessor(): boolean {
+    const call = this.#queue.peek();
+    return call !== undefined && call.bytes + frameBytes > this.#streams.current.freeBytes;
+  }
+
+  /**
+   * A full stream without a successor ends the session, but only after its writes are answered:
+   * the next session would overtake them. Until then, each result prompts another attempt.
+   */
+  #missSuccessor({ message }: SessionEnd): void {
+    if (!this.#needsSuccessor || this.#writes.hasWritesInFlight) return;
+    this.#refuseMore(message);
+    this.#endIfDone();
+  }
+
+  #received(stream: RequestStream, message: Uint8Array): void {
+    const { address, bytesReceived } = this.#setup;
     this.#watchdog.heard();
-    this.#bytesAtMessage = this.#setup.bytesReceived?.() ?? 0;
+    this.#bytesAtMessage = bytesReceived?.() ?? 0;
     try {
       const { hello, window, results, draining } = decodeSessionResponse(message, this.#slab);
-      if (window !== undefined) this.#window = window;
-      if (hello !== undefined) this.#opened();
+      if (window !== undefined) stream.window = window;
+      if (hello !== undefined) {
+        this.#streams.greeted(stream);
+        this.#opened();
+      }
       for (const result of results) {
-        const call = this.#unanswered.get(result.id);
+        const call = stream.unanswered.get(result.id);
         if (call === undefined) throw new CodecError("Result.id", `${result.id} is not awaited`);
         if (!call.take(result)) continue;
         this.#hasAnswered = true;
-        this.#unanswered.delete(result.id);
-        this.#unansweredBytes -= call.bytes;
+        this.#forget(stream, call);
       }
-      if (draining) this.#refuseMore("the node is shutting down");
+      if (draining && stream === this.#streams.current) {
+        this.#refuseMore(`${address}: the node is shutting down`);
+      }
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
       this.#break(`not a session's answer: ${error.message}`, false);
       return;
     }
+    this.#streams.endIfDrained(stream);
+    this.#proceed();
+  }
+
+  #forget(stream: RequestStream, call: SessionCall): void {
+    stream.unanswered.delete(call.id);
+    this.#unanswered -= 1;
+    this.#unansweredBytes -= call.bytes;
+    if (call.isWrite) this.#writes.settled();
+  }
+
+  /** Fails the calls in flight on a stream that has ended. */
+  #lose(stream: RequestStream, { message }: SessionEnd): void {
+    for (const call of stream.unanswered.values()) {
+      call.fail({ kind: "lost", message });
+      this.#forget(stream, call);
+    }
+  }
+
+  #proceed(): void {
     this.#endIfDone();
     if (this.#queue.peek() !== undefined) this.#schedule();
+  }
+
+  #isInFlight({ id }: SessionCall): boolean {
+    return this.#streams.inUse.some((stream) => stream.unanswered.has(id));
   }
 
   #opened(): void {
@@ -252,11 +329,6 @@ export class SessionStream {
     return Math.abs(bytes - this.#bytesAtMessage) >= arrivingBytesMin;
   }
 
-  #ping(): void {
-    this.#pings += 1;
-    this.#stream.send(encodeSessionRequest({ operations: [], ping: this.#pings }));
-  }
-
   /** Nobody needs the session: it is opened again when somebody does. */
   #close(): void {
     if (this.#state === "ending") this.#break("the session does not close", false);
@@ -268,19 +340,16 @@ export class SessionStream {
   #refuseMore(why: string): void {
     if (this.#state === "open") this.#state = "closing";
     for (const call of this.#queue) {
-      call.fail({
-        kind: "unreachable",
-        message: `${this.#setup.address}: ${why}; nothing was sent`,
-      });
+      call.fail({ kind: "unreachable", message: `${why}; nothing was sent` });
     }
   }
 
   #endIfDone(): void {
-    if (this.#state !== "closing" || this.#unanswered.size > 0) return;
+    if (this.#state !== "closing" || this.#unanswered > 0) return;
     this.#state = "ending";
     this.#deadlines.clear();
     this.#watchdog.used();
-    this.#stream.end();
+    this.#streams.end();
   }
 
   /** Ends what is due. */
@@ -292,21 +361,23 @@ export class SessionStream {
       if (!call.open) return;
       const isOnItsWay =
         call.deadlineMs <= nowMs &&
-        this.#unanswered.has(call.id) &&
+        this.#isInFlight(call) &&
         (call.hasBegun || this.#isArriving) &&
         call.prolong(nowMs + arrivalLookMs);
       if (isOnItsWay || call.deadlineMs > nowMs) earliestMs = Math.min(earliestMs, call.deadlineMs);
       else this.#giveUp(call, "deadline", "no answer in time");
     };
     for (const call of [...this.#queue]) look(call);
-    for (const call of this.#unanswered.values()) look(call);
+    for (const { unanswered } of this.#streams.inUse) {
+      for (const call of unanswered.values()) look(call);
+    }
     if (earliestMs < Number.POSITIVE_INFINITY) this.#deadlines.set(earliestMs);
   }
 
   /** The caller does not wait any longer. What was sent is answered all the same, to nobody. */
   #giveUp(call: SessionCall, kind: "deadline" | "aborted", why: string): void {
     const { address } = this.#setup;
-    if (this.#unanswered.has(call.id)) {
+    if (this.#isInFlight(call)) {
       call.fail({ kind, message: `${address}: ${why}` });
       this.#cancels.push(call.id);
       this.#schedule();
@@ -317,8 +388,6 @@ export class SessionStream {
   }
 
   #break(why: string, isSilent: boolean): void {
-    if (this.#state === "over") return;
-    this.#stream.cancel();
     this.#over({ kind: "over", message: `${this.#setup.address}: ${why}` }, isSilent);
   }
 
@@ -326,18 +395,16 @@ export class SessionStream {
     if (this.#state === "over") return;
     const wasOpening = this.#state === "opening";
     this.#state = "over";
+    this.#streams.cancel();
     this.#deadlines.clear();
     this.#helloAlarm.clear();
     this.#watchdog.stop();
     // First, so that calls which are made again at once find the session gone.
     this.#setup.onOver(end, isSilent);
     for (const call of this.#queue) {
-      if (wasOpening && end.kind !== "over") call.goElsewhere();
+      if (wasOpening && end.kind !== "over") call.goElsewhere(this.#setup.clock.nowMs());
       else call.fail({ kind: "unreachable", message: `${end.message}; nothing was sent` });
     }
-    for (const call of this.#unanswered.values()) {
-      call.fail({ kind: "lost", message: end.message });
-    }
-    this.#unanswered.clear();
+    for (const stream of this.#streams.inUse) this.#lose(stream, end);
   }
 }

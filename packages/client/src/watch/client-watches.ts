@@ -24,8 +24,8 @@ const comebackMs = 60_000;
  */
 export class ClientWatches implements WatchHost {
   readonly #setup: Omit<WatchStreamSetup, "onRefused">;
-  /** As many as there are nodes, at most; beyond the first only for what others had no room for. */
-  readonly #streams: WatchStream[] = [];
+  /** Usually one. More are used for watches that a node refused, or that do not fit into a request. */
+  readonly #streams: (WatchStream | undefined)[] = [];
   /** Where each watch is carried, or what ends its rest. */
   readonly #places = new Map<RemoteWatch, WatchStream | Timer>();
   #closed = false;
@@ -49,7 +49,7 @@ export class ClientWatches implements WatchHost {
       throw new EngineError("RATE_LIMITED", message);
     }
     const watch = new RemoteWatch(span, options, this);
-    const inUse = this.#streams.findIndex((stream) => !stream.isEmpty);
+    const inUse = this.#streams.findIndex((stream) => stream?.isEmpty === false);
     this.#carry(watch, Math.max(0, inUse));
     return watch;
   }
@@ -57,7 +57,7 @@ export class ClientWatches implements WatchHost {
   /** Ends all watches. Idempotent. */
   close(): void {
     this.#closed = true;
-    for (const stream of this.#streams) stream.close();
+    for (const stream of this.#streams) stream?.close();
     for (const watch of [...this.#places.keys()]) watch.fail(undefined);
   }
 
@@ -81,7 +81,9 @@ export class ClientWatches implements WatchHost {
     return place instanceof WatchStream ? place : undefined;
   }
 
-  #carry(watch: RemoteWatch, at: number, after?: string): void {
+  #carry(watch: RemoteWatch, first: number, after?: string): void {
+    let at = first;
+    while (this.#streams[at]?.canCarry(watch) === false) at += 1;
     const stream = this.#streams[at] ?? this.#newStream(at);
     this.#places.set(watch, stream);
     stream.add(watch, after);

@@ -6,6 +6,8 @@ import type { Watch, WatchBatch, WatchOptions } from "./watch-types.js";
 
 /** What may wait for the reader of one watch; beyond that it is read from the history later. */
 const waitingEventsMax = 1_000;
+/** Bytes of a creation besides its keys: framing, id, revision and flags. */
+const creationOverheadBytes = 48;
 
 /** What a watch wants of whoever carries it. */
 export interface WatchHost {
@@ -73,6 +75,12 @@ export class RemoteWatch implements Watch {
 
   get revision(): number {
     return this.#revision;
+  }
+
+  /** An upper bound for the size of the message that creates this watch on a stream. */
+  get creationBytes(): number {
+    const { key, rangeEnd } = this.#span;
+    return creationOverheadBytes + key.length + (rangeEnd?.length ?? 0);
   }
 
   get isParked(): boolean {

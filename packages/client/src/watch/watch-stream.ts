@@ -1,4 +1,5 @@
 import { type Clock, EngineError, type Random, type Timer } from "@d-engine/core";
+import { PROXY_LIMITS } from "../calls/request-limits.js";
 import type { ClientTransport, TransportFailure, TransportStream } from "../client-transport.js";
 import { pause } from "../internal/abortable.js";
 import type { LeaderCache } from "../leader-cache.js";
@@ -27,6 +28,11 @@ export interface WatchStreamSetup {
 const silenceTimeoutMs = 10_000;
 /** A watch that a node gave up comes back this much later. */
 const overflowPauseMs = 100;
+/**
+ * A stream that a proxy cuts off is opened again, and creates all of its watches again. Those creations
+ * must fit into one request with bytes to spare, or the stream would be cut off every time.
+ */
+const creationBytesMax = (PROXY_LIMITS.bytesMax * 3) / 4;
 
 type Stream = TransportStream<WatchOutput, WatchInput>;
 
@@ -45,6 +51,7 @@ export class WatchStream {
   #idOf = new Map<RemoteWatch, number>();
   #byId = new Map<number, RemoteWatch>();
   #lastId = 0;
+  #creationBytes = 0;
   #stream: Stream | undefined;
   #address = "";
   #running = false;
@@ -70,9 +77,14 @@ export class WatchStream {
     return this.#watches.size === 0;
   }
 
+  canCarry(watch: RemoteWatch): boolean {
+    return this.isEmpty || this.#creationBytes + watch.creationBytes <= creationBytesMax;
+  }
+
   /** Carries the watch from now on; a stream that is begun for it leads to the node behind `after`. */
   add(watch: RemoteWatch, after?: string): void {
     this.#watches.add(watch);
+    this.#creationBytes += watch.creationBytes;
     watch.unserved(this.#setup.clock.nowMs());
     if (this.#running) this.resume(watch);
     else void this.#run(after);
@@ -97,7 +109,7 @@ export class WatchStream {
 
   /** Nothing more of this watch, here. */
   release(watch: RemoteWatch): void {
-    this.#watches.delete(watch);
+    if (this.#watches.delete(watch)) this.#creationBytes -= watch.creationBytes;
     this.park(watch);
     if (this.#watches.size === 0) this.#stream?.cancel();
     this.#wake?.();

@@ -16,6 +16,7 @@ import { WorldClock } from "../world/world-clock.js";
 import { outsideOf } from "./client-place.js";
 import { describeRequest } from "./describe-request.js";
 import { SimulatedChannel } from "./simulated-channel.js";
+import { SIMULATED_PROXY_LIMITS, SimulatedProxy } from "./simulated-proxy.js";
 
 export interface SimulatedTransportSetup {
   readonly cluster: Cluster<ClusterPlan>;
@@ -26,6 +27,8 @@ export interface SimulatedTransportSetup {
   readonly random: Prng;
   /** The cluster that the client means. @defaultValue the one under test */
   readonly clusterId?: string;
+  /** Whether the client reaches the nodes through a proxy with small limits. @defaultValue false */
+  readonly isProxied?: boolean;
 }
 
 /** Of the clients, as many use sessions; the others make a call for each operation. */
@@ -52,14 +55,15 @@ export class SimulatedTransport extends NodeConnections {
       },
     };
     const nodeAt = (address: string) => cluster.nodeAt(address);
-    const ports = {
-      openChannel: (address: string) => new SimulatedChannel(address, nodeAt, channel),
-      clock: new WorldClock(world),
-      random,
-    };
+    const clock = new WorldClock(world);
+    const direct = (address: string) => new SimulatedChannel(address, nodeAt, channel);
+    const proxied = (address: string) => new SimulatedProxy(direct(address), clock, random);
+    const ports = setup.isProxied
+      ? { clock, random, openChannel: proxied, requestLimits: SIMULATED_PROXY_LIMITS }
+      : { clock, random, openChannel: direct };
     const { clusterId = cluster.plan.addressesMove === true ? CLUSTER_ID : undefined } = setup;
     super(
-      { ...CONNECT_DEFAULTS, session: random.chance(sessionChance) },
+      { ...CONNECT_DEFAULTS, session: setup.isProxied === true || random.chance(sessionChance) },
       withinCluster(ports, clusterId),
     );
     this.#last = last;

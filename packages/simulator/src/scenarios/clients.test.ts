@@ -25,6 +25,20 @@ describe("clients under faults", () => {
     await script.end();
   });
 
+  it("pipelined writes stay in order while a proxy forces the client to replace its stream", async () => {
+    const script = await Script.startCalm();
+    await script.leader();
+    const client = script.client(undefined, { isProxied: true });
+    const first = script.tell(async () => String(await client.compareAndSwap("x", undefined, "0")));
+    await script.until("the first write", () => first.status === "ok");
+    const swaps = Array.from({ length: 300 }, (_, at) =>
+      script.tell(async () => String(await client.compareAndSwap("x", `${at}`, `${at + 1}`))),
+    );
+    await script.until("all results", () => swaps.every(({ status }) => status !== "pending"));
+    expect(swaps.filter(({ value }) => value !== "true")).toEqual([]);
+    await script.end();
+  });
+
   it("a client that watches the members follows them over crashes, cuts and stale nodes", async () => {
     const script = await Script.startCalm({ spares: 1 });
     const seen: number[] = [];

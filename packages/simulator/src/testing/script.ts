@@ -274,10 +274,19 @@ export class Script {
   }
 
   /** A client of the cluster that programs use over the network. */
-  client(addresses = this.cluster.nodes.map(({ address }) => address)): RemoteClient {
+  client(
+    addresses = this.cluster.nodes.map(({ address }) => address),
+    { isProxied = false } = {},
+  ): RemoteClient {
     const { cluster } = this;
     const random = cluster.random.split("script");
-    const transport = new SimulatedTransport({ cluster, name: "script", place: 0, random });
+    const transport = new SimulatedTransport({
+      cluster,
+      name: "script",
+      place: 0,
+      random,
+      isProxied,
+    });
     const ports = { transport, clock: new WorldClock(cluster.world), random };
     return connectLazilyOver(ports, addresses, {});
   }

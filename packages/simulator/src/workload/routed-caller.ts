@@ -7,6 +7,9 @@ import { WorldClock } from "../world/world-clock.js";
 import type { Answer, Call, Caller, Request } from "./call.js";
 import { answerOf, perform } from "./perform.js";
 
+/** Share of the clients that are behind a proxy, and so replace their operation streams often. */
+const proxyChance = 0.3;
+
 /**
  * The client that programs use over the network, unchanged, on simulated connections: it looks for
  * the leader, tries again, and says itself what is unknown (rule R21).
@@ -20,7 +23,8 @@ export class RoutedCaller implements Caller {
   /** `place`: the node on whose machine the client runs, or 0. */
   constructor(cluster: Cluster, name: string, place: number, random: Prng) {
     this.#cluster = cluster;
-    this.#transport = new SimulatedTransport({ cluster, name, place, random });
+    const isProxied = random.chance(proxyChance);
+    this.#transport = new SimulatedTransport({ cluster, name, place, random, isProxied });
     const clock = new WorldClock(cluster.world);
     const ports = { transport: this.#transport, clock, random };
     const { timeoutMs } = cluster.plan.workload;

@@ -1,0 +1,136 @@
+import type { Clock } from "@d-engine/core";
+import { RequestStream, type RequestStreamSetup } from "./request-stream.js";
+import { type SessionEnd, sessionEndOf } from "./session-end.js";
+
+export interface StreamRotationSetup extends Omit<RequestStreamSetup, "onEnd"> {
+  /** For messages. */
+  readonly address: string;
+  readonly clock: Clock;
+  /** Milliseconds that the node may take to say hello on a successor. */
+  readonly helloTimeoutMs: number;
+  /** The current stream has ended. */
+  readonly onEnd: (end: SessionEnd) => void;
+  /** No successor could be opened. The current stream stays in use. */
+  readonly onNoSuccessor: (end: SessionEnd) => void;
+  /** A replaced stream is gone, so its unanswered calls will get no result. */
+  readonly onRetiredEnd: (stream: RequestStream, end: SessionEnd) => void;
+}
+
+/** Delay before another successor is tried, unless the current stream is full. */
+const retryDelayMs = 1_000;
+/** Sweeps after which a replaced stream is reset if no caller waits for it. */
+const abandonedSweepsMax = 4;
+
+/**
+ * Replaces the HTTP/2 request of a session before a proxy would cut it off. The successor is opened
+ * while the current stream is still in use, and takes over when the node has said hello on it. The
+ * replaced stream stays open until its calls are answered. Has no timers of its own.
+ */
+export class StreamRotation {
+  readonly #setup: StreamRotationSetup;
+  #current: RequestStream;
+  #next: RequestStream | undefined;
+  /** Replaced streams, each with the number of sweeps that found no caller waiting for it. */
+  readonly #retired = new Map<RequestStream, number>();
+  #notBeforeMs = 0;
+  #pings = 0;
+
+  constructor(setup: StreamRotationSetup) {
+    this.#setup = setup;
+    this.#current = this.#open();
+  }
+
+  /** The stream for new calls. */
+  get current(): RequestStream {
+    return this.#current;
+  }
+
+  /** The streams that may have calls in flight, oldest first. */
+  get inUse(): RequestStream[] {
+    return [...this.#retired.keys(), this.#current];
+  }
+
+  rotateIfDue(nowMs: number): void {
+    if (this.#current.isDue(nowMs) && nowMs >= this.#notBeforeMs) this.rotate();
+  }
+
+  /** Opens a successor, unless one is on its way. */
+  rotate(): void {
+    this.#next ??= this.#open();
+  }
+
+  /** The node has said hello on `stream`. */
+  greeted(stream: RequestStream): void {
+    if (stream !== this.#next) return;
+    const replaced = this.#current;
+    this.#current = stream;
+    this.#next = undefined;
+    this.#retired.set(replaced, 0);
+    this.endIfDrained(replaced);
+  }
+
+  /** Half-closes a replaced stream after its last result. Until then it must carry cancels and pings. */
+  endIfDrained(stream: RequestStream): void {
+    if (stream !== this.#current && stream.unanswered.size === 0) stream.end();
+  }
+
+  ping(stream = this.#current): void {
+    this.#pings += 1;
+    stream.ping(this.#pings);
+  }
+
+  /**
+   * Called regularly while the session is open. Behind a load balancer each stream may lead to
+   * another node, so traffic on the current stream proves nothing about the others.
+   */
+  sweep(): void {
+    const { address, clock, helloTimeoutMs } = this.#setup;
+    for (const [stream, sweeps] of this.#retired) {
+      if (stream.isAwaited) this.ping(stream);
+      else if (sweeps < abandonedSweepsMax) this.#retired.set(stream, sweeps + 1);
+      else this.#ended(stream, { kind: "over", message: `${address}: a replaced stream hangs` });
+    }
+    const next = this.#next;
+    if (next === undefined || clock.nowMs() - next.openedMs < helloTimeoutMs) return;
+    this.#ended(next, { kind: "over", message: `${address}: no greeting in time` });
+  }
+
+  /** Half-closes the current stream, and gives up a successor. */
+  end(): void {
+    this.#next?.cancel();
+    this.#next = undefined;
+    this.#current.end();
+  }
+
+  /** Resets all streams. */
+  cancel(): void {
+    this.#next?.cancel();
+    for (const stream of this.inUse) stream.cancel();
+  }
+
+  #open(): RequestStream {
+    const { address, clock, open, limits, onMessage } = this.#setup;
+    const setup: RequestStreamSetup = {
+      open,
+      limits,
+      onMessage,
+      onEnd: (stream, end) => this.#ended(stream, sessionEndOf(address, end)),
+    };
+    return new RequestStream(setup, clock.nowMs());
+  }
+
+  #ended(stream: RequestStream, end: SessionEnd): void {
+    const { clock, onEnd, onNoSuccessor, onRetiredEnd } = this.#setup;
+    stream.cancel();
+    if (stream === this.#current) {
+      onEnd(end);
+    } else if (stream === this.#next) {
+      this.#next = undefined;
+      this.#notBeforeMs = clock.nowMs() + retryDelayMs;
+      onNoSuccessor(end);
+    } else {
+      this.#retired.delete(stream);
+      onRetiredEnd(stream, end);
+    }
+  }
+}

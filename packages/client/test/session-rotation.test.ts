@@ -1,0 +1,251 @@
+import { encodePut, Slab } from "@d-engine/codec";
+import { beforeEach, describe, expect, it } from "vitest";
+import { type RunningKvNode, startLeader } from "../../node/src/driver/testing/start-kv-node.js";
+import { NO_LIMITS, PROXY_LIMITS, type RequestLimits } from "../src/calls/request-limits.js";
+import type { TransportAnswer, TransportCallOptions } from "../src/index.js";
+import type { SessionRequest } from "../src/session/session-call.js";
+import { SessionLink } from "../src/session/session-link.js";
+import { endedBy, SessionWire, type WireStream } from "./session-wire.js";
+
+const MIB = 2 ** 20;
+const slab = new Slab();
+
+let running: RunningKvNode;
+let wire: SessionWire;
+let link: SessionLink;
+/** How each call ended, in the order of their ends. */
+let outcomes: string[];
+/** The revision of each acknowledged write, by key. */
+let revisions: Map<string, number>;
+/** Completes the calls that were made outside the session. */
+let unaryCalls: (() => void)[];
+
+beforeEach(async () => {
+  running = await startLeader();
+  begin(PROXY_LIMITS);
+});
+
+describe("rotation by size", () => {
+  it.each([
+    { valueBytes: 300, count: 8_000 },
+    { valueBytes: 10_000, count: 300 },
+    { valueBytes: 600_000, count: 5 },
+  ])("keeps requests within 1 MiB with values of $valueBytes bytes", async (load) => {
+    const keys = Array.from({ length: load.count }, (_, at) => `k${at}`);
+    for (const key of keys) put(key, load.valueBytes);
+    while (outcomes.length < keys.length) await settle();
+    expect(keys.map((key) => revisions.get(key))).toEqual(keys.map((_, at) => at + 1));
+    expect(Math.max(...wire.streams.map(bodyBytes))).toBeLessThanOrEqual(MIB);
+    expect(wire.streams.length).toBeLessThanOrEqual(6);
+    await settle();
+    expect(wire.streams.filter(({ state }) => state === "open")).toEqual([wire.newest]);
+  });
+
+  it("does not happen on a direct connection", async () => {
+    wire.headers = {};
+    for (const key of ["a", "b", "c"]) put(key, 600_000);
+    await settle();
+    expect(revisions.size).toBe(3);
+    expect(wire.streams).toHaveLength(1);
+  });
+
+  it("holds writes, but not reads, until the writes on the old stream are answered", async () => {
+    const resume = await stalledAfterFirstWrite();
+    put("b", 600_000);
+    put("c", 600_000);
+    put("d");
+    await settle();
+    get("read");
+    await settle();
+    expect(outcomes).toEqual(["a answered", "read answered"]);
+    resume();
+    await settle();
+    expect(Object.fromEntries(revisions)).toEqual({ a: 1, b: 2, c: 3, d: 4 });
+  });
+
+  it("reports a held write that times out as not sent", async () => {
+    const resume = await stalledAfterFirstWrite();
+    put("b", 600_000);
+    put("c", 600_000, { timeoutMs: 100 });
+    await running.clock.advance(200);
+    resume();
+    await settle();
+    expect(outcomes).toEqual(["a answered", "c unreachable", "b answered"]);
+    expect(running.store.revision).toBe(2);
+  });
+
+  it("sends a write that fits no request by itself, between its neighbors", async () => {
+    const resume = await stalledAfterFirstWrite();
+    put("b");
+    put("large", MIB);
+    put("c");
+    await settle();
+    expect(unaryCalls).toHaveLength(0);
+    resume();
+    await settle();
+    expect(outcomes).toEqual(["a answered", "b answered"]);
+    unaryCalls[0]?.();
+    await settle();
+    expect(outcomes.slice(2)).toEqual(["large refused", "c answered"]);
+  });
+
+  it("drops cancels that would exceed the limit", async () => {
+    const bytesMax = 100_000;
+    begin({ ...PROXY_LIMITS, bytesMax });
+    await stalledAfterFirstWrite();
+    const first = wire.newest;
+    const aborts = Array.from({ length: 3_000 }, () => new AbortController());
+    for (const { signal } of aborts) put("k", 10, { signal });
+    await settle();
+    for (const abort of aborts) {
+      abort.abort();
+      await running.clock.turn();
+    }
+    expect(bodyBytes(first)).toBeGreaterThan(bytesMax - 100);
+    expect(bodyBytes(first)).toBeLessThanOrEqual(bytesMax);
+  });
+});
+
+describe("rotation by age", () => {
+  it("replaces a stream in use every ten seconds, even if no proxy is seen", async () => {
+    wire.headers = {};
+    await writeEverySecond(35);
+    expect(revisions.size).toBe(35);
+    expect(wire.streams.map(({ state }) => state)).toEqual(["over", "over", "over", "open"]);
+  });
+
+  it("does not happen without limits", async () => {
+    begin(NO_LIMITS);
+    await writeEverySecond(35);
+    expect(wire.streams).toHaveLength(1);
+  });
+});
+
+describe("a successor that fails", () => {
+  it("leaves the old stream in use", async () => {
+    await writeEverySecond(1);
+    wire.refusal = endedBy("RESOURCE_EXHAUSTED");
+    await writeEverySecond(15);
+    expect(revisions.size).toBe(15);
+    expect(outcomes).toHaveLength(16);
+    expect(unaryCalls).toHaveLength(0);
+    wire.refusal = undefined;
+    await writeEverySecond(2);
+    expect(wire.streams[0]?.state).toBe("over");
+  });
+
+  it("fails the calls that do not fit only after the writes in flight are answered", async () => {
+    const resume = await stalledAfterFirstWrite();
+    wire.refusal = endedBy("UNAVAILABLE", "Received HTTP status code 502");
+    put("b", 600_000);
+    put("c", 600_000);
+    await settle();
+    expect(outcomes).toEqual(["a answered"]);
+    resume();
+    await settle();
+    expect(outcomes).toEqual(["a answered", "b answered", "c unreachable"]);
+    expect(link.takesCalls).toBe(false);
+  });
+
+  it("is given up if the node never says hello", async () => {
+    await writeEverySecond(1);
+    wire.isGreeting = false;
+    await writeEverySecond(10);
+    wire.isGreeting = true;
+    await writeEverySecond(8);
+    expect(wire.streams.map(({ state }) => state)).toEqual(["over", "canceled", "open"]);
+  });
+});
+
+describe("a replaced stream", () => {
+  it("loses only its own calls when it breaks", async () => {
+    await stalledAfterFirstWrite();
+    put("b", 600_000);
+    put("c", 600_000);
+    await settle();
+    wire.streams[0]?.break("cut");
+    await settle();
+    expect(outcomes).toEqual(["a answered", "b lost", "c answered"]);
+  });
+
+  it("is reset if it hangs, so that it does not hold writes forever", async () => {
+    await stalledAfterFirstWrite();
+    put("b", 600_000, { timeoutMs: 1_000 });
+    put("c", 600_000);
+    await running.clock.advance(6_000);
+    expect(outcomes).toEqual(["a answered", "b deadline", "c answered"]);
+    expect(wire.streams[0]?.state).toBe("canceled");
+  });
+});
+
+function begin(requestLimits: RequestLimits): void {
+  outcomes = [];
+  revisions = new Map();
+  unaryCalls = [];
+  wire = new SessionWire(running.clock, running.node);
+  wire.headers = { server: "nginx" };
+  link = new SessionLink({
+    address: "node",
+    open: wire.open,
+    clock: running.clock,
+    random: { next: () => 0.5 },
+    options: {
+      helloTimeoutMs: 500,
+      silenceTimeoutMs: 2_000,
+      idleTimeoutMs: 2_000,
+      answerBytesMax: MIB,
+      requestLimits,
+    },
+    elsewhere: () =>
+      new Promise<TransportAnswer>((resolve) => {
+        const failure = { kind: "refused", code: "INVALID_REQUEST", message: "413" } as const;
+        unaryCalls.push(() => resolve({ kind: "failed", failure }));
+      }),
+    onSilent: () => undefined,
+  });
+}
+
+/** Opens the session with a write of `a`. The result resumes its first stream. */
+async function stalledAfterFirstWrite(): Promise<() => void> {
+  put("a");
+  await settle();
+  return wire.newest.stall();
+}
+
+async function writeEverySecond(count: number): Promise<void> {
+  for (let at = 0; at < count; at += 1) {
+    put(`k${at}`);
+    await settle();
+    await running.clock.advance(1_000);
+  }
+}
+
+function put(key: string, valueBytes = 1, options?: Partial<TransportCallOptions>): void {
+  const command = encodePut(slab, Buffer.from(key), new Uint8Array(valueBytes));
+  call(key, { kind: "write", command }, options);
+}
+
+function get(key: string): void {
+  call(key, { kind: "read", keys: [Buffer.from(key)], consistency: "eventual" });
+}
+
+function call(key: string, request: SessionRequest, options?: Partial<TransportCallOptions>): void {
+  void link.call(request, { timeoutMs: 30_000, ...options }).then((answer) => {
+    outcomes.push(`${key} ${answer.kind === "answered" ? answer.kind : answer.failure.kind}`);
+    if (answer.kind === "answered" && "existed" in answer.result) {
+      revisions.set(key, answer.result.revision);
+    }
+  });
+}
+
+/** Each gRPC message has a prefix of five bytes. */
+function bodyBytes({ sent }: WireStream): number {
+  return sent.reduce((sum, message) => sum + 5 + message.length, 0);
+}
+
+async function settle(): Promise<void> {
+  for (let round = 0; round < 12; round += 1) {
+    await running.clock.turn();
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+}
