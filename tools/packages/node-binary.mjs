@@ -3,6 +3,9 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path";
 import { promisify } from "node:util";
 
+/** The major versions of Node.js that are supported. */
+export const NODE_MAJORS = [20, 22, 24];
+
 const run = promisify(execFile);
 const downloadTimeoutMs = 180_000;
 

@@ -7,17 +7,16 @@ import { spawnSync } from "node:child_process";
 import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { nodeBinary } from "./node-binary.mjs";
+import { NODE_MAJORS, nodeBinary } from "./node-binary.mjs";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
-const supported = [20, 22, 24];
 /** Everything that meets the platform: files, sockets, streams, timers, processes. */
 const broad = ["packages/storage", "packages/client", "packages/server", "packages/d-engine"];
 
 const given = process.argv.slice(2);
 const end = given.includes("--") ? given.indexOf("--") : given.length;
 const { positionals } = parseArgs({ args: given.slice(0, end), allowPositionals: true });
-const majors = positionals.length > 0 ? positionals.map(Number) : supported;
+const majors = positionals.length > 0 ? positionals.map(Number) : NODE_MAJORS;
 const paths = given.length > end + 1 ? given.slice(end + 1) : broad;
 
 for (const major of majors) {

@@ -41,6 +41,8 @@ export interface EngineConfig extends Omit<EngineSettingsInput, "address">, Port
 /** The settings of an engine that a `SharedEngine` or a command starts. */
 export interface ClaimingConfig extends EngineConfig {
   readonly claim?: DirectoryClaim;
+  /** 2 if another thread keeps a copy of the data. */
+  readonly storeCopies?: number;
 }
 
 /**
@@ -114,6 +116,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
       console: _console,
       etcd = false,
       claim,
+      storeCopies,
       ...rest
     } = given;
     const { nodeId, listen, address, advertise, reachedAt } = resolvePort(given);
@@ -121,7 +124,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
     const settings = resolveSettings({ ...limits, nodeId, address });
     const hooks = { logger: givenLogger, onProgress: givenOnProgress };
     const { logger, onProgress } = guardedHooks(hooks);
-    const surroundings = { logger, onProgress, signal, reachedAt, claim };
+    const surroundings = { logger, onProgress, signal, reachedAt, claim, storeCopies };
     const started = await startKvNode(dataDir, settings, surroundings);
     let adminServer: AdminServer | undefined;
     try {

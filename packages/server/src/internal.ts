@@ -46,3 +46,4 @@ export {
   encodeSnapshotResponse,
 } from "./peers/snapshot-codec.js";
 export { PeerSecret } from "./security/peer-secret.js";
+export { sameHeapLimits } from "./settings/memory-limits.js";

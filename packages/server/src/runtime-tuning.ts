@@ -1,6 +1,6 @@
 import { constants, type PerformanceEntry, PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
-import { memoryLimits } from "./settings/store-room.js";
+import { memoryLimits } from "./settings/memory-limits.js";
 
 /** By how much the heap may grow between two full collections. V8 itself chooses between 10 and 300. */
 const growthPercent = 200;

@@ -96,7 +96,7 @@ async function openKvNode(
   const { path: directory, fileSystem } = owned;
   const logger = hooks.logger ?? silentLogger;
   for (const line of settingAdvice(settings.limits, settings.ports)) logger.warn(line);
-  const room = new StoreRoom(ownRoom(settings.room));
+  const room = new StoreRoom(ownRoom(settings.room, hooks.storeCopies));
   const store = new KvStateMachine({ ...settings.limits, room });
   store.appliesInParts = true;
   const storage = nodeFileStorage(directory, { ...settings.storage, clock: nodeClock, fileSystem });

@@ -55,6 +55,11 @@ export interface StartSurroundings extends StartHooks {
   readonly reachedAt?: string | undefined;
   /** @internal */
   readonly claim?: DirectoryClaim | undefined;
+  /**
+   * How many threads of the process hold all data.
+   * @internal
+   */
+  readonly storeCopies?: number | undefined;
 }
 
 export interface StartNodeSetup<Result> extends StartSurroundings {

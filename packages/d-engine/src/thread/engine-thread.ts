@@ -2,6 +2,7 @@ import { createRequire } from "node:module";
 import { Worker } from "node:worker_threads";
 import { EngineError } from "@d-engine/core";
 import { type Logger, receivedError } from "@d-engine/server";
+import { sameHeapLimits } from "@d-engine/server/internal";
 import { writeLine } from "./line-sender.js";
 import type { StartedWorker, WorkerMessage, WorkerStart } from "./worker-messages.js";
 
@@ -73,6 +74,7 @@ function startWorker(workerData: WorkerStart): Worker {
       workerData,
       transferList: [workerData.port],
       execArgv: [],
+      resourceLimits: sameHeapLimits(),
       name: "d-engine",
     });
   } catch (cause) {

@@ -1,7 +1,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { invariant } from "@d-engine/core";
 import { ENGINE_DEFAULTS, sentError } from "@d-engine/server";
-import { EmbeddedEngine } from "../embedded-engine.js";
+import { type ClaimingConfig, EmbeddedEngine } from "../embedded-engine.js";
 import { LineSender } from "./line-sender.js";
 import type { WorkerMessage, WorkerStart } from "./worker-messages.js";
 
@@ -19,7 +19,8 @@ const tell = (message: WorkerMessage): void => parent.postMessage(message);
 async function runEngine(): Promise<Error | undefined> {
   try {
     const logger = unreadLines === undefined ? undefined : new LineSender(parent, unreadLines);
-    const engine = await EmbeddedEngine.start({ ...config, logger });
+    const own: ClaimingConfig = { ...config, logger, storeCopies: localReads ? 2 : 1 };
+    const engine = await EmbeddedEngine.start(own);
     const progressMs = config.watchProgressMs ?? ENGINE_DEFAULTS.watchProgressMs;
     const welcome = engine.serveThread(port, { localReads, progressMs });
     const { identity, address, adminAddress, lockSocket } = engine;

@@ -1,16 +1,22 @@
 import { describe, expect, it } from "vitest";
-import { isHeapSpent, memoryLimits, ownRoom, roomIn } from "./store-room.js";
+import { memoryLimits } from "./memory-limits.js";
+import { isHeapSpent, ownRoom, roomIn } from "./store-room.js";
 
 const MIB = 2 ** 20;
 
 describe("the room of a store", () => {
   it.each([
-    { name: "a small heap", heap: 248, machine: 24_000, gives: [102, 16_620] },
-    { name: "a usual one", heap: 4_144, machine: 24_000, gives: [3_024, 16_620] },
-    { name: "a small container", heap: 259, machine: 512, gives: [110, 179] },
-    { name: "less than the reserves", heap: 80, machine: 160, gives: [10, 20] },
-  ])("leaves the rest of $name to everything else", ({ heap, machine, gives }) => {
-    const room = roomIn({ heapBytes: heap * MIB, machineBytes: machine * MIB });
+    { name: "a small heap", old: 200, young: 48, machine: 24_000, gives: [102, 16_620] },
+    { name: "a usual one", old: 4_096, young: 48, machine: 24_000, gives: [3_024, 16_620] },
+    { name: "a small container", old: 256, young: 3, machine: 512, gives: [144, 179] },
+    { name: "a large young generation", old: 512, young: 384, machine: 1_024, gives: [336, 302] },
+    { name: "less than the reserves", old: 64, young: 3, machine: 160, gives: [16, 20] },
+  ])("leaves the rest of $name to everything else", ({ old, young, machine, gives }) => {
+    const room = roomIn({
+      oldBytes: old * MIB,
+      youngBytes: young * MIB,
+      machineBytes: machine * MIB,
+    });
     const { heapBytes, totalBytes } = room;
     expect([heapBytes, totalBytes].map((bytes) => Math.floor(bytes / MIB))).toEqual(gives);
   });
@@ -22,23 +28,14 @@ describe("the room of a store", () => {
   });
 
   it.each([
-    { used: 35, limit: 88, spent: false },
-    { used: 37, limit: 88, spent: true },
-    { used: 53, limit: 108, spent: false },
-    { used: 55, limit: 108, spent: true },
-    { used: 3_600, limit: 4_144, spent: false },
-    { used: 3_700, limit: 4_144, spent: true },
+    { used: 35, limit: 40, spent: false },
+    { used: 37, limit: 40, spent: true },
+    { used: 3_600, limit: 4_096, spent: false },
+    { used: 3_700, limit: 4_096, spent: true },
   ])(
     "tells $used of $limit MiB of heap from what a start can do with",
     ({ used, limit, spent }) => {
       expect(isHeapSpent(used * MIB, limit * MIB)).toBe(spent);
     },
   );
-
-  it("knows limits that a process can have", () => {
-    const { heapBytes, machineBytes } = memoryLimits();
-    expect(heapBytes).toBeGreaterThan(16 * MIB);
-    expect(machineBytes).toBeGreaterThan(64 * MIB);
-    expect(machineBytes).toBeLessThan(2 ** 50);
-  });
 });

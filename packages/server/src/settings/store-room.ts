@@ -1,7 +1,7 @@
-import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
 import { integer, type SettingRules } from "@d-engine/core";
 import type { MemorySize } from "@d-engine/kv";
+import { type MemoryLimits, memoryLimits } from "./memory-limits.js";
 
 export interface RoomSettings {
   /**
@@ -15,25 +15,20 @@ export const ROOM_DEFAULTS: RoomSettings = Object.freeze({ storeBytesMax: 0 });
 
 export const ROOM_RULES: SettingRules<RoomSettings> = { storeBytesMax: integer(0, 2 ** 50) };
 
-/** What a process may take. */
-export interface MemoryLimits {
-  /** Of the runtime's heap: strings, maps, arrays. */
-  readonly heapBytes: number;
-  /** Of the machine, or of the container if that is less. */
-  readonly machineBytes: number;
-}
-
 const MIB = 2 ** 20;
 
-/** The program itself, its newest objects, and requests under way. */
-const heapReserveBytes = 112 * MIB;
-/** The same outside of the heap: the cache of the log (64 MiB), queues to peers, answers. */
-const machineReserveBytes = 256 * MIB;
+/** Of the old generation: the program itself, and requests in flight. */
+const heapReserveBytes = 64 * MIB;
+/** Of all memory: the same, the log cache (64 MiB), queues to peers, and responses. */
+const machineReserveBytes = 208 * MIB;
+/** The young generation is reserved on top of that, with at least this size. */
+const youngReserveBytesMin = 48 * MIB;
 /** The rest is for garbage, for a snapshot that keeps what is overwritten, and for a start. */
 const heapShare = 0.75;
 const machineShare = 0.7;
-/** What is left of a process that is smaller than the reserves. */
-const leastShare = 1 / 8;
+/** What the store gets in a process that is smaller than the reserves. */
+const heapShareMin = 1 / 4;
+const machineShareMin = 1 / 8;
 
 /**
  * How the memory of a node is divided. The store gets a share of what is left beside a fixed reserve,
@@ -42,37 +37,30 @@ const leastShare = 1 / 8;
  * (`pendingProposalBytesMax`), what peers and clients have not read (`inflightBytesMax`,
  * `unsentBytesMax`, `watchBytesMax`).
  */
-export function roomIn({ heapBytes, machineBytes }: MemoryLimits): MemorySize {
-  const share = (bytes: number, reserve: number, part: number): number =>
-    Math.floor(Math.max(bytes * leastShare, (bytes - reserve) * part));
-  return {
-    heapBytes: share(heapBytes, heapReserveBytes, heapShare),
-    totalBytes: share(machineBytes, machineReserveBytes, machineShare),
-  };
+export function roomIn({ oldBytes, youngBytes, machineBytes }: MemoryLimits): MemorySize {
+  const reserveBytes = machineReserveBytes + Math.max(youngReserveBytesMin, youngBytes);
+  const heapBytes = Math.max(oldBytes * heapShareMin, (oldBytes - heapReserveBytes) * heapShare);
+  const totalBytes = Math.max(
+    machineBytes * machineShareMin,
+    (machineBytes - reserveBytes) * machineShare,
+  );
+  return { heapBytes: Math.floor(heapBytes), totalBytes: Math.floor(totalBytes) };
 }
 
-/** What the store may take on this node. */
-export function ownRoom({ storeBytesMax }: RoomSettings, limits = memoryLimits()): MemorySize {
-  if (storeBytesMax === 0) return roomIn(limits);
-  return { heapBytes: storeBytesMax, totalBytes: storeBytesMax };
+/** What the store may take on this node. `copies`: how many threads of the process hold all data. */
+export function ownRoom({ storeBytesMax }: RoomSettings, copies = 1): MemorySize {
+  if (storeBytesMax !== 0) return { heapBytes: storeBytesMax, totalBytes: storeBytesMax };
+  // Each thread has a heap of its own, but they share the machine.
+  const { heapBytes, totalBytes } = roomIn(memoryLimits());
+  return { heapBytes, totalBytes: Math.floor(totalBytes / copies) };
 }
 
-export function memoryLimits(): MemoryLimits {
-  const machine = totalmem();
-  // Of a control group, of either version; 0 or more than there is where nothing constrains.
-  const constrained = process.constrainedMemory?.() ?? 0;
-  const machineBytes = constrained > 0 ? Math.min(machine, constrained) : machine;
-  return { heapBytes: getHeapStatistics().heap_size_limit, machineBytes };
-}
-
-/** Of the heap's limit, what the runtime keeps for the newest objects. */
-const youngBytes = 48 * MIB;
-/** Of the rest, while data is loaded: not much later the process is ended. */
+/** Share of the old generation in use, shortly after which V8 ends the process. */
 const lastShare = 0.9;
 
 /** Whether a heap is about to be full for good. */
-export function isHeapSpent(usedBytes: number, limitBytes: number): boolean {
-  return usedBytes >= Math.max(limitBytes * leastShare, limitBytes - youngBytes) * lastShare;
+export function isHeapSpent(usedBytes: number, oldBytes: number): boolean {
+  return usedBytes >= oldBytes * lastShare;
 }
 
 /**
@@ -80,9 +68,10 @@ export function isHeapSpent(usedBytes: number, limitBytes: number): boolean {
  * larger heap. The runtime ends it then without a helpful word, so `tell` is called before, once.
  */
 export function watchHeap(tell: (line: string) => void): () => void {
+  const { oldBytes: limit } = memoryLimits();
   let isTold = false;
   return () => {
-    const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
+    const used = getHeapStatistics().used_heap_size;
     if (isTold || !isHeapSpent(used, limit)) return;
     isTold = true;
     tell(

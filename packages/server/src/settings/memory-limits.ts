@@ -1,0 +1,93 @@
+import { totalmem } from "node:os";
+import { getHeapStatistics } from "node:v8";
+import { type ResourceLimits, resourceLimits } from "node:worker_threads";
+
+/** The memory that this thread may use. */
+export interface MemoryLimits {
+  /** V8's old generation, which holds everything that lives long. The process dies when it is full. */
+  readonly oldBytes: number;
+  /** V8's young generation. It is part of the reported heap limit, but cannot hold the store. */
+  readonly youngBytes: number;
+  /** The memory of the machine, or of the container if that is less. */
+  readonly machineBytes: number;
+}
+
+/** What Node.js reports. It has no API for the size of either generation. */
+export interface MemoryFacts {
+  /** Both generations together. */
+  readonly heapLimitBytes: number;
+  readonly machineBytes: number;
+  readonly nodeMajor: number;
+  /** NODE_OPTIONS, then the command line, which overrides it. */
+  readonly flags: string;
+  /** Empty on the main thread. Flags override these limits, but do not show in them. */
+  readonly worker: ResourceLimits;
+}
+
+const MIB = 2 ** 20;
+
+export function memoryLimits(facts = memoryFacts()): MemoryLimits {
+  const { heapLimitBytes, machineBytes } = facts;
+  // The floor only matters if the flags have changed since the process started.
+  const oldBytes = Math.max(heapLimitBytes / 16, oldGenerationBytes(facts));
+  return { oldBytes, youngBytes: heapLimitBytes - oldBytes, machineBytes };
+}
+
+/**
+ * Limits that give a worker the same heap as this thread. A worker that is started without the flags
+ * of the process learns the size of its heap from them.
+ * @internal
+ */
+export function sameHeapLimits(): ResourceLimits {
+  const { oldBytes, youngBytes } = memoryLimits();
+  return {
+    maxOldGenerationSizeMb: Math.floor(oldBytes / MIB),
+    maxYoungGenerationSizeMb: Math.floor(youngBytes / MIB),
+  };
+}
+
+function memoryFacts(): MemoryFacts {
+  // The limit of the cgroup; without one it is 0, undefined, or more than the machine has.
+  const constrained = process.constrainedMemory?.() || Number.POSITIVE_INFINITY;
+  return {
+    heapLimitBytes: getHeapStatistics().heap_size_limit,
+    machineBytes: Math.min(totalmem(), constrained),
+    nodeMajor: Number.parseInt(process.versions.node, 10),
+    flags: [process.env.NODE_OPTIONS ?? "", ...process.execArgv].join(" "),
+    worker: resourceLimits,
+  };
+}
+
+function oldGenerationBytes(facts: MemoryFacts): number {
+  const { heapLimitBytes, machineBytes, flags, worker } = facts;
+  const percent = flagValue(flags, "max-old-space-size-percentage");
+  const given =
+    percent > 0 ? (machineBytes * percent) / 100 : flagValue(flags, "max-old-space-size") * MIB;
+  if (given > 0 && given < heapLimitBytes) return given;
+  const semiSpaceBytes = flagValue(flags, "max-semi-space-size") * MIB;
+  if (semiSpaceBytes > 0) return heapLimitBytes - youngGenerationBytes(semiSpaceBytes);
+  // V8 divides such a heap by itself, and gives the young generation less than a tenth.
+  if (flagValue(flags, "max-heap-size") > 0) return heapLimitBytes * 0.9;
+  const { maxOldGenerationSizeMb: oldMib, maxYoungGenerationSizeMb: youngMib } = worker;
+  if (oldMib === undefined || youngMib === undefined) {
+    return heapLimitBytes - youngGenerationBytes(defaultSemiSpaceBytes(facts));
+  }
+  return Math.min(oldMib * MIB, heapLimitBytes - youngGenerationBytes((youngMib * MIB) / 3));
+}
+
+/** V8 rounds a semi-space up to a power of two, and reserves three of them. */
+function youngGenerationBytes(semiSpaceBytes: number): number {
+  return 3 * 2 ** Math.ceil(Math.log2(Math.max(MIB, semiSpaceBytes)));
+}
+
+/** Depends on the machine, not on the size of the old generation. Four times larger after Node.js 22. */
+function defaultSemiSpaceBytes({ machineBytes, nodeMajor }: MemoryFacts): number {
+  if (machineBytes <= 512 * MIB) return MIB;
+  return Math.min(16 * MIB, machineBytes / 256) * (nodeMajor > 22 ? 4 : 1);
+}
+
+/** The last value given for a flag, or 0. V8 accepts `_` for `-`, and one leading dash. */
+function flagValue(flags: string, name: string): number {
+  const pattern = new RegExp(`(?:^|[\\s"])--?${name}[= ]"?([\\d.]+)`, "g");
+  return Number([...flags.replaceAll("_", "-").matchAll(pattern)].at(-1)?.[1] ?? 0);
+}
