@@ -13,8 +13,9 @@ RUN install -d -o node -g node -m 0700 /var/lib/d-engine
 USER node
 ENV NODE_ENV=production
 ENV D_ENGINE__SERVER__DATA_DIR=/var/lib/d-engine
-ENV D_ENGINE__CLUSTER__LISTEN_ADDRESS=0.0.0.0:9081
-ENV D_ENGINE__SERVER__ADMIN_LISTEN_ADDRESS=0.0.0.0:9091
+# [::] accepts IPv4 and IPv6, and also works where IPv6 is disabled.
+ENV D_ENGINE__CLUSTER__LISTEN_ADDRESS=[::]:9081
+ENV D_ENGINE__SERVER__ADMIN_LISTEN_ADDRESS=[::]:9091
 VOLUME /var/lib/d-engine
 EXPOSE 9081 9091
 # Live, not ready: a node that waits for the others is well. Reading a long log back counts as starting.

@@ -92,7 +92,7 @@ spec:
             - name: D_ENGINE__CLUSTER__ZONE
               valueFrom:
                 fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" }
-            - { name: D_ENGINE__SERVER__ADMIN_LISTEN_ADDRESS, value: "0.0.0.0:9091" }
+            - { name: D_ENGINE__SERVER__ADMIN_LISTEN_ADDRESS, value: "[::]:9091" }
             # Below the mount: the root of a volume may hold a lost+found.
             - { name: D_ENGINE__SERVER__DATA_DIR, value: /var/lib/d-engine/data }
             - { name: D_ENGINE__TLS__CERT, value: /etc/d-engine/tls/tls.crt }

@@ -16,12 +16,14 @@ import {
   silentLogger,
   startGrpcServer,
 } from "@d-engine/server";
+import { usableListenAddress } from "@d-engine/server/internal";
 import { loadEtcd } from "./load-etcd.js";
 
 /** Where a node is reached. */
 export interface PortConfig {
   /**
-   * `host:port` to serve clients and peers at; port 0 lets the system choose.
+   * `host:port` to serve clients and peers at; port 0 lets the system choose. The host `[::]` means all
+   * interfaces, IPv4 and IPv6, and also works where IPv6 is disabled.
    * @defaultValue none for an embedded engine that is alone; its own address among the initial
    *   cluster otherwise, and that port on all interfaces if the cluster is a pattern of host names
    */
@@ -110,7 +112,7 @@ function portInPattern(config: Surroundings, nodeId: number, pattern: string): R
   const own = addressInPattern(pattern, nodeId);
   const { host, port, text } = parseHostPort(config.advertise ?? own);
   const isLocal = isIP(host) !== 0 || host.toLowerCase() === "localhost";
-  const listen = config.listen ?? (isLocal ? text : `0.0.0.0:${port}`);
+  const listen = config.listen ?? (isLocal ? text : `[::]:${port}`);
   const address = config.advertise === undefined ? own : text;
   return { nodeId, listen, address, reachedAt: text, advertise: text };
 }
@@ -130,11 +132,12 @@ function checkReachable(listen: string | undefined, advertise: string | undefine
 /** Opens the port for operators, if one is wanted, with the console behind it. */
 export async function openAdminPort(
   started: StartedKvNode,
-  { adminListen: listen, console: level = CONSOLE_USUAL }: PortConfig,
+  { adminListen, console: level = CONSOLE_USUAL }: PortConfig,
   clientsNeedTls: boolean,
   logger: Logger = silentLogger,
 ): Promise<AdminServer | undefined> {
-  if (listen === undefined) return undefined;
+  if (adminListen === undefined) return undefined;
+  const listen = usableListenAddress(adminListen);
   const site = await Console.open({ started, level, listen, clientsNeedTls, logger });
   try {
     return await AdminServer.start({

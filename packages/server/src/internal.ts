@@ -47,3 +47,4 @@ export {
 } from "./peers/snapshot-codec.js";
 export { PeerSecret } from "./security/peer-secret.js";
 export { sameHeapLimits } from "./settings/memory-limits.js";
+export { usableListenAddress } from "./wire/listen-address.js";

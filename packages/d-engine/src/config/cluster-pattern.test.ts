@@ -17,7 +17,7 @@ describe("a pattern of first members", () => {
     const own = "node-2.example:9081";
     expect(resolvePort(loadConfig({ environment }))).toEqual({
       nodeId: 2,
-      listen: "0.0.0.0:9081",
+      listen: "[::]:9081",
       address: own,
       reachedAt: own,
       advertise: own,

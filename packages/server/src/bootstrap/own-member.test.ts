@@ -65,6 +65,7 @@ describe("ownNodeId", () => {
     const mine = ["172.17.0.1", "10.0.0.2", "fe80::1"];
     expect(idAt("db", "10.0.0.{1..3}:9081", mine)).toBe(2);
     expect(idAt("db", "1=10.0.0.1:1,5=[fe80::1]:1", mine)).toBe(5);
+    expect(idAt("db", "[FD00:0::000{1..3}]:9081", ["fd00::2"])).toBe(2);
     expect(idAt("db", "10.0.0.{0..1}:9081", mine)).toBe(3);
     expect(() => idAt("db", "172.17.0.{1..3}:1", ["10.0.0.1"])).toThrow("no member with the name");
     expect(() => idAt("db", "10.0.0.2:908{1..3}", mine)).toThrow('machine, "db": 1, 2, 3; set');

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { isIP } from "node:net";
+import { isIP, SocketAddress } from "node:net";
 import { hostname, networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { parseHostPort } from "@d-engine/client";
@@ -65,7 +65,12 @@ function membersOn(
   const name = host.toLowerCase().replace(/\.$/, "");
   const members = Object.entries(cluster).map(([id, address]) => {
     const { host: own } = parseHostPort(address);
-    return { id: Number(id), name: own.toLowerCase(), isNamed: isIP(own) === 0 };
+    // An IPv6 address has many spellings; the system reports the shortest.
+    const name =
+      isIP(own) === 6
+        ? new SocketAddress({ address: own, family: "ipv6" }).address
+        : own.toLowerCase();
+    return { id: Number(id), name, isNamed: isIP(own) === 0 };
   });
   const exact = members.filter((member) => member.name === name);
   const found =

@@ -1,6 +1,7 @@
 import { type HostPort, parseHostPort } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
 import type { ServerCredentials } from "@grpc/grpc-js";
+import { usableListenAddress } from "./listen-address.js";
 import type { PortServer } from "./port-server.js";
 
 /**
@@ -12,7 +13,7 @@ export async function bind(
   listen: string,
   credentials: ServerCredentials,
 ): Promise<HostPort> {
-  const wanted = parseHostPort(listen, { portMin: 0 });
+  const wanted = parseHostPort(usableListenAddress(listen), { portMin: 0 });
   try {
     const port = await server.listen(wanted, credentials);
     return parseHostPort(wanted.text.replace(/:\d+$/, `:${port}`));

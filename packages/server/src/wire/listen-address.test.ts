@@ -1,0 +1,12 @@
+import type { NetworkInterfaceInfo } from "node:os";
+import { expect, it } from "vitest";
+import { usableListenAddress } from "./listen-address.js";
+
+it.each([
+  { listen: "[::]:9081", families: ["IPv4", "IPv6"], usable: "[::]:9081" },
+  { listen: "[::]:9081", families: ["IPv4"], usable: "0.0.0.0:9081" },
+  { listen: "[::1]:9081", families: ["IPv4"], usable: "[::1]:9081" },
+])("listens on $usable for $listen with $families", ({ listen, families, usable }) => {
+  const lo = families.map((family) => ({ family }) as NetworkInterfaceInfo);
+  expect(usableListenAddress(listen, () => ({ lo }))).toBe(usable);
+});
