@@ -147,7 +147,7 @@ describe("a successor that fails", () => {
     expect(link.takesCalls).toBe(false);
   });
 
-  it("is given up if the node never says hello", async () => {
+  it("is reset if the node never says hello", async () => {
     await writeEverySecond(1);
     wire.isGreeting = false;
     await writeEverySecond(10);

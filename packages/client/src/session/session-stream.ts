@@ -256,7 +256,7 @@ export class SessionStream {
       const { hello, window, results, draining } = decodeSessionResponse(message, this.#slab);
       if (window !== undefined) stream.window = window;
       if (hello !== undefined) {
-        this.#streams.greeted(stream);
+        this.#streams.onHello(stream);
         this.#opened();
       }
       for (const result of results) {

@@ -60,7 +60,7 @@ export class StreamRotation {
   }
 
   /** The node has said hello on `stream`. */
-  greeted(stream: RequestStream): void {
+  onHello(stream: RequestStream): void {
     if (stream !== this.#next) return;
     const replaced = this.#current;
     this.#current = stream;

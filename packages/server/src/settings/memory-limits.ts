@@ -12,7 +12,7 @@ export interface MemoryLimits {
   readonly machineBytes: number;
 }
 
-/** What Node.js reports. It has no API for the size of either generation. */
+/** The figures that Node.js reports. It has no API for the size of either generation. */
 export interface MemoryFacts {
   /** Both generations together. */
   readonly heapLimitBytes: number;

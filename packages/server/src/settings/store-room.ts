@@ -17,16 +17,16 @@ export const ROOM_RULES: SettingRules<RoomSettings> = { storeBytesMax: integer(0
 
 const MIB = 2 ** 20;
 
-/** Of the old generation: the program itself, and requests in flight. */
+/** Reserved in the old generation for the program itself, and requests in flight. */
 const heapReserveBytes = 64 * MIB;
-/** Of all memory: the same, the log cache (64 MiB), queues to peers, and responses. */
+/** Reserved in all memory for the same, plus the log cache (64 MiB), queues to peers, and responses. */
 const machineReserveBytes = 208 * MIB;
 /** The young generation is reserved on top of that, with at least this size. */
 const youngReserveBytesMin = 48 * MIB;
 /** The rest is for garbage, for a snapshot that keeps what is overwritten, and for a start. */
 const heapShare = 0.75;
 const machineShare = 0.7;
-/** What the store gets in a process that is smaller than the reserves. */
+/** Shares for the store in a process that is smaller than the reserves. */
 const heapShareMin = 1 / 4;
 const machineShareMin = 1 / 8;
 
@@ -47,7 +47,7 @@ export function roomIn({ oldBytes, youngBytes, machineBytes }: MemoryLimits): Me
   return { heapBytes: Math.floor(heapBytes), totalBytes: Math.floor(totalBytes) };
 }
 
-/** What the store may take on this node. `copies`: how many threads of the process hold all data. */
+/** The memory limit of the store on this node. `copies` is how many threads of the process hold all data. */
 export function ownRoom({ storeBytesMax }: RoomSettings, copies = 1): MemorySize {
   if (storeBytesMax !== 0) return { heapBytes: storeBytesMax, totalBytes: storeBytesMax };
   // Each thread has a heap of its own, but they share the machine.
