@@ -8,7 +8,7 @@ import { NODE_MAJORS, nodeBinary } from "./node-binary.mjs";
 
 const MIB = 2 ** 20;
 const root = join(import.meta.dirname, "..", "..");
-const program = join(import.meta.dirname, "fill-store.mjs");
+const program = join(import.meta.dirname, "fill-store-main.mjs");
 const timeoutMs = 240_000; // includes the first download of Node.js
 
 /** Shows a limit of 1 GiB to a command, as cgroup v1 and v2 do, in a mount namespace of its own. */

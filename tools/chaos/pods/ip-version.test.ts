@@ -27,42 +27,49 @@ function manifestAddresses(): Record<string, string> {
 it.for([
   { version: 6, name: "with IPv6 only" },
   { version: 4, name: "where IPv6 is disabled" },
-] as const)("the deployment files work $name", { timeout: 120_000 }, async ({ version }, test) => {
-  if (why !== undefined) {
-    console.log(`IP versions skipped: ${why}`);
-    test.skip(why);
-  }
-  const folder = mkdtempSync(join(tmpdir(), "d-engine-ip-"));
-  test.onTestFinished(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
-  const image = Object.fromEntries(
-    [...dockerfile.matchAll(/^ENV (\w+_ADDRESS)=(.*)$/gm)].map(([, name, value]) => [name, value]),
-  );
-  const manifest = manifestAddresses();
-  const environments = [
-    { ...image, ...manifest },
-    // Compose and Nomad leave both ports to the image.
-    { ...manifest, ...image },
-    // Without the image, as under systemd, the pattern decides where the node listens.
-    manifest,
-  ];
-  const run: IpVersionRun = {
-    version,
-    root,
-    folder,
-    pods: environments.map((env, at) => ({
-      name: `d-engine-${at + 1}.d-engine.d-engine.svc`,
-      env,
-    })),
-    healthCheck: JSON.parse(/^ +CMD (\[.*\])$/m.exec(dockerfile)![1]!),
-  };
-  const script = compiled(join(import.meta.dirname, "ip-version-main.js"));
-  const [command, ...args] = [
-    ...isolated("/dev/null"),
-    process.execPath,
-    script,
-    JSON.stringify(run),
-  ];
-  const options = { signal: test.signal, killSignal: "SIGKILL" } as const;
-  const { stdout } = await promisify(execFile)(command!, args, options);
-  expect(stdout).toBe("1\n2\n3\n");
-});
+] as const)(
+  "the deployment files work $name",
+  { timeout: 120_000 },
+  async ({ version }, context) => {
+    if (why !== undefined) {
+      console.log(`IP versions skipped: ${why}`);
+      context.skip(why);
+    }
+    const folder = mkdtempSync(join(tmpdir(), "d-engine-ip-"));
+    context.onTestFinished(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
+    const image = Object.fromEntries(
+      [...dockerfile.matchAll(/^ENV (\w+_ADDRESS)=(.*)$/gm)].map(([, name, value]) => [
+        name,
+        value,
+      ]),
+    );
+    const manifest = manifestAddresses();
+    const environments = [
+      { ...image, ...manifest },
+      // Compose and Nomad leave both ports to the image.
+      { ...manifest, ...image },
+      // Without the image, as under systemd, the pattern decides where the node listens.
+      manifest,
+    ];
+    const run: IpVersionRun = {
+      version,
+      root,
+      folder,
+      pods: environments.map((env, at) => ({
+        name: `d-engine-${at + 1}.d-engine.d-engine.svc`,
+        env,
+      })),
+      healthCheck: JSON.parse(/^ +CMD (\[.*\])$/m.exec(dockerfile)![1]!),
+    };
+    const script = compiled(join(import.meta.dirname, "ip-version-main.js"));
+    const [command, ...args] = [
+      ...isolated("/dev/null"),
+      process.execPath,
+      script,
+      JSON.stringify(run),
+    ];
+    const options = { signal: context.signal, killSignal: "SIGKILL" } as const;
+    const { stdout } = await promisify(execFile)(command!, args, options);
+    expect(stdout).toBe("1\n2\n3\n");
+  },
+);

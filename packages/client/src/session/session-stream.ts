@@ -3,6 +3,7 @@ import type { Clock } from "@d-engine/core";
 import type { RequestLimits } from "../calls/request-limits.js";
 import type { TransportAnswer, TransportCallOptions } from "../client-transport.js";
 import { Alarm } from "./alarm.js";
+import { Arrival } from "./arrival.js";
 import { CallQueue } from "./call-queue.js";
 import type { OpenSessionCall, RequestStream } from "./request-stream.js";
 import {
@@ -42,11 +43,6 @@ export interface SessionStreamSetup {
   readonly onOver: (end: SessionEnd, isSilent: boolean) => void;
 }
 
-/**
- * Bytes without a whole message by which one is known to be on its way: more than the questions of an
- * idle connection, and so few that links of a few KB a second are served.
- */
-const arrivingBytesMin = 4 * 1024;
 /** How often an answer that is due is looked after while it arrives. */
 const arrivalLookMs = 250;
 /** A node that has much else to send may take this many times as long to say hello. */
@@ -72,6 +68,7 @@ export class SessionStream {
   readonly #deadlines: Alarm;
   readonly #helloAlarm: Alarm;
   readonly #watchdog: Watchdog;
+  readonly #arrival: Arrival;
   #state: "opening" | "open" | "closing" | "ending" | "over" = "opening";
   #hasAnswered = false;
   /** Calls in flight, on all streams together. */
@@ -80,8 +77,6 @@ export class SessionStream {
   #cancels: number[] = [];
   #lastId = 0;
   #lastCallMs = 0;
-  /** Bytes that had come when the last message was whole, or the last look for a hello was made. */
-  #bytesAtMessage = 0;
   #hellosMissed = 0;
   #scheduled = false;
   readonly #flushTurn = (): void => {
@@ -126,7 +121,7 @@ export class SessionStream {
         this.#proceed();
       },
     });
-    this.#bytesAtMessage = setup.bytesReceived?.() ?? 0;
+    this.#arrival = new Arrival(setup.bytesReceived);
     this.#helloAlarm.set(clock.nowMs() + options.helloTimeoutMs);
   }
 
@@ -249,9 +244,8 @@ export class SessionStream {
   }
 
   #received(stream: RequestStream, message: Uint8Array): void {
-    const { address, bytesReceived } = this.#setup;
     this.#watchdog.heard();
-    this.#bytesAtMessage = bytesReceived?.() ?? 0;
+    this.#arrival.mark();
     try {
       const { hello, window, results, draining } = decodeSessionResponse(message, this.#slab);
       if (window !== undefined) stream.window = window;
@@ -267,7 +261,7 @@ export class SessionStream {
         this.#forget(stream, call);
       }
       if (draining && stream === this.#streams.current) {
-        this.#refuseMore(`${address}: the node is shutting down`);
+        this.#refuseMore(`${this.#setup.address}: the node is shutting down`);
       }
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
@@ -312,21 +306,14 @@ export class SessionStream {
 
   /** Behind a large message for somebody else it comes late. */
   #missHello(): void {
-    const { clock, options, bytesReceived } = this.#setup;
+    const { clock, options } = this.#setup;
     this.#hellosMissed += 1;
-    if (!this.#isArriving || this.#hellosMissed >= helloPatience) {
+    if (!this.#arrival.isInProgress || this.#hellosMissed >= helloPatience) {
       this.#break("no greeting in time", true);
       return;
     }
-    this.#bytesAtMessage = bytesReceived?.() ?? 0;
+    this.#arrival.mark();
     this.#helloAlarm.set(clock.nowMs() + options.helloTimeoutMs);
-  }
-
-  /** Whether a large message is on its way from the node. */
-  get #isArriving(): boolean {
-    const bytes = this.#setup.bytesReceived?.() ?? 0;
-    // A connection that was made anew counts from the beginning.
-    return Math.abs(bytes - this.#bytesAtMessage) >= arrivingBytesMin;
   }
 
   /** Nobody needs the session: it is opened again when somebody does. */
@@ -362,7 +349,7 @@ export class SessionStream {
       const isOnItsWay =
         call.deadlineMs <= nowMs &&
         this.#isInFlight(call) &&
-        (call.hasBegun || this.#isArriving) &&
+        (call.hasBegun || this.#arrival.isInProgress) &&
         call.prolong(nowMs + arrivalLookMs);
       if (isOnItsWay || call.deadlineMs > nowMs) earliestMs = Math.min(earliestMs, call.deadlineMs);
       else this.#giveUp(call, "deadline", "no answer in time");

@@ -2,7 +2,7 @@
  * Starts an engine and prints the limits of its store as JSON. With `fill`, it then writes until a put
  * fails, and adds the error code.
  *
- *   node fill-store.mjs DIRECTORY EmbeddedEngine|ThreadedEngine fill|idle [OLD_GENERATION_MIB]
+ *   node fill-store-main.mjs DIRECTORY EmbeddedEngine|ThreadedEngine fill|idle [OLD_GENERATION_MIB]
  *
  * The last argument moves the program into a worker thread with that resource limit.
  */
