@@ -3,6 +3,7 @@ import { type EntryDraft, finishEntry, readEntryDraft } from "./entry-decoder.js
 import { entrySize, writeEntryFields } from "./entry-encoder.js";
 import { plainEntry } from "./plain-entry.js";
 import { Reader } from "./reader.js";
+import { ITEM_FIELDS_MAX, REQUEST_FIELDS_MAX } from "./request-limits.js";
 import type { Slab } from "./slab.js";
 import { delimitedSize, uintFieldSize } from "./wire-type.js";
 import { Writer } from "./writer.js";
@@ -60,6 +61,7 @@ export function encodeAppendEntriesRequest(request: AppendEntries, slab?: Slab):
  */
 export function decodeAppendEntriesRequest(bytes: Uint8Array, slab?: Slab): AppendEntries {
   const reader = new Reader(bytes, slab);
+  reader.limitFields(REQUEST_FIELDS_MAX);
   const drafts: EntryDraft[] = [];
   let term = 0;
   let leaderId = 0;
@@ -83,10 +85,14 @@ export function decodeAppendEntriesRequest(bytes: Uint8Array, slab?: Slab): Appe
         prevTerm = reader.uint64(`${message}.prev_log_term`);
         break;
       case entriesTag: {
+        reader.allowFields(ITEM_FIELDS_MAX);
         const outer = reader.enter(`${message}.entries`);
         const plain = plainEntry(bytes, reader.position, reader.limit, slab);
         if (plain !== undefined) reader.position = reader.limit;
-        drafts.push((plain as EntryDraft | undefined) ?? readEntryDraft(reader));
+        const draft = (plain as EntryDraft | undefined) ?? readEntryDraft(reader);
+        // Throws now rather than after a million more empty entries.
+        if (draft.payload === undefined) finishEntry(reader, draft);
+        drafts.push(draft);
         reader.leave(outer);
         break;
       }

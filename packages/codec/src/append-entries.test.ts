@@ -126,3 +126,10 @@ describe("AppendEntriesResponse", () => {
     expect(encode).toThrow(`AppendEntriesResponse.${field}: `);
   });
 });
+
+it("refuses a flood of fields or of empty entries where it begins", () => {
+  const flood = (unit: string) => () =>
+    decodeAppendEntriesRequest(bytesOf(`1001${unit.repeat(5_000)}`));
+  expect(flood("0801")).toThrow("more than 1024 fields");
+  expect(flood("2a00")).toThrow("Entry at byte 4: no payload");
+});

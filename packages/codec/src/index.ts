@@ -19,6 +19,7 @@ export { decodeConfigurationRecord, encodeConfigurationRecord } from "./configur
 export { decodeEntry, decodePayload, readEntry } from "./entry-decoder.js";
 export { encodeEntry, encodePayload, entrySize, writeEntry } from "./entry-encoder.js";
 export { decodeIdentity } from "./identity.js";
+export { JsonScanner } from "./json-scanner.js";
 export { keyToString, stringToKey } from "./key-string.js";
 export type {
   AuthChangeKind,
@@ -72,6 +73,7 @@ export { plainEntry } from "./plain-entry.js";
 export type { LeasePutCommand, PutCommand } from "./put-command.js";
 export { encodePut } from "./put-command.js";
 export { Reader } from "./reader.js";
+export { ITEM_FIELDS_MAX, LimitError, REQUEST_FIELDS_MAX } from "./request-limits.js";
 export type {
   DecodedSessionOperation,
   DecodedSessionResult,
@@ -83,8 +85,12 @@ export type {
   SessionScanEntry,
   SessionWindow,
 } from "./session-message.js";
-export type { DecodedSessionRequest } from "./session-request-decoder.js";
-export { decodeSessionRequest } from "./session-request-decoder.js";
+export type { DecodedSessionRequest, SessionLongRead } from "./session-request-decoder.js";
+export {
+  decodeLongRead,
+  decodeSessionRequest,
+  decodeSessionRequestWithin,
+} from "./session-request-decoder.js";
 export { encodeSessionRequest, sessionOperationSize } from "./session-request-encoder.js";
 export type { DecodedSessionResponse } from "./session-response-decoder.js";
 export { decodeSessionResponse } from "./session-response-decoder.js";
@@ -120,7 +126,7 @@ export type {
   NoCommand,
   WriteCommand,
 } from "./write-command.js";
-export { decodeWriteCommand } from "./write-command-decoder.js";
+export { decodeWriteCommand, decodeWriteCommandWithin } from "./write-command-decoder.js";
 export {
   encodeCompareAndSwap,
   encodeDelete,

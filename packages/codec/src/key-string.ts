@@ -9,7 +9,7 @@ import { invariant } from "@d-engine/core";
 export function keyToString(key: Uint8Array, from = 0, to: number = key.length): string {
   return to - from <= shortKeyMax
     ? shortKeyToString(key, from, to)
-    : longKeyToString(key.subarray(from, to));
+    : longKeyToString(key, from, to);
 }
 
 /** Up to here the runtime joins strings by copying; longer ones become trees to be flattened. */
@@ -44,17 +44,23 @@ function shortKeyToString(key: Uint8Array, from: number, to: number): string {
   return text;
 }
 
-/** In pieces, as arguments lie on the stack. */
-function longKeyToString(key: Uint8Array): string {
+/** In pieces, as arguments lie on the stack. `apply` is faster with a plain array than a typed one. */
+function longKeyToString(key: Uint8Array, from: number, to: number): string {
   let text = "";
-  for (let i = 0; i < key.length; i += argumentsMax) {
-    const piece = key.subarray(i, i + argumentsMax);
-    text += String.fromCharCode.apply(null, piece as unknown as number[]);
+  for (let at = from; at < to; at += argumentsMax) {
+    const length = Math.min(argumentsMax, to - at);
+    const codes = argumentArrays[length]!;
+    for (let i = 0; i < length; i++) codes[i] = key[at + i]!;
+    text += String.fromCharCode.apply(null, codes);
   }
   return text;
 }
 
-const argumentsMax = 4096;
+const argumentsMax = 128;
+/** One reusable array of each length. */
+const argumentArrays = Array.from({ length: argumentsMax + 1 }, (_, length) =>
+  new Array<number>(length).fill(0),
+);
 
 /** The bytes of a string that `keyToString` made; the caller owns them. */
 export function stringToKey(text: string): Uint8Array {

@@ -18,6 +18,7 @@ import {
   newTxn,
   readDeleteRange,
   readTxn,
+  type TxnCounts,
   type TxnDraft,
 } from "./kv-txn-decoder.js";
 import { newPut, type PutCommand, readPut } from "./put-command.js";
@@ -36,7 +37,10 @@ import { LENGTH_DELIMITED } from "./wire-type.js";
  * @throws EngineError `VERSION_MISMATCH` for an unknown field, or kind of compare or change
  */
 export function decodeKvCommand(bytes: Uint8Array, origin = 0): KvCommand {
-  const reader = new Reader(bytes, undefined, origin);
+  return readKvCommand(new Reader(bytes, undefined, origin));
+}
+
+export function readKvCommand(reader: Reader, counts?: TxnCounts): KvCommand {
   let command: CommandDraft | undefined;
   while (reader.hasMore()) {
     const tag = reader.tag("Command");
@@ -46,7 +50,7 @@ export function decodeKvCommand(bytes: Uint8Array, origin = 0): KvCommand {
     }
     if (command?.kind !== kind) command = newCommand(kind);
     const outer = reader.enter("Command.operation");
-    readMember(reader, command);
+    readMember(reader, command, counts);
     reader.leave(outer);
   }
   if (command?.kind === "auth") return finishAuthChange(reader, command);
@@ -114,10 +118,10 @@ function newCommand(kind: KvCommand["kind"]): CommandDraft {
   }
 }
 
-function readMember(reader: Reader, command: CommandDraft): void {
+function readMember(reader: Reader, command: CommandDraft, counts?: TxnCounts): void {
   switch (command.kind) {
     case "txn":
-      readTxn(reader, command, 1);
+      readTxn(reader, command, 1, counts);
       return;
     case "put":
       readPut(reader, command);

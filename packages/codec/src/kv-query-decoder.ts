@@ -9,10 +9,11 @@ import { LENGTH_DELIMITED } from "./wire-type.js";
 
 /**
  * Reads one `d_engine.kv.v1.Query`. Keys are views of `bytes`. Throws `CodecError` for malformed
- * bytes and for a query of no kind that this version knows.
+ * bytes, for a query of no kind that this version knows, and for far more fields than a query has.
  */
 export function decodeKvQuery(bytes: Uint8Array): KvQuery {
   const reader = new Reader(bytes);
+  reader.limitFields(fieldsMax);
   let query: QueryDraft | undefined;
   let selected: SelectionDraft | undefined;
   while (reader.hasMore()) {
@@ -38,6 +39,9 @@ export function decodeKvQuery(bytes: Uint8Array): KvQuery {
   const selection = selectionOf(selected);
   return query.kind === "range" && selection !== undefined ? { ...query, selection } : query;
 }
+
+/** The largest query has 14. */
+const fieldsMax = 64;
 
 type QueryDraft = Draft<RangeQuery> | Draft<LeaseTimeToLiveQuery> | LeaseListQuery;
 

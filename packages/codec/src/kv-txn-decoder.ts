@@ -6,6 +6,7 @@ import { txnDepthMax } from "./kv-txn-depth.js";
 import { compareResults, compareTargets } from "./kv-txn-encoder.js";
 import { newPut, type PutCommand, readPut } from "./put-command.js";
 import type { Reader } from "./reader.js";
+import { ITEM_FIELDS_MAX, LimitError } from "./request-limits.js";
 import { newerVersion, refuseUnknownField } from "./unknown-field.js";
 import { LENGTH_DELIMITED } from "./wire-type.js";
 
@@ -20,18 +21,39 @@ export function newTxn(): TxnDraft {
   return { kind: "txn", compares: [], success: [], failure: [] };
 }
 
+/** Counts the parts of a client's transaction, including those of inner ones. */
+export class TxnCounts {
+  readonly #max: number;
+  #compares = 0;
+  #operations = 0;
+
+  /** `max` bounds the operations, and separately the compares. */
+  constructor(max: number) {
+    this.#max = max;
+  }
+
+  /** @throws LimitError */
+  add(isCompare: boolean): void {
+    const count = isCompare ? ++this.#compares : ++this.#operations;
+    if (count <= this.#max) return;
+    throw new LimitError("Txn", isCompare ? "compares" : "operations", this.#max);
+  }
+}
+
 /** `depth` counts transactions from the outermost, which is 1. */
-export function readTxn(reader: Reader, txn: TxnDraft, depth: number): void {
+export function readTxn(reader: Reader, txn: TxnDraft, depth: number, counts?: TxnCounts): void {
   if (depth > txnDepthMax) reader.fail("Txn", `transactions nested deeper than ${txnDepthMax}`);
   while (reader.hasMore()) {
     const tag = reader.tag("Txn");
     if (tag !== 0x0a && tag !== 0x12 && tag !== 0x1a) {
       refuseUnknownField(reader, "Txn", tag, tag >>> 3 <= 3);
     }
+    counts?.add(tag === 0x0a);
+    reader.allowFields(ITEM_FIELDS_MAX);
     const outer = reader.enter("Txn");
     if (tag === 0x0a) txn.compares.push(readCompare(reader));
-    else if (tag === 0x12) txn.success.push(readOperation(reader, depth));
-    else txn.failure.push(readOperation(reader, depth));
+    else if (tag === 0x12) txn.success.push(readOperation(reader, depth, counts));
+    else txn.failure.push(readOperation(reader, depth, counts));
     reader.leave(outer);
   }
 }
@@ -91,7 +113,7 @@ type OperationDraft = Draft<PutCommand> | Draft<DeleteRangeCommand> | Draft<Rang
 /** By the field numbers of `TxnOperation.operation`, which begin at 1. */
 const operationKinds: readonly TxnOperation["kind"][] = ["put", "deleteRange", "range", "txn"];
 
-function readOperation(reader: Reader, depth: number): TxnOperation {
+function readOperation(reader: Reader, depth: number, counts?: TxnCounts): TxnOperation {
   let operation: OperationDraft | undefined;
   while (reader.hasMore()) {
     const tag = reader.tag("TxnOperation");
@@ -101,7 +123,7 @@ function readOperation(reader: Reader, depth: number): TxnOperation {
     }
     if (operation?.kind !== kind) operation = newOperation(kind);
     const outer = reader.enter("TxnOperation.operation");
-    readMember(reader, operation, depth);
+    readMember(reader, operation, depth, counts);
     reader.leave(outer);
   }
   return operation ?? reader.fail("TxnOperation", "holds no operation");
@@ -122,7 +144,12 @@ function newOperation(kind: TxnOperation["kind"]): OperationDraft {
   }
 }
 
-function readMember(reader: Reader, operation: OperationDraft, depth: number): void {
+function readMember(
+  reader: Reader,
+  operation: OperationDraft,
+  depth: number,
+  counts?: TxnCounts,
+): void {
   switch (operation.kind) {
     case "put":
       readPut(reader, operation);
@@ -134,7 +161,7 @@ function readMember(reader: Reader, operation: OperationDraft, depth: number): v
       readRange(reader, operation, refuseUnknownField);
       return;
     case "txn":
-      readTxn(reader, operation, depth + 1);
+      readTxn(reader, operation, depth + 1, counts);
       return;
     default:
       assertNever(operation);

@@ -1,4 +1,5 @@
 import { CodecError } from "./codec-error.js";
+import { LimitError } from "./request-limits.js";
 import type { Slab } from "./slab.js";
 import {
   depthMax,
@@ -25,6 +26,10 @@ export class Reader {
   private readonly slab: Slab | undefined;
   private readonly origin: number;
   private depth = 1;
+  /** 0 without a limit: the countdown then starts below zero, and never reaches it. */
+  private fieldsMax = 0;
+  /** Counts down to the first field that is one too many. */
+  private fieldCountdown = 0;
 
   /**
    * With a slab, byte fields are copied into it; without, they are views of `bytes`. `origin` is
@@ -42,6 +47,18 @@ export class Reader {
     return this.origin + this.position;
   }
 
+  /** Makes `tag` throw `LimitError` after `max` more fields, at any depth, including skipped ones. */
+  limitFields(max: number): void {
+    this.fieldsMax = max;
+    this.fieldCountdown = max + 1;
+  }
+
+  /** Allows `count` more fields for a list item. What items leave unused never adds up beyond the limit. */
+  allowFields(count: number): void {
+    if (this.fieldsMax === 0) return;
+    this.fieldCountdown = Math.min(this.fieldCountdown + count, this.fieldsMax + 1);
+  }
+
   /** Whether the message being read has another field. */
   hasMore(): boolean {
     return this.position < this.limit;
@@ -50,6 +67,7 @@ export class Reader {
   /** The next tag, `fieldNumber << 3 | wireType`; at most 32 bits. */
   tag(message: string): number {
     if (this.position >= this.limit) this.fail(message, "ends where a field should begin");
+    if (--this.fieldCountdown === 0) throw new LimitError(message, "fields", this.fieldsMax);
     let tag = this.bytes[this.position]!;
     if (tag < 0x80) this.position++;
     else tag = this.longTag(message);

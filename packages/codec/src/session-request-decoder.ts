@@ -1,33 +1,89 @@
 import { noBytes } from "./draft.js";
 import { Reader } from "./reader.js";
-import type { DecodedSessionOperation, SessionRequest } from "./session-message.js";
+import { ITEM_FIELDS_MAX, LimitError, REQUEST_FIELDS_MAX } from "./request-limits.js";
+import type { DecodedSessionOperation, SessionRead, SessionRequest } from "./session-message.js";
 import type { Slab } from "./slab.js";
 
 /** What a node reads of one request. */
-export interface DecodedSessionRequest extends Omit<SessionRequest, "operations"> {
-  readonly operations: readonly DecodedSessionOperation[];
+export interface DecodedSessionRequest<Operation = DecodedSessionOperation>
+  extends Omit<SessionRequest, "operations"> {
+  readonly operations: readonly Operation[];
   /** Bytes of each operation, by which windows count. */
   readonly sizes: readonly number[];
 }
+
+/** A read whose keys were only counted. `decodeLongRead` decodes them when the read is served. */
+export interface SessionLongRead extends Omit<SessionRead, "kind" | "keys"> {
+  readonly kind: "longRead";
+  readonly keyCount: number;
+  /** A copy of the whole `Operation`. */
+  readonly encoded: Uint8Array;
+}
+
+/** A read with more keys is a `SessionLongRead`. */
+const shortReadKeysMax = 16;
 
 /**
  * Reads one `SessionRequest`. Commands and keys are copied into `slab`, so that a small one which
  * is kept does not hold on to a large request. Throws `CodecError` for malformed bytes.
  */
 export function decodeSessionRequest(bytes: Uint8Array, slab: Slab): DecodedSessionRequest {
+  const draft = new OperationDraft(Number.POSITIVE_INFINITY);
+  return readRequest(new Reader(bytes, slab), draft, Number.POSITIVE_INFINITY, () =>
+    draft.finish(),
+  );
+}
+
+/**
+ * Like `decodeSessionRequest`, at a cost that a client cannot inflate.
+ *
+ * @throws LimitError as soon as it has counted too many fields, or more than `operationsMax` operations
+ */
+export function decodeSessionRequestWithin(
+  bytes: Uint8Array,
+  slab: Slab,
+  operationsMax: number,
+): DecodedSessionRequest<DecodedSessionOperation | SessionLongRead> {
   const reader = new Reader(bytes, slab);
-  const draft = new OperationDraft();
-  const operations: DecodedSessionOperation[] = [];
+  reader.limitFields(REQUEST_FIELDS_MAX);
+  const draft = new OperationDraft(shortReadKeysMax);
+  return readRequest(reader, draft, operationsMax, (from) => {
+    if (draft.kind !== readTag || draft.keyCount <= shortReadKeysMax) return draft.finish();
+    const { id, timeoutMs, policy, keyCount } = draft;
+    const encoded = slab.copy(bytes.subarray(from, reader.position));
+    return { kind: "longRead", id, timeoutMs, policy, keyCount, encoded };
+  });
+}
+
+/** The keys of a long read, as views of its copy. */
+export function decodeLongRead({ encoded }: SessionLongRead): readonly Uint8Array[] {
+  const draft = new OperationDraft(Number.POSITIVE_INFINITY);
+  readOperation(new Reader(encoded), draft);
+  return draft.keys;
+}
+
+/** `finish` makes an operation of the draft, and is given the position where it began. */
+function readRequest<Operation>(
+  reader: Reader,
+  draft: OperationDraft,
+  operationsMax: number,
+  finish: (from: number) => Operation,
+): DecodedSessionRequest<Operation> {
+  const operations: Operation[] = [];
   const sizes: number[] = [];
   let ping: number | undefined;
   while (reader.hasMore()) {
     const tag = reader.tag(request);
     if (tag === operationsTag) {
+      if (operations.length >= operationsMax)
+        throw new LimitError(request, "operations", operationsMax);
+      reader.allowFields(ITEM_FIELDS_MAX);
       const outer = reader.enter(`${request}.operations`);
-      sizes.push(reader.limit - reader.position);
+      const from = reader.position;
+      sizes.push(reader.limit - from);
       draft.clear();
       readOperation(reader, draft);
-      operations.push(draft.finish());
+      operations.push(finish(from));
       reader.leave(outer);
     } else if (tag === pingTag) {
       ping = reader.uint64(`${request}.ping`);
@@ -62,8 +118,16 @@ class OperationDraft {
   keys: Uint8Array[] = [];
   policy: number | undefined = undefined;
   target = 0;
+  /** Includes keys that were not kept, and those of a read that a later member has replaced. */
+  keyCount = 0;
+  readonly keptKeysMax: number;
+
+  constructor(keptKeysMax: number) {
+    this.keptKeysMax = keptKeysMax;
+  }
 
   clear(): void {
+    this.keyCount = 0;
     this.id = 0;
     this.timeoutMs = 0;
     this.kind = 0;
@@ -135,10 +199,20 @@ function readOperation(reader: Reader, draft: OperationDraft): void {
 function readRead(reader: Reader, draft: OperationDraft): void {
   while (reader.hasMore()) {
     const tag = reader.tag("Read");
-    if (tag === keysTag) draft.keys.push(reader.byteField("Read.keys"));
+    if (tag === keysTag) readKey(reader, draft);
     else if (tag === policyTag) draft.policy = reader.uint32("Read.consistency_policy");
     else reader.skipUnknown("Read", tag, tag >>> 3 <= 2);
   }
+}
+
+function readKey(reader: Reader, draft: OperationDraft): void {
+  reader.allowFields(1);
+  if (++draft.keyCount <= draft.keptKeysMax) {
+    draft.keys.push(reader.byteField("Read.keys"));
+    return;
+  }
+  const length = reader.length("Read.keys");
+  reader.position += length;
 }
 
 function readScan(reader: Reader, draft: OperationDraft): void {

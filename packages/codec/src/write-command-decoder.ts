@@ -1,9 +1,11 @@
 import { noBytes } from "./draft.js";
 import { readIdentity } from "./identity.js";
 import type { Identity, KvCommand, SessionMark } from "./kv-command.js";
-import { decodeKvCommand } from "./kv-command-decoder.js";
+import { readKvCommand } from "./kv-command-decoder.js";
+import { TxnCounts } from "./kv-txn-decoder.js";
 import { finishInsert, InsertDraft, type PutCommand, readInsert } from "./put-command.js";
 import { Reader } from "./reader.js";
+import { REQUEST_FIELDS_MAX } from "./request-limits.js";
 import { readSessionMark } from "./session-mark.js";
 import type {
   CompareAndSwapCommand,
@@ -31,7 +33,25 @@ import {
  * know
  */
 export function decodeWriteCommand(bytes: Uint8Array): DecodedWriteCommand {
+  return readCommand(new Reader(bytes), undefined);
+}
+
+/**
+ * Like `decodeWriteCommand`, for a command that is not in the log yet.
+ *
+ * @throws LimitError as soon as it has counted too many fields, or more than `txnOperationsMax`
+ * operations or compares
+ */
+export function decodeWriteCommandWithin(
+  bytes: Uint8Array,
+  txnOperationsMax: number,
+): DecodedWriteCommand {
   const reader = new Reader(bytes);
+  reader.limitFields(REQUEST_FIELDS_MAX);
+  return readCommand(reader, new TxnCounts(txnOperationsMax));
+}
+
+function readCommand(reader: Reader, counts: TxnCounts | undefined): DecodedWriteCommand {
   const draft = new CommandDraft();
   while (reader.hasMore()) {
     const tag = reader.tag("WriteCommand");
@@ -46,7 +66,7 @@ export function decodeWriteCommand(bytes: Uint8Array): DecodedWriteCommand {
     else readCompareAndSwap(reader, draft);
     reader.leave(outer);
   }
-  return finish(reader, draft);
+  return finish(reader, draft, counts);
 }
 
 const NO_COMMAND: NoCommand = Object.freeze({ kind: "none" });
@@ -136,8 +156,8 @@ function readCompareAndSwap(reader: Reader, draft: CommandDraft): void {
   }
 }
 
-function finish(reader: Reader, draft: CommandDraft): DecodedWriteCommand {
-  const operation = finishOperation(reader, draft);
+function finish(reader: Reader, draft: CommandDraft, counts?: TxnCounts): DecodedWriteCommand {
+  const operation = finishOperation(reader, draft, counts);
   const { stampMs, mark, identity } = draft;
   if (operation.kind === "none") return operation;
   if (stampMs === undefined && mark === undefined && identity === undefined) return operation;
@@ -151,7 +171,7 @@ function finish(reader: Reader, draft: CommandDraft): DecodedWriteCommand {
 
 type Operation = PutCommand | DeleteCommand | CompareAndSwapCommand | KvCommand | NoCommand;
 
-function finishOperation(reader: Reader, draft: CommandDraft): Operation {
+function finishOperation(reader: Reader, draft: CommandDraft, counts?: TxnCounts): Operation {
   switch (draft.tag) {
     case insertTag:
       return finishInsert(reader, draft.insert);
@@ -160,7 +180,9 @@ function finishOperation(reader: Reader, draft: CommandDraft): Operation {
     case compareAndSwapTag:
       return finishCompareAndSwap(draft);
     case kvCommandTag:
-      return decodeKvCommand(draft.value, draft.origin);
+      reader.position = draft.origin;
+      reader.limit = draft.origin + draft.value.length;
+      return readKvCommand(reader, counts);
     default:
       return NO_COMMAND;
   }

@@ -1,4 +1,11 @@
-import type { ServedService, ServeHttp, ServeUnary } from "@d-engine/node";
+import {
+  callerFirst,
+  checkCaller,
+  type ServedService,
+  type ServeHttp,
+  type ServeUnary,
+} from "@d-engine/node";
+import type { DescMethod, DescService } from "@d-engine/proto";
 import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch } from "@d-engine/proto/etcd";
 import { serveAuthenticate } from "./auth/authenticate.js";
 import { serveUserChanges } from "./auth/change-users.js";
@@ -59,7 +66,19 @@ export function etcdApi(setup: EtcdSetup): EtcdApi {
     "/version": () => jsonPage(version),
     "/metrics": metricsPage(setup.node),
   };
-  const http = jsonGateway(services, pages, (parts) => etcd.inTurns(parts));
+  const http = jsonGateway({
+    services,
+    pages,
+    inTurns: (parts) => etcd.inTurns(parts),
+    onBug: setup.streams.onBug,
+    checkCaller: async (method, call) => {
+      try {
+        if (needsUser(method)) await checkCaller(setup.node, call);
+      } catch (error) {
+        throw errorsOf(method.parent)(error);
+      }
+    },
+  });
   return { services, http };
 }
 
@@ -119,10 +138,7 @@ function servicesOf(etcd: EtcdNode): readonly ServedService[] {
       streams: { Snapshot: countedStreams(serveSnapshot(etcd)) },
     },
   ];
-  return [
-    ...services.map((served) => ({ ...served, unary: withErrors(served.unary ?? {}, answered) })),
-    ...queues(etcd, services),
-  ];
+  return [...services, ...queues(etcd, services)].map((served) => guarded(etcd, served));
 }
 
 /** Locks and elections, which are made of the other services. */
@@ -137,23 +153,33 @@ function queues(etcd: EtcdNode, services: readonly ServedService[]): readonly Se
     Resign: serveResign(setup),
   };
   return [
-    { service: Lock, unary: withErrors(lock, answeredByText) },
+    { service: Lock, unary: lock },
     {
       service: Election,
-      unary: withErrors(election, answeredByText),
+      unary: election,
       streams: { Observe: countedStreams(serveObserve(setup)) },
     },
   ];
 }
 
-function withErrors(
-  unary: Readonly<Record<string, ServeUnary>>,
-  toldOf: (error: unknown) => unknown,
-): Record<string, ServeUnary> {
+/** The same service, whose unary methods check their caller first and fail with etcd's errors. */
+function guarded({ node }: EtcdNode, served: ServedService): ServedService {
+  const toldOf = errorsOf(served.service);
   const fail = (error: unknown): Promise<never> => Promise.reject(toldOf(error));
-  const serving = Object.entries(unary).map(([name, serve]): [string, ServeUnary] => [
-    name,
-    (request, call) => promised(serve, request, call).catch(fail),
-  ]);
-  return Object.fromEntries(serving);
+  const unary: Record<string, ServeUnary> = {};
+  for (const method of served.service.methods) {
+    const serve = served.unary?.[method.name];
+    if (serve === undefined) continue;
+    const checked = needsUser(method) ? callerFirst(node, serve) : serve;
+    unary[method.name] = (request, call) => promised(checked, request, call).catch(fail);
+  }
+  return { ...served, unary };
+}
+
+function needsUser(method: DescMethod): boolean {
+  return method !== Auth.method.authenticate;
+}
+
+function errorsOf(service: DescService): (error: unknown) => unknown {
+  return service === Lock || service === Election ? answeredByText : answered;
 }

@@ -1,11 +1,13 @@
-import type { DeleteRangeCommand, TxnCommand, WriteCommand } from "@d-engine/codec";
+import type { DeleteRangeCommand, TxnCommand, TxnOperation, WriteCommand } from "@d-engine/codec";
 import type { LogIndex } from "@d-engine/core";
 import { executeInParts, type LargeCommand, mayBeLarge } from "./execute.js";
+import { countsHistory } from "./handlers/txn.js";
 import type { KvStore } from "./kv-store.js";
 import { KvView } from "./kv-view.js";
 import { type InParts, PART_KEYS } from "./parts.js";
 import { spanRange } from "./prefix-range.js";
 import type { IndexedState } from "./store-state.js";
+import { planInParts } from "./txn/txn-plan.js";
 import type { WriteOutcome } from "./write-outcome.js";
 
 /**
@@ -42,10 +44,23 @@ export class CommandInParts {
   }
 }
 
-/** Whether a command may change so many keys that others should not wait for all of them. */
+/** Whether a command may change or compare so many keys that others should not wait for all of them. */
 export function isLarge(store: KvStore, command: WriteCommand): command is LargeCommand {
   if (!mayBeLarge(command)) return false;
-  return changesOf(store, command, PART_KEYS) >= PART_KEYS;
+  if (changesOf(store, command, PART_KEYS) >= PART_KEYS) return true;
+  return (
+    command.kind === "txn" && comparesRanges(command) && !planInParts(store, command).next().done
+  );
+}
+
+function comparesRanges({ compares, success, failure }: TxnCommand): boolean {
+  const isInner = (operation: TxnOperation): boolean =>
+    operation.kind === "txn" && comparesRanges(operation);
+  return (
+    compares.some(({ rangeEnd }) => rangeEnd !== undefined) ||
+    success.some(isInner) ||
+    failure.some(isInner)
+  );
 }
 
 /** About how many keys the command changes; of a transaction, it stops at `max` operations. */
@@ -65,6 +80,7 @@ function changesOf(
   for (const branch of [command.success, command.failure]) {
     for (const operation of branch) {
       if (keys >= max) return keys;
+      if (operation.kind === "range" && countsHistory(operation)) return max;
       const isSingle = operation.kind === "put" || operation.kind === "range";
       keys += isSingle ? 1 : changesOf(store, operation, max - keys);
     }

@@ -14,7 +14,7 @@ import type { AuthState } from "./auth/auth-state.js";
 import { denialOf, queryDenialOf } from "./auth/authorize.js";
 import { NamedPut } from "./auth/named-put.js";
 import { CommandAdmission } from "./check/command-admission.js";
-import { decodeCommandOr } from "./check/decode-command.js";
+import { decodeLogged, decodeProposed } from "./check/decode-command.js";
 import type { CommandDemands } from "./check/demands.js";
 import { CommandInParts, isLarge } from "./command-in-parts.js";
 import { execute } from "./execute.js";
@@ -156,7 +156,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   denialOf(bytes: Uint8Array, access: Access): WriteRefusal | undefined {
     return access.root
       ? undefined
-      : denialOf(this.#store, decodeCommandOr("INVALID_REQUEST", bytes), access);
+      : denialOf(this.#store, decodeProposed(bytes, this.limits), access);
   }
 
   /**
@@ -170,10 +170,11 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   /**
    * Throws `INVALID_REQUEST` for what only a leader may propose: a command with a stamp, an expiry,
    * a time entry, a change of users, who writes (rule R14). To be asked of every command of a client,
-   * before `validate` is asked of what becomes of it.
+   * before `validate` is asked of what becomes of it. Given `access`, also throws what `denialOf`
+   * finds. Returns the same as `demandsOf`.
    */
-  validateClient(bytes: Uint8Array): void {
-    this.#admission.checkClient(bytes);
+  validateClient(bytes: Uint8Array, access?: Access): CommandDemands {
+    return this.#admission.checkClient(bytes, this.#store, access);
   }
 
   /** Whether a command has to carry the leader's stamp (`appendStamp`) when it is proposed. */
@@ -369,7 +370,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   /** The outcome of a command, or `undefined` while there are parts of it to be done. */
   #execute(bytes: Uint8Array, index: LogIndex): WriteOutcome | undefined {
     if (this.#underWay === undefined) {
-      const command = decodeCommandOr("DATA_CORRUPTION", bytes, index);
+      const command = decodeLogged(bytes, index);
       if (!this.appliesInParts || !isLarge(this.#store, command)) {
         return execute(this.#store, command, index);
       }

@@ -93,7 +93,7 @@ export function resolveKvLimits({ room, ...given }: Partial<KvLimits> = {}): KvL
     else problems.push(`${field} must be an integer from ${min} to ${max}, got ${value}`);
   }
   for (const field of Object.keys(given)) {
-    if (!(field in KV_LIMIT_BOUNDS)) problems.push(`${field} is not a limit`);
+    if (!Object.hasOwn(KV_LIMIT_BOUNDS, field)) problems.push(`${field} is not a limit`);
   }
   if (problems.length > 0) {
     throw new EngineError("INVALID_REQUEST", `invalid key-value limits: ${problems.join("; ")}`);

@@ -1,7 +1,8 @@
+import { keyToString } from "@d-engine/codec";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { keys, prefixes } from "../test/operations.js";
-import { prefixRange } from "./prefix-range.js";
+import { aboveEveryByte, prefixRange, shortSpan, spanRange } from "./prefix-range.js";
 
 const inside = (key: string, prefix: string, after?: string): boolean => {
   const { from, to } = prefixRange(prefix, after);
@@ -43,4 +44,13 @@ describe("prefixRange", () => {
       { numRuns: 3000 },
     );
   });
+});
+
+it("shortens a bound that is longer than any key, and still excludes the longest key before it", () => {
+  const longest = new Uint8Array(65_536);
+  const { from, to } = spanRange(
+    shortSpan({ key: new Uint8Array(100_000), rangeEnd: new Uint8Array(0) }),
+  );
+  expect([from.length, to]).toEqual([65_537, aboveEveryByte]);
+  expect(keyToString(longest) < from).toBe(true);
 });

@@ -1,4 +1,5 @@
 import { type KeySpan, keyToString } from "@d-engine/codec";
+import { KV_LIMIT_BOUNDS } from "./limits.js";
 
 /**
  * Ranges over keys as one-byte strings: one character from U+0000 to U+00FF per key byte. They
@@ -31,6 +32,23 @@ export function spanRange({ key, rangeEnd }: KeySpan): KeyRange {
   if (rangeEnd === undefined) return { from, to: from + lowestByte };
   return { from, to: rangeEnd.length === 0 ? aboveEveryByte : keyToString(rangeEnd) };
 }
+
+/**
+ * Cuts a bound of a read down to one byte more than the longest key that any node admits. It then
+ * selects the same keys, and megabytes are not converted to a string for every check and lookup.
+ */
+export function shortBound(bound: Uint8Array): Uint8Array {
+  return bound.length <= boundBytesMax ? bound : bound.subarray(0, boundBytesMax);
+}
+
+/** The same for both bounds of a span. */
+export function shortSpan<Span extends KeySpan>(span: Span): Span {
+  const { key, rangeEnd } = span;
+  if (key.length <= boundBytesMax && (rangeEnd?.length ?? 0) <= boundBytesMax) return span;
+  return { ...span, key: shortBound(key), rangeEnd: rangeEnd && shortBound(rangeEnd) };
+}
+
+const boundBytesMax = KV_LIMIT_BOUNDS.keyBytesMax[1] + 1;
 
 export const aboveEveryByte = "\u0100";
 export const lowestByte = "\u0000";

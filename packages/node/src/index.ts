@@ -94,14 +94,16 @@ export type { ServedEnd } from "./streams/call-end.js";
 export { endOf, leaderTrailers } from "./streams/call-end.js";
 export type { CallPassing } from "./streams/call-passing.js";
 export { PASSED_HEADER } from "./streams/call-passing.js";
+export { callerFirst, checkCaller, UNCHECKED_BYTES_MAX } from "./streams/caller-first.js";
 export { CarriedCall } from "./streams/carried-call.js";
-export { decodeRequest } from "./streams/decode-request.js";
+export { checkRequest, decodeRequest } from "./streams/decode-request.js";
 export type { HttpCall, ServeHttp } from "./streams/http-call.js";
 export type { StreamLimits } from "./streams/limits.js";
 export { STREAM_DEFAULTS } from "./streams/limits.js";
 export { afterRequest } from "./streams/one-request.js";
 export { Cancellation } from "./streams/operations/cancellation.js";
 export { ofCluster } from "./streams/own-cluster.js";
+export { REQUEST_DEPTH_MAX, REQUEST_STRING_BYTES_MAX } from "./streams/scan-request.js";
 export type {
   Answer,
   BugListener,

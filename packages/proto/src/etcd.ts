@@ -5,7 +5,7 @@
  * import { create, toBinary } from "@d-engine/proto";
  * import { PutRequestSchema } from "@d-engine/proto/etcd";
  */
-export { fromJson, toJson } from "@bufbuild/protobuf";
+export { fromJson, mergeFromBinary, ScalarType, toJson } from "@bufbuild/protobuf";
 export * from "./gen/etcd/election_pb.js";
 export * from "./gen/etcd/lock_pb.js";
 export * from "./gen/etcd/rpc_pb.js";

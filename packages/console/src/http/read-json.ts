@@ -1,8 +1,12 @@
 import type { IncomingMessage } from "node:http";
+import { JsonScanner } from "@d-engine/codec";
 import { HttpRefusal } from "./refusal.js";
 
 /** A value of this size, in base64, and what is said of it. */
 const bodyBytesMax = 512 * 1024;
+
+/** Bodies are flat objects with a few fields. Also keeps them less deep than the scanner allows. */
+const valuesMax = 64;
 
 /** The fields of a body, which is an object. */
 export type Fields = Readonly<Record<string, unknown>>;
@@ -10,6 +14,9 @@ export type Fields = Readonly<Record<string, unknown>>;
 /** Reads the body of a call, as far as it may go. */
 export async function readJson(request: IncomingMessage): Promise<Fields> {
   const body = await readBody(request);
+  if (new JsonScanner(body).skipValue(valuesMax) > valuesMax) {
+    throw new HttpRefusal(400, `the body of the call has more than ${valuesMax} JSON values`);
+  }
   let value: unknown;
   try {
     value = JSON.parse(body.toString("utf8"));

@@ -1,6 +1,7 @@
 import type { HttpCall } from "@d-engine/node";
-import { beforeEach, describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it, vi } from "vitest";
 import { Bed } from "../../test/bed.js";
+import { jsonGateway } from "./gateway.js";
 
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 const a = base64("a");
@@ -60,6 +61,23 @@ describe("etcd's API as JSON", () => {
   ])("tells errors as its gateway does: $name", async ({ body, status, code }) => {
     const message = expect.any(String);
     expect(await ask("/v3/kv/range", body)).toEqual({ status, lines: [{ code, message }] });
+  });
+
+  it("drops a connection to which not even the error can be written, and reports that", async () => {
+    const failure = new Error("cannot write");
+    const drop = vi.fn();
+    const reported = await new Promise((onBug) => {
+      const setup = { services: [], pages: {}, inTurns: vi.fn(), checkCaller: vi.fn(), onBug };
+      jsonGateway(setup)({
+        ...{ ...bed.httpCall, method: "GET", path: "/v3/kv/put", body: new Uint8Array(0) },
+        ...{ write: vi.fn(), end: vi.fn(), drop },
+        answer: () => {
+          throw failure;
+        },
+      });
+    });
+    expect(reported).toBe(failure);
+    expect(drop).toHaveBeenCalledOnce();
   });
 
   it("has one line for each message of a stream", async () => {

@@ -1,105 +1,105 @@
 import {
+  type BugListener,
   type HttpCall,
+  isAnswer,
   type ServedService,
   type ServeHttp,
   type ServeUnary,
   StatusError,
+  UNCHECKED_BYTES_MAX,
+  type UnaryRequest,
 } from "@d-engine/node";
-import { type DescMethod, toBinary } from "@d-engine/proto";
-import { fromJson } from "@d-engine/proto/etcd";
+import type { DescMethod } from "@d-engine/proto";
 import type { Page } from "../pages/page.js";
 import { httpStatusOf, jsonError } from "./json-errors.js";
 import { type InTurns, jsonInParts } from "./json-parts.js";
+import { readJsonRequests } from "./json-requests.js";
 import { JsonStream } from "./json-stream.js";
 import { routeOf } from "./routes.js";
+
+export interface GatewaySetup {
+  readonly services: readonly ServedService[];
+  readonly pages: Readonly<Record<string, Page>>;
+  readonly inTurns: InTurns;
+  readonly onBug: BugListener;
+  /** Rejects with etcd's error if the method needs a user and the caller is not one. */
+  checkCaller(
+    method: DescMethod,
+    call: Pick<UnaryRequest, "caller" | "signal" | "timeoutMs">,
+  ): Promise<void>;
+}
 
 /**
  * etcd's API as JSON over HTTP, for programs without gRPC: the same services, with messages as protobuf
  * writes them in JSON.
  */
-export function jsonGateway(
-  services: readonly ServedService[],
-  pages: Readonly<Record<string, Page>>,
-  inTurns: InTurns,
-): ServeHttp {
+export function jsonGateway(setup: GatewaySetup): ServeHttp {
   return (call) => {
-    const page = Object.hasOwn(pages, call.path) ? pages[call.path] : undefined;
-    if (page !== undefined) return void answerPage(call, page);
-    const method = routeOf(call.path);
-    if (method === undefined) return call.answer(404, "text/plain; charset=utf-8", "Not Found\n");
-    if (call.method !== "POST") return fail(call, notPost);
-    const served = services.find(({ service }) => service.typeName === method.parent.typeName);
-    const unary = served?.unary?.[method.name];
-    if (unary !== undefined) return void answerOnce(call, method, unary, inTurns);
-    const serve = served?.streams?.[method.name];
-    if (serve === undefined) return fail(call, notPost);
-    const stream = new JsonStream(call, method, inTurns);
-    stream.begin(serve);
-    stream.during(() => {
-      for (const request of requestsOf(call, method)) stream.received(request);
-    });
-    stream.inputEnded();
+    serve(setup, call)
+      .catch((error: unknown) => {
+        if (!isAnswer(error)) setup.onBug(error, call.path);
+        const told = jsonError(error);
+        call.answer(httpStatusOf(told), "application/json", JSON.stringify(told));
+      })
+      .catch((error: unknown) => {
+        call.drop();
+        setup.onBug(error, call.path);
+      });
   };
+}
+
+async function serve(setup: GatewaySetup, call: HttpCall): Promise<void> {
+  const { services, pages } = setup;
+  const page = Object.hasOwn(pages, call.path) ? pages[call.path] : undefined;
+  if (page !== undefined) return await answerPage(call, page);
+  const method = routeOf(call.path);
+  if (method === undefined) return call.answer(404, "text/plain; charset=utf-8", "Not Found\n");
+  if (call.method !== "POST") throw notPost;
+  const served = services.find(({ service }) => service.typeName === method.parent.typeName);
+  const unary = served?.unary?.[method.name];
+  if (unary !== undefined) return await answerOnce(setup, call, method, unary);
+  const serveStream = served?.streams?.[method.name];
+  if (serveStream === undefined) throw notPost;
+  const stream = new JsonStream(call, method, setup);
+  stream.begin(serveStream);
+  await stream.feed(requestsOf(setup, call, method, uncheckedStreamBytesMax));
 }
 
 const notPost = new StatusError("UNIMPLEMENTED", "Method Not Allowed");
 
+/** etcd refuses a caller watch by watch, not the stream. This leaves room for a watch of long keys. */
+const uncheckedStreamBytesMax = 16 * UNCHECKED_BYTES_MAX;
+
 async function answerPage(call: HttpCall, page: Page): Promise<void> {
   if (call.method !== "GET") return call.answer(405, "text/plain", "Method Not Allowed\n");
-  try {
-    const { status, contentType, body } = await page(new URLSearchParams(call.query));
-    call.answer(status, contentType, body);
-  } catch (error) {
-    fail(call, error);
-  }
+  const { status, contentType, body } = await page(new URLSearchParams(call.query));
+  call.answer(status, contentType, body);
 }
 
 async function answerOnce(
+  setup: GatewaySetup,
   call: HttpCall,
   method: DescMethod,
-  serve: ServeUnary,
-  inTurns: InTurns,
+  serveUnary: ServeUnary,
 ): Promise<void> {
   const { caller, authority, headers, signal } = call;
   const path = `/${method.parent.typeName}/${method.name}`;
   const greet = (): void => undefined;
-  try {
-    const [request = new Uint8Array(0)] = requestsOf(call, method);
-    const asked = { path, caller, authority, headers, greet, signal, timeoutMs: undefined };
-    const { body } = await serve(request, asked);
-    call.answer(200, "application/json", await inTurns(jsonInParts(method.output, body)));
-  } catch (error) {
-    fail(call, error);
-  }
+  const [request = new Uint8Array(0)] = await requestsOf(setup, call, method, UNCHECKED_BYTES_MAX);
+  const asked = { path, caller, authority, headers, greet, signal, timeoutMs: undefined };
+  const { body } = await serveUnary(request, asked);
+  call.answer(200, "application/json", await setup.inTurns(jsonInParts(method.output, body)));
 }
 
-function fail(call: HttpCall, error: unknown): void {
-  const told = jsonError(error);
-  call.answer(httpStatusOf(told), "application/json", JSON.stringify(told));
-}
-
-/** The messages of a request, encoded: of a stream there may be several, one a line. */
-function requestsOf({ body }: HttpCall, { input }: DescMethod): Uint8Array[] {
-  const text = new TextDecoder().decode(body).trim();
-  if (text === "") return [];
-  try {
-    return documentsIn(text).map((document) => {
-      const message = fromJson(input, document, { ignoreUnknownFields: true });
-      return toBinary(input, message);
-    });
-  } catch (cause) {
-    throw new StatusError("INVALID_ARGUMENT", (cause as Error).message);
+/** The messages of a body, encoded. A body beyond `uncheckedBytesMax` is only parsed for a user. */
+async function requestsOf(
+  setup: GatewaySetup,
+  { body, caller, signal }: HttpCall,
+  method: DescMethod,
+  uncheckedBytesMax: number,
+): Promise<Uint8Array[]> {
+  if (body.length > uncheckedBytesMax) {
+    await setup.checkCaller(method, { caller, signal, timeoutMs: undefined });
   }
-}
-
-type Json = Parameters<typeof fromJson>[1];
-
-function documentsIn(text: string): Json[] {
-  try {
-    return [JSON.parse(text) as Json];
-  } catch (error) {
-    const lines = text.split("\n").filter((line) => line.trim() !== "");
-    if (lines.length < 2) throw error;
-    return lines.map((line) => JSON.parse(line) as Json);
-  }
+  return await setup.inTurns(readJsonRequests(method.input, body));
 }

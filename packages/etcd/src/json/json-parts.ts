@@ -4,7 +4,10 @@ import { type DescMessage, fromBinary } from "@d-engine/proto";
 import { KeyValueSchema, toJson } from "@d-engine/proto/etcd";
 
 /** What is written in one part, in characters. */
-export const JSON_PART_LENGTH = 128 * 1024;
+const JSON_PART_LENGTH = 128 * 1024;
+
+/** Bytes of a message that the generated code converts at once. A transaction packs 1,000 results into them. */
+export const JSON_WHOLE_BYTES_MAX = 8 * 1024;
 
 /** Does the parts one by one, with other work in between. */
 export type InTurns = <Result>(parts: InParts<Result>) => Promise<Result>;
@@ -30,8 +33,9 @@ class JsonParts {
   }
 
   *write(schema: DescMessage, bytes: Uint8Array): InParts<void> {
-    if (bytes.length > JSON_PART_LENGTH) return yield* this.#writeFields(schema, bytes);
     const pair = schema === KeyValueSchema ? keyValueJson(bytes) : undefined;
+    if (pair === undefined && bytes.length > JSON_WHOLE_BYTES_MAX)
+      return yield* this.#writeFields(schema, bytes);
     this.#text += pair ?? wholeJson(schema, bytes);
     if (this.#text.length < JSON_PART_LENGTH) return;
     this.#flush();

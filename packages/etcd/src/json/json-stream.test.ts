@@ -1,9 +1,9 @@
 import { type HttpCall, PROGRAM } from "@d-engine/node";
 import { create, toBinary } from "@d-engine/proto";
 import { Watch, WatchResponseSchema } from "@d-engine/proto/etcd";
-import { expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import type { InTurns } from "./json-parts.js";
-import { JsonStream } from "./json-stream.js";
+import { FED_MESSAGES_MAX, JsonStream } from "./json-stream.js";
 
 const inTurns: InTurns = async (parts) => {
   for (;;) {
@@ -11,6 +11,10 @@ const inTurns: InTurns = async (parts) => {
     if (part.done === true) return part.value;
     await Promise.resolve();
   }
+};
+
+const onBug = (error: unknown): never => {
+  throw error;
 };
 
 const answerOf = (watchId: bigint, keys: number): Uint8Array => {
@@ -30,11 +34,63 @@ it("tells messages in their order, also behind one that takes long, and then end
       end: resolve,
       drop: () => undefined,
     };
-    const stream = new JsonStream(http, Watch.method.watch, inTurns);
+    const stream = new JsonStream(http, Watch.method.watch, { inTurns, onBug });
     for (const [id, keys] of [1, 500, 1].entries()) stream.send(answerOf(BigInt(id + 1), keys));
     stream.end();
   });
   expect(told).toEqual(["1"]);
   await ended;
   expect(told).toEqual(["1", "2", "3"]);
+});
+
+describe("a JSON stream", () => {
+  function open() {
+    const gone = new AbortController();
+    const http = {
+      ...{ method: "POST", path: "/", query: "", body: new Uint8Array(0), connection: "1" },
+      ...{ caller: PROGRAM, authority: "", headers: { get: () => [] }, signal: gone.signal },
+      ...{ answer: vi.fn(), write: vi.fn(), end: vi.fn(), drop: vi.fn() },
+    };
+    const service = { received: vi.fn(), inputEnded: vi.fn(), closed: vi.fn() };
+    const setup = { inTurns: vi.fn(inTurns) as InTurns, onBug: vi.fn() };
+    const stream = new JsonStream(http, Watch.method.watch, setup);
+    stream.begin(() => service);
+    return { gone, http, service, setup, stream };
+  }
+  const requests = (length: number) =>
+    Promise.resolve(Array.from({ length }, () => new Uint8Array(0)));
+
+  it("feeds its messages in slices", async () => {
+    const { service, setup, stream } = open();
+    await stream.feed(requests(3 * FED_MESSAGES_MAX));
+    expect(setup.inTurns).toHaveBeenCalledTimes(2);
+    expect(service.received).toHaveBeenCalledTimes(3 * FED_MESSAGES_MAX);
+    expect(service.inputEnded).toHaveBeenCalledOnce();
+  });
+
+  it("feeds nothing while it is paused, and stops waiting when the caller has gone", async () => {
+    const { gone, service, stream } = open();
+    service.received.mockImplementation(() => stream.setPaused(true));
+    const feeding = stream.feed(requests(5));
+    await new Promise(setImmediate);
+    expect(service.received).toHaveBeenCalledTimes(1);
+    stream.setPaused(false);
+    await new Promise(setImmediate);
+    gone.abort();
+    await feeding;
+    expect(service.received).toHaveBeenCalledTimes(2);
+  });
+
+  it("reports a late write that fails, and drops the response instead of ending it", async () => {
+    const { http, setup, stream } = open();
+    const failure = new Error("cannot write");
+    http.write.mockImplementation(() => {
+      throw failure;
+    });
+    stream.send(answerOf(1n, 500));
+    stream.end();
+    await new Promise(setImmediate);
+    expect(setup.onBug.mock.calls).toEqual([[failure, "/"]]);
+    expect([http.drop.mock.calls.length, http.end.mock.calls.length]).toEqual([1, 0]);
+  });
 });

@@ -1,10 +1,18 @@
-import { wholeOf } from "@d-engine/kv";
-import { CarriedCall, type HttpCall } from "@d-engine/node";
+import { type InParts, wholeOf } from "@d-engine/kv";
+import { type BugListener, CarriedCall, type HttpCall, isAnswer } from "@d-engine/node";
 import type { DescMethod } from "@d-engine/proto";
 import { jsonError } from "./json-errors.js";
-import { type InTurns, JSON_PART_LENGTH, jsonInParts } from "./json-parts.js";
+import { type InTurns, JSON_WHOLE_BYTES_MAX, jsonInParts } from "./json-parts.js";
 
 const contentType = "application/json";
+
+/** Messages handed to the service in one event-loop iteration. */
+export const FED_MESSAGES_MAX = 16;
+
+export interface JsonStreamSetup {
+  readonly inTurns: InTurns;
+  readonly onBug: BugListener;
+}
 
 /** The node's end of a stream whose caller gets one line of JSON for each message. */
 export class JsonStream extends CarriedCall {
@@ -15,11 +23,15 @@ export class JsonStream extends CarriedCall {
   readonly headers: HttpCall["headers"];
   readonly #http: HttpCall;
   readonly #method: DescMethod;
-  readonly #inTurns: InTurns;
+  readonly #setup: JsonStreamSetup;
+  #isPaused = false;
+  #isBroken = false;
+  /** Wakes `feed` up. */
+  #resume: (() => void) | undefined;
   /** What is being written, and what waits for it; `undefined`: nothing is. */
   #writing: Promise<void> | undefined;
 
-  constructor(http: HttpCall, method: DescMethod, inTurns: InTurns) {
+  constructor(http: HttpCall, method: DescMethod, setup: JsonStreamSetup) {
     super();
     this.path = http.path;
     this.caller = http.caller;
@@ -28,29 +40,55 @@ export class JsonStream extends CarriedCall {
     this.headers = http.headers;
     this.#http = http;
     this.#method = method;
-    this.#inTurns = inTurns;
-    http.signal.addEventListener("abort", () => this.over(), { once: true });
+    this.#setup = setup;
+    http.signal.addEventListener("abort", () => this.#guard(() => this.over()), { once: true });
+  }
+
+  /** Hands the body's messages to the service, a few at a time and not while it is paused. Never rejects. */
+  async feed(requests: Promise<readonly Uint8Array[]>): Promise<void> {
+    try {
+      for (const [at, request] of (await requests).entries()) {
+        if (at > 0 && at % FED_MESSAGES_MAX === 0) await this.#setup.inTurns(oneTurn());
+        while (this.#isPaused && !this.isOver) {
+          await new Promise<void>((resolve) => {
+            this.#resume = resolve;
+          });
+        }
+        if (this.isOver) return;
+        this.received(request);
+      }
+      this.inputEnded();
+    } catch (error) {
+      this.#guard(() => this.end(error));
+    }
+  }
+
+  override over(): void {
+    this.#resume?.();
+    super.over();
   }
 
   greet(): void {
     // It is begun with the first message.
   }
 
-  setPaused(): void {
-    // All that the caller asks for was there at the beginning.
+  setPaused(paused: boolean): void {
+    this.#isPaused = paused;
+    if (!paused) this.#resume?.();
   }
 
   protected write(message: Uint8Array, taken: (() => void) | undefined): void {
     const json = jsonInParts(this.#method.output, message);
     const tell = (result: Buffer): void => {
-      this.#http.write(contentType, `{"result":${result}}\n`, taken);
+      this.#http.write(contentType, `{"result":${result}}\n`, taken && (() => this.#guard(taken)));
     };
-    if (this.#writing === undefined && message.length <= JSON_PART_LENGTH)
+    if (this.#writing === undefined && message.length <= JSON_WHOLE_BYTES_MAX)
       return tell(wholeOf(json));
-    this.#writeLater(async () => tell(await this.#inTurns(json)));
+    this.#writeLater(async () => tell(await this.#setup.inTurns(json)));
   }
 
   protected finish(error: unknown): void {
+    if (error !== undefined && !isAnswer(error)) this.#setup.onBug(error, this.path);
     const finish = (): void => {
       if (error !== undefined) {
         this.#http.write(contentType, `${JSON.stringify({ error: jsonError(error) })}\n`);
@@ -64,13 +102,38 @@ export class JsonStream extends CarriedCall {
   /** Behind what is being written, unless the caller has gone by then. */
   #writeLater(write: () => Promise<void>): void {
     const writing = (this.#writing ?? Promise.resolve()).then(async () => {
-      if (!this.#http.signal.aborted) await write();
+      try {
+        if (!this.#http.signal.aborted && !this.#isBroken) await write();
+      } catch (error) {
+        this.#break(error);
+      }
       if (this.#writing === writing) this.#writing = undefined;
     });
     this.#writing = writing;
   }
 
+  /** Runs work for a callback, which has no caller to throw to. */
+  #guard(work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      this.#break(error);
+    }
+  }
+
+  /** A line may be missing, so the response must neither continue nor end as if it were complete. */
+  #break(error: unknown): void {
+    this.#isBroken = true;
+    this.#setup.onBug(error, this.path);
+    this.#http.drop();
+    this.#guard(() => this.over());
+  }
+
   protected abandon(): void {
     this.#http.drop();
   }
+}
+
+function* oneTurn(): InParts<void> {
+  yield;
 }

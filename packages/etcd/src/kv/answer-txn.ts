@@ -7,7 +7,7 @@ import type { Answering, EtcdNode } from "../etcd-node.js";
 import { PART_PAIRS } from "../wire/encoded-pairs.js";
 import { answerBytesMax } from "./range.js";
 import { type RangeFound, readingOf } from "./read-range.js";
-import { isPast, TxnComposer } from "./txn-answer.js";
+import { isPast, OPERATION_PAIRS, TxnComposer, type TxnState } from "./txn-answer.js";
 
 /**
  * What a transaction answers that `store` has just applied. If that is much, only the state is held now, and
@@ -24,16 +24,24 @@ export function answerTxn(
   const events = changes === 0 ? undefined : store.history.latest();
   invariant((events?.length ?? 0) === changes, "a transaction has other events than changes");
   const state = { revision, leases, events };
-  if (pairsShown(store, request, result) <= PART_PAIRS) {
+  if (workOf(store, request, result, changes) <= PART_PAIRS) {
     const composer = new TxnComposer({ ...state, records }, { kind: "atOnce", store });
     return etcd.answer(wholeOf(composer.compose(request, result)));
   }
-  const { records: held } = etcd.node.store.view().state;
-  return async () => {
-    const past = await readPast(etcd, rangesIn(request, result), revision);
-    const composer = new TxnComposer({ ...state, records: held }, { kind: "inParts", past });
-    return etcd.answer(await etcd.inTurns(composer.compose(request, result)));
-  };
+  const held = { ...state, records: etcd.node.store.view().state.records };
+  return () => answerInParts(etcd, held, request, result);
+}
+
+/** Composes the response over a state that does not change, yielding to the event loop. */
+export async function answerInParts(
+  etcd: EtcdNode,
+  state: TxnState,
+  request: TxnRequest,
+  result: TxnResult,
+): Promise<Uint8Array> {
+  const past = await readPast(etcd, rangesIn(request, result), state.revision);
+  const composer = new TxnComposer(state, { kind: "inParts", past });
+  return etcd.answer(await etcd.inTurns(composer.compose(request, result)));
 }
 
 /** Reads the ranges that are of older revisions, which nothing changes any more. */
@@ -45,6 +53,7 @@ async function readPast(
   const found = new Map<RangeRequest, RangeFound>();
   let bytesMax = answerBytesMax;
   for (const request of ranges) {
+    if (request.revision <= 0n) continue;
     const { query } = readingOf(request);
     if (!isPast(query, { revision })) continue;
     const options = { caller: PROGRAM, consistency: "eventual", bytesMax } as const;
@@ -65,22 +74,30 @@ function rangesIn(request: TxnRequest, { succeeded, results }: TxnResult): Range
   });
 }
 
-/** About how many key-value pairs the answer has, at most. */
-function pairsShown(
+/** Estimates the work of a response, in key-value pairs. Stops counting beyond one part. */
+function workOf(
   store: ReadSource,
   request: TxnRequest,
   { succeeded, results }: TxnResult,
+  changes: number,
 ): number {
-  const branch = succeeded ? request.success : request.failure;
-  return branch.reduce((sum, { request: operation }, at) => {
+  let work = 0;
+  for (const [at, { request: operation }] of (succeeded
+    ? request.success
+    : request.failure
+  ).entries()) {
+    if (work > PART_PAIRS) break;
     const result = results[at];
-    if (operation.case === "requestRange") return sum + pairsOf(store, operation.value);
-    if (operation.case === "requestTxn" && result?.kind === "txn") {
-      return sum + pairsShown(store, operation.value, result);
+    work += OPERATION_PAIRS;
+    if (operation.case === "requestRange") {
+      work += pairsOf(store, operation.value) + changes;
+    } else if (operation.case === "requestTxn" && result?.kind === "txn") {
+      work += workOf(store, operation.value, result, changes);
+    } else if (operation.case === "requestDeleteRange" && result?.kind === "deleted") {
+      work += operation.value.prevKv ? result.deleted : 0;
     }
-    const isShown = operation.case === "requestDeleteRange" && operation.value.prevKv;
-    return sum + (isShown && result?.kind === "deleted" ? result.deleted : 1);
-  }, 0);
+  }
+  return work;
 }
 
 /** What is sorted or filtered takes a look at each key, whatever its limit. */
@@ -88,7 +105,8 @@ function pairsOf(store: ReadSource, request: RangeRequest): number {
   const { query } = readingOf(request);
   if (query.rangeEnd === undefined) return 1;
   const limit = query.limit === 0 || query.selection ? Number.POSITIVE_INFINITY : query.limit;
-  if (isPast(query, store)) return limit;
+  // Counting the keys of a past revision examines every event since.
+  if (isPast(query, store)) return Math.max(limit, PART_PAIRS / 2);
   return query.countOnly ? 1 : Math.min(limit, store.records.count(spanRange(query)));
 }
 

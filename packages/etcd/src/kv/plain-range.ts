@@ -20,7 +20,11 @@ export function plainRangeOf(request: Uint8Array): PlainRange | undefined {
   }
 }
 
+/** Each of the fields below once. */
+const fieldsMax = 7;
+
 function read(reader: Reader): PlainRange | undefined {
+  reader.limitFields(fieldsMax);
   const span = { key: noBytes, rangeEnd: noBytes };
   let [limit, revision, serializable, keysOnly, countOnly] = [0, 0, false, false, false];
   while (reader.hasMore()) {

@@ -1,4 +1,5 @@
 import type { RangeSelection, SelectiveRangeQuery, SortTarget } from "@d-engine/codec";
+import { shortSpan } from "@d-engine/kv";
 import { type RangeRequest, RangeRequest_SortOrder } from "@d-engine/proto/etcd";
 import { refusal } from "../errors.js";
 import { bounded } from "../numbers.js";
@@ -25,7 +26,7 @@ export function rangeQueryOf(request: RangeRequest): SelectiveRangeQuery {
   const selection = selectionOf(request);
   return {
     kind: "range",
-    ...spanOf(request),
+    ...shortSpan(spanOf(request)),
     limit: bounded(request.limit),
     revision: bounded(request.revision),
     keysOnly: request.keysOnly,

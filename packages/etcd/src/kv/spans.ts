@@ -1,5 +1,5 @@
 import type { KeySpan } from "@d-engine/codec";
-import { readDenialOf, spanRange } from "@d-engine/kv";
+import { readDenialOf, shortSpan, spanRange } from "@d-engine/kv";
 import { accessOf, type Caller, type KvNode, throwDenial } from "@d-engine/node";
 
 /** The keys that a request means. `rangeEnd` is empty for the key alone, one zero byte for all to the last. */
@@ -22,5 +22,5 @@ export function checkReader(
 ): void {
   const access = accessOf(store.auth, caller);
   if (access === undefined) return;
-  for (const span of spans) throwDenial(readDenialOf(access, spanRange(span)));
+  for (const span of spans) throwDenial(readDenialOf(access, spanRange(shortSpan(span))));
 }

@@ -12,10 +12,13 @@ import {
   recordsInParts,
 } from "@d-engine/kv";
 import type { RangeRequest, RequestOp, TxnRequest } from "@d-engine/proto/etcd";
-import { encodePairs } from "../wire/encoded-pairs.js";
+import { encodePairs, PART_PAIRS } from "../wire/encoded-pairs.js";
 import type { KvAnswer, Pairs, RangeAnswer, TxnAnswer } from "../wire/kv-answers.js";
 import { answerBytesMax, isCut, tooLarge } from "./range.js";
 import { type RangeFound, readingOf } from "./read-range.js";
+
+/** Composing the response to one operation takes about as long as encoding this many pairs. */
+export const OPERATION_PAIRS = 4;
 
 /** The state that a transaction has left. */
 export interface TxnState extends Omit<ReadSource, "history"> {
@@ -40,6 +43,8 @@ export class TxnComposer {
   readonly #reading: TxnReading;
   /** How many events the operations so far have made. */
   #done = 0;
+  /** Since the last yield, in pairs. */
+  #work = 0;
   #bytesLeft = answerBytesMax;
   #within: { readonly done: number; readonly records: RecordsWithin } | undefined;
 
@@ -54,6 +59,10 @@ export class TxnComposer {
     const answers: KvAnswer[] = [];
     for (const [at, operation] of branch.entries()) {
       answers.push(yield* this.#answer(operation, results[at]!));
+      this.#work += OPERATION_PAIRS;
+      if (this.#work < PART_PAIRS) continue;
+      this.#work = 0;
+      yield;
     }
     return { kind: "txn", revision: this.#revision, succeeded, answers };
   }
@@ -90,6 +99,7 @@ export class TxnComposer {
     const from = this.#done;
     this.#done += events;
     if (!isWanted || events === 0) return [];
+    this.#work += events;
     return yield* this.#pairs(tag, previousPairs(this.#state.events, from, this.#done));
   }
 
@@ -103,6 +113,10 @@ export class TxnComposer {
     const revision = this.#revision;
     const found = yield* this.#find(request, query);
     for (const { key, value } of found.entries) this.#bytesLeft -= key.length + value.length;
+    // Counting a range examines the events that it must not see.
+    const unseen =
+      query.rangeEnd === undefined ? 0 : (this.#state.events?.length ?? 0) - this.#done;
+    this.#work += found.entries.length + unseen;
     if (isCut(found, query)) throw tooLarge("the transaction was applied");
     const { entries, ...others } = answer(found);
     return { kind: "range", revision, ...others, entries: yield* this.#pairs(0x12, entries) };
@@ -122,13 +136,14 @@ export class TxnComposer {
 
   /** What the next operation sees. Ranges that follow each other see the same. */
   get #records(): RecordReader {
-    const { records, events } = this.#state;
-    if (events === undefined || this.#done === events.length) return records;
-    if (this.#within?.done !== this.#done) {
-      const later = eventsFrom(events, this.#done);
-      this.#within = { done: this.#done, records: new RecordsWithin(records, later) };
-    }
-    return this.#within.records;
+    const { records: present, events } = this.#state;
+    if (events === undefined || this.#done === events.length) return present;
+    const records =
+      this.#within?.records ??
+      new RecordsWithin(present, eventsOf(events, this.#done, events.length));
+    records.advance(eventsOf(events, this.#within?.done ?? this.#done, this.#done));
+    this.#within = { done: this.#done, records };
+    return records;
   }
 }
 
@@ -152,6 +167,6 @@ export function* previousPairs(
   }
 }
 
-function* eventsFrom(events: RevisionEvents, from: number) {
-  for (let at = from; at < events.length; at++) yield events.event(at);
+function* eventsOf(events: RevisionEvents, from: number, to: number) {
+  for (let at = from; at < to; at++) yield events.event(at);
 }

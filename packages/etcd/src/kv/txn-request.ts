@@ -1,6 +1,6 @@
 import type { KeySpan, TxnCommand, TxnOperation } from "@d-engine/codec";
 import { isEngineError } from "@d-engine/core";
-import { checkChanges } from "@d-engine/kv";
+import { checkChanges, type InParts } from "@d-engine/kv";
 import type { RequestOp, TxnRequest } from "@d-engine/proto/etcd";
 import { refusal } from "../errors.js";
 import { bounded } from "../numbers.js";
@@ -10,17 +10,22 @@ import { checkRange } from "./range-query.js";
 import { spanOf } from "./spans.js";
 
 /** What the largest of the three lists may have; inner transactions have what it leaves. */
-const operationsMax = 128;
+export const ETCD_TXN_OPERATIONS_MAX = 128;
 
-/** The same transaction as a command of ours. @throws StatusError as etcd refuses it */
-export function txnCommandOf(request: TxnRequest): TxnCommand {
-  checkTxn(request, operationsMax);
-  const command = commandOf(request);
+/**
+ * The same transaction as a command of ours; `isLarge` yields after each inner one.
+ *
+ * @throws StatusError as etcd refuses it
+ */
+export function* txnCommandOf(request: TxnRequest, isLarge: boolean): InParts<TxnCommand> {
+  checkTxn(request, ETCD_TXN_OPERATIONS_MAX);
+  const command = yield* commandOf(request, isLarge);
   try {
     checkChanges(command);
   } catch (error) {
     throw isEngineError(error, "INVALID_REQUEST") ? refusal("duplicateKey") : error;
   }
+  if (isLarge) yield;
   return command;
 }
 
@@ -90,17 +95,31 @@ function checkOperation({ request }: RequestOp, left: number): void {
   }
 }
 
-function commandOf({ compare, success, failure }: TxnRequest): TxnCommand {
-  return {
+function* commandOf(
+  { compare, success, failure }: TxnRequest,
+  isLarge: boolean,
+): InParts<TxnCommand> {
+  const command = {
     kind: "txn",
     compares: compare.map(compareOf),
-    success: success.map(operationOf),
-    failure: failure.map(operationOf),
-  };
+    success: yield* operationsOf(success, isLarge),
+    failure: yield* operationsOf(failure, isLarge),
+  } as const;
+  if (isLarge) yield;
+  return command;
+}
+
+function* operationsOf(branch: readonly RequestOp[], isLarge: boolean): InParts<TxnOperation[]> {
+  const operations: TxnOperation[] = [];
+  for (const { request } of branch) {
+    const isInner = request.case === "requestTxn";
+    operations.push(isInner ? yield* commandOf(request.value, isLarge) : operationOf(request));
+  }
+  return operations;
 }
 
 /** Of a range the log has only which keys it reads: the node that answers composes what it shows. */
-function operationOf({ request }: RequestOp): TxnOperation {
+function operationOf(request: RequestOp["request"]): TxnOperation {
   switch (request.case) {
     case "requestRange":
       return {
@@ -112,8 +131,6 @@ function operationOf({ request }: RequestOp): TxnOperation {
       return putCommandOf(request.value);
     case "requestDeleteRange":
       return { kind: "deleteRange", ...spanOf(request.value) };
-    case "requestTxn":
-      return commandOf(request.value);
     default:
       throw refusal("keyNotFound");
   }

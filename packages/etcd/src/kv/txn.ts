@@ -1,14 +1,22 @@
-import { encodeKvWrite, type TxnCommand } from "@d-engine/codec";
+import { encodeKvWrite, type TxnCommand, type TxnResult } from "@d-engine/codec";
 import { invariant, isEngineError } from "@d-engine/core";
-import { planTxn, type ReadSource, revisionRefusal } from "@d-engine/kv";
-import { decodeRequest, type ServeUnary } from "@d-engine/node";
-import { type TxnRequest, TxnRequestSchema } from "@d-engine/proto/etcd";
+import {
+  type InParts,
+  planInParts,
+  type ReadSource,
+  revisionRefusal,
+  type TxnPlan,
+  wholeOf,
+} from "@d-engine/kv";
+import type { ServeUnary } from "@d-engine/node";
+import type { TxnRequest } from "@d-engine/proto/etcd";
 import { refusal } from "../errors.js";
-import { answeredLater, type Bounds, type EtcdNode } from "../etcd-node.js";
+import { type Answering, answeredLater, type Bounds, type EtcdNode } from "../etcd-node.js";
 import { atLeader } from "../leader/at-leader.js";
-import { answerTxn } from "./answer-txn.js";
+import { answerInParts, answerTxn } from "./answer-txn.js";
 import { checkStillReader } from "./put.js";
 import { checkReader } from "./spans.js";
+import { decodeTxn, TXN_PART_BYTES } from "./txn-decoder.js";
 import {
   isReadOnly,
   isSerializable,
@@ -20,33 +28,69 @@ import {
 
 /** Executes one of two lists of operations, by one revision for all of their changes. */
 export function serveTxn(etcd: EtcdNode): ServeUnary {
-  const writing = atLeader(etcd, async (bytes, call) => {
-    const request = decodeRequest(TxnRequestSchema, bytes);
-    return { body: await write(etcd, request, txnCommandOf(request), call) };
-  });
   return async (bytes, call) => {
-    const request = decodeRequest(TxnRequestSchema, bytes);
-    if (!isReadOnly(request)) return await writing(bytes, call);
-    return { body: await read(etcd, request, txnCommandOf(request), call) };
+    const isLarge = bytes.length > TXN_PART_BYTES;
+    const preparing = prepare(etcd, bytes, isLarge);
+    const { request, command, encoded } = isLarge
+      ? await etcd.inTurns(preparing)
+      : wholeOf(preparing);
+    if (encoded === undefined) return { body: await read(etcd, request, command, call) };
+    const writing = atLeader(etcd, async (_, bounds) => ({
+      body: await write(etcd, { request, command, encoded }, bounds),
+    }));
+    return await writing(bytes, call);
   };
 }
 
-function read(
+interface Prepared<Encoded> {
+  readonly request: TxnRequest;
+  readonly command: TxnCommand;
+  /** The command as the log holds it; `undefined` for a transaction that only reads. */
+  readonly encoded: Encoded;
+}
+
+function* prepare(
+  etcd: EtcdNode,
+  bytes: Uint8Array,
+  isLarge: boolean,
+): InParts<Prepared<Uint8Array | undefined>> {
+  const request = yield* decodeTxn(bytes, etcd.node.store.limits.txnOperationsMax);
+  const command = yield* txnCommandOf(request, isLarge);
+  const encoded = isReadOnly(request) ? undefined : encodeKvWrite(etcd.commands, command);
+  if (isLarge) yield;
+  return { request, command, encoded };
+}
+
+async function read(
   etcd: EtcdNode,
   request: TxnRequest,
   command: TxnCommand,
   bounds: Bounds,
 ): Promise<Uint8Array> {
-  const answering = etcd.read(isSerializable(request), bounds, (store) => {
+  const answering = await etcd.read(isSerializable(request), bounds, (store): Answering => {
     checkReader(etcd.node, bounds.caller, spansRead(command));
-    const { succeeded, operations } = planTxn(store, command);
-    for (const operation of operations) {
-      if (operation.kind === "range") checkRevision(store, operation.revision);
-    }
-    const result = { succeeded, results: operations.map(() => unchanged) };
-    return answerTxn(etcd, store, request, result);
+    const first = planInParts(store, command).next();
+    if (first.done === true) return answerTxn(etcd, store, request, resultOf(store, first.value));
+    // The compares examine many keys: start again, over a view that later writes do not change.
+    const { revision, leases, history } = store;
+    const held = { revision, leases, records: etcd.node.store.view().state.records };
+    return async () => {
+      const plan = await etcd.inTurns(planInParts({ ...held, history: noEvents }, command));
+      const result = resultOf({ ...held, history }, plan);
+      return await answerInParts(etcd, { ...held, events: undefined }, request, result);
+    };
   });
-  return answering.then((answer) => (answer instanceof Uint8Array ? answer : answer()));
+  return answering instanceof Uint8Array ? answering : await answering();
+}
+
+const noEvents = { visitPutsBack: () => false };
+
+/** @throws StatusError for a range at a revision that cannot be read */
+function resultOf(store: ReadSource, { succeeded, operations }: TxnPlan): TxnResult {
+  for (const operation of operations) {
+    if (operation.kind === "range") checkRevision(store, operation.revision);
+  }
+  return { succeeded, results: operations.map(() => unchanged) };
 }
 
 const unchanged = { kind: "deleted", deleted: 0 } as const;
@@ -60,14 +104,12 @@ function checkRevision(store: ReadSource, revision: number): void {
 
 async function write(
   etcd: EtcdNode,
-  request: TxnRequest,
-  command: TxnCommand,
+  { request, command, encoded }: Prepared<Uint8Array>,
   bounds: Bounds,
 ): Promise<Uint8Array> {
   const shown = spansShown(request);
   const check = (): void => checkReader(etcd.node, bounds.caller, shown);
   check();
-  const encoded = encodeKvWrite(etcd.commands, command);
   const applied = etcd.write(encoded, bounds, ({ detail }, store) => {
     invariant(detail?.kind === "txn", "a transaction has an outcome of its kind");
     checkStillReader(check);

@@ -34,7 +34,7 @@ export function denialOf(
     case "put":
     case "deleteRange":
     case "txn":
-      return operation(store, command, access);
+      return operation(store, command, access, new Set());
     case "leaseKeepAlive":
     case "leaseRevoke":
       return lease(store, store.leases.idOf(command.id, command.alias), access);
@@ -82,24 +82,28 @@ export function readDenialOf(access: Access, range: KeyRange): WriteRefusal | un
   return read(access, range);
 }
 
+/** `checked` has the leases checked so far: each check visits all keys of its lease. */
 function operation(
   store: LeaseOwnership,
   one: TxnOperation,
   access: Access,
+  checked: Set<number>,
 ): WriteRefusal | undefined {
   switch (one.kind) {
     case "put": {
       const denied = write(access, spanRange({ key: one.key, rangeEnd: undefined }));
       if (denied !== undefined) return denied;
       const bound = store.leases.idOf(one.lease ?? 0, one.leaseAlias);
-      return bound === 0 ? undefined : lease(store, bound, access);
+      if (bound === 0 || checked.has(bound)) return undefined;
+      checked.add(bound);
+      return lease(store, bound, access);
     }
     case "deleteRange":
       return write(access, spanRange(one));
     case "range":
       return read(access, spanRange(one));
     case "txn":
-      return txn(store, one, access);
+      return txn(store, one, access, checked);
     default:
       return assertNever(one);
   }
@@ -109,11 +113,12 @@ function txn(
   store: LeaseOwnership,
   { compares, success, failure }: TxnCommand,
   access: Access,
+  checked: Set<number>,
 ): WriteRefusal | undefined {
   return (
     first(compares, (compare: Compare) => read(access, spanRange(compare))) ??
-    first(success, (one) => operation(store, one, access)) ??
-    first(failure, (one) => operation(store, one, access))
+    first(success, (one) => operation(store, one, access, checked)) ??
+    first(failure, (one) => operation(store, one, access, checked))
   );
 }
 

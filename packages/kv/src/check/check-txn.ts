@@ -1,7 +1,7 @@
-import { keyToString, type TxnCommand, type TxnOperation } from "@d-engine/codec";
+import type { TxnCommand, TxnOperation } from "@d-engine/codec";
 import { assertNever } from "@d-engine/core";
 import type { KvLimits } from "../limits.js";
-import { type KeyRange, spanRange } from "../prefix-range.js";
+import { checkChanges } from "./check-changes.js";
 import { checkPut } from "./check-put.js";
 import { checkSpan, checkValue, refuse } from "./check-sizes.js";
 
@@ -19,11 +19,6 @@ export function checkTxn(txn: TxnCommand, limits: KvLimits): void {
   checkChanges(txn);
 }
 
-/** Of these only whether it would change a key twice. @throws EngineError `INVALID_REQUEST` */
-export function checkChanges(txn: TxnCommand): void {
-  changesOf(txn);
-}
-
 interface Counts {
   operations: number;
   compares: number;
@@ -36,8 +31,8 @@ function checkParts(txn: TxnCommand, depth: number, counts: Counts, limits: KvLi
   const { txnOperationsMax } = limits;
   counts.operations += txn.success.length + txn.failure.length;
   counts.compares += txn.compares.length;
-  checkCount("operations", counts.operations, txnOperationsMax);
-  checkCount("compares", counts.compares, txnOperationsMax);
+  checkTxnCount("operations", counts.operations, txnOperationsMax);
+  checkTxnCount("compares", counts.compares, txnOperationsMax);
   for (const compare of txn.compares) {
     checkSpan(compare, limits);
     checkValue("value of a compare", compare.value.length, limits);
@@ -69,67 +64,10 @@ function checkOperation(
   }
 }
 
-function checkCount(what: string, count: number, txnOperationsMax: number): void {
+export function checkTxnCount(what: string, count: number, txnOperationsMax: number): void {
   if (count <= txnOperationsMax) return;
   refuse(
     `the transaction has at least ${count} ${what}, inner ones included, more than ` +
       `txnOperationsMax = ${txnOperationsMax}`,
-  );
-}
-
-/** What a part of a transaction may change. */
-interface Changes {
-  readonly puts: Set<string>;
-  readonly deletes: KeyRange[];
-}
-
-/** Of the two branches one is taken: they may change the same keys. */
-function changesOf({ success, failure }: TxnCommand): Changes {
-  const taken = changesOfBranch(success);
-  const other = changesOfBranch(failure);
-  for (const key of other.puts) taken.puts.add(key);
-  taken.deletes.push(...other.deletes);
-  return taken;
-}
-
-function changesOfBranch(operations: readonly TxnOperation[]): Changes {
-  const all: Changes = { puts: new Set(), deletes: [] };
-  for (const operation of operations) {
-    const { puts, deletes } = changesOfOperation(operation);
-    for (const key of puts) {
-      if (all.puts.has(key) || all.deletes.some((range) => contains(range, key))) refuseTwice(key);
-    }
-    for (const range of deletes) {
-      for (const key of all.puts) if (contains(range, key)) refuseTwice(key);
-    }
-    for (const key of puts) all.puts.add(key);
-    all.deletes.push(...deletes);
-  }
-  return all;
-}
-
-function changesOfOperation(operation: TxnOperation): Changes {
-  switch (operation.kind) {
-    case "put":
-      return { puts: new Set([keyToString(operation.key)]), deletes: [] };
-    case "deleteRange":
-      return { puts: new Set(), deletes: [spanRange(operation)] };
-    case "range":
-      return { puts: new Set(), deletes: [] };
-    case "txn":
-      return changesOf(operation);
-    default:
-      return assertNever(operation);
-  }
-}
-
-function contains({ from, to }: KeyRange, key: string): boolean {
-  return key >= from && key < to;
-}
-
-function refuseTwice(key: string): never {
-  refuse(
-    `the transaction would change the key ${JSON.stringify(key)} twice; ` +
-      "put each key only once, and don't delete a key that is put",
   );
 }

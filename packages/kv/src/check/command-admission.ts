@@ -1,4 +1,6 @@
 import { EngineError } from "@d-engine/core";
+import type { Access } from "../auth/access.js";
+import { denialOf } from "../auth/authorize.js";
 import type { KvStore } from "../kv-store.js";
 import { checkLeaseRoom } from "../leases/check-lease.js";
 import type { KvLimits } from "../limits.js";
@@ -7,7 +9,7 @@ import { mayGrow, putGrows } from "../room/growth.js";
 import { checkClientCommand } from "./check-client.js";
 import { checkCommand } from "./check-command.js";
 import { checkPlainPut } from "./check-put.js";
-import { decodeCommandOr } from "./decode-command.js";
+import { decodeProposed } from "./decode-command.js";
 import { type CommandDemands, demandsOf, NO_DEMANDS } from "./demands.js";
 import { keysMade } from "./keys-made.js";
 
@@ -20,14 +22,23 @@ export class CommandAdmission {
     this.#limits = limits;
   }
 
-  /** Throws `INVALID_REQUEST` for what only a leader may propose. */
-  checkClient(bytes: Uint8Array): void {
-    if (!this.#plainPut.read(bytes)) checkClientCommand(decodeCommandOr("INVALID_REQUEST", bytes));
+  /**
+   * Makes all checks of a client's command with one decoding. Throws `INVALID_REQUEST` for what only a
+   * leader may propose, and `PERMISSION_DENIED` for what `access` does not allow.
+   */
+  checkClient(bytes: Uint8Array, store: KvStore, access: Access | undefined): CommandDemands {
+    const mayDoAll = access === undefined || access.root;
+    if (mayDoAll && this.#plainPut.read(bytes)) return NO_DEMANDS;
+    const command = decodeProposed(bytes, this.#limits);
+    checkClientCommand(command);
+    const denial = mayDoAll ? undefined : denialOf(store, command, access);
+    if (denial !== undefined) throw new EngineError(denial.code, denial.message);
+    return demandsOf(command);
   }
 
   demandsOf(bytes: Uint8Array): CommandDemands {
     if (this.#plainPut.read(bytes)) return NO_DEMANDS;
-    return demandsOf(decodeCommandOr("INVALID_REQUEST", bytes));
+    return demandsOf(decodeProposed(bytes, this.#limits));
   }
 
   /**
@@ -46,7 +57,7 @@ export class CommandAdmission {
       if (!hasRoom && putGrows(store, put.key(bytes), valueBytes, false)) room?.refuse();
       return;
     }
-    const command = decodeCommandOr("INVALID_REQUEST", bytes);
+    const command = decodeProposed(bytes, this.#limits);
     checkCommand(command, this.#limits);
     if (command.kind === "leaseGrant") checkLeaseRoom(store.leases, this.#limits.leasesMax);
     if (this.#hasAllKeys(store)) for (const key of keysMade(command)) this.#checkKeys(store, key);

@@ -1,22 +1,52 @@
-import { CodecError, decodeWriteCommand, type WriteCommand } from "@d-engine/codec";
+import {
+  CodecError,
+  type DecodedWriteCommand,
+  decodeWriteCommand,
+  decodeWriteCommandWithin,
+  LimitError,
+  type WriteCommand,
+} from "@d-engine/codec";
 import { EngineError, type LogIndex } from "@d-engine/core";
+import { KV_LIMIT_BOUNDS, type KvLimits } from "../limits.js";
+import { refuse } from "./check-sizes.js";
+import { checkTxnCount } from "./check-txn.js";
 
-/** Throws `code` for bytes that are no command; `index` is the log entry, if they are in one. */
-export function decodeCommandOr(
-  code: "INVALID_REQUEST" | "DATA_CORRUPTION",
-  bytes: Uint8Array,
-  index?: LogIndex,
-): WriteCommand {
+/** Decodes a committed command, whatever its size. Throws `DATA_CORRUPTION` if the bytes are not one. */
+export function decodeLogged(bytes: Uint8Array, index: LogIndex): WriteCommand {
   try {
-    const command = decodeWriteCommand(bytes);
-    if (command.kind !== "none") return command;
+    return known(decodeWriteCommand(bytes), index);
   } catch (cause) {
-    if (!(cause instanceof CodecError)) throw cause;
-    throw new EngineError(code, `${place(index)} cannot be decoded: ${cause.message}`, { cause });
+    throw undecodable(cause, index);
   }
-  throw new EngineError(code, `${place(index)} holds no operation that this version knows`);
 }
 
-function place(index: LogIndex | undefined): string {
-  return index === undefined ? "the write command" : `the command of log entry ${index}`;
+/**
+ * Decodes a command that is to be proposed. Throws `INVALID_REQUEST` if the bytes are not one, and
+ * stops early at a size that no node admits. This node's own limit is checked later: a follower must
+ * still redirect a transaction that the leader's settings allow.
+ */
+export function decodeProposed(bytes: Uint8Array, limits: KvLimits): WriteCommand {
+  try {
+    return known(decodeWriteCommandWithin(bytes, KV_LIMIT_BOUNDS.txnOperationsMax[1]), undefined);
+  } catch (cause) {
+    if (!(cause instanceof LimitError)) throw undecodable(cause, undefined);
+    if (cause.what !== "fields") checkTxnCount(cause.what, cause.max + 1, limits.txnOperationsMax);
+    return refuse(`the write command has more than ${cause.max} fields; send each field once`);
+  }
+}
+
+function known(command: DecodedWriteCommand, index: LogIndex | undefined): WriteCommand {
+  if (command.kind !== "none") return command;
+  throw failure("holds no operation that this version knows", index);
+}
+
+function undecodable(cause: unknown, index: LogIndex | undefined): unknown {
+  if (!(cause instanceof CodecError)) return cause;
+  return failure(`cannot be decoded: ${cause.message}`, index, { cause });
+}
+
+function failure(problem: string, index: LogIndex | undefined, options = {}): EngineError {
+  return index === undefined
+    ? new EngineError("INVALID_REQUEST", `the write command ${problem}`, options)
+    : new EngineError("DATA_CORRUPTION", `the command of log entry ${index} ${problem}`, options);
 }

@@ -11,7 +11,7 @@ import type { KvStore } from "../kv-store.js";
 import { refused } from "../leases/lease-store.js";
 import { type InParts, PART_KEYS } from "../parts.js";
 import { entryBytes, readRange } from "../query/read-range.js";
-import { planRefusal, planTxn, type TxnPlan } from "../txn/txn-plan.js";
+import { planInParts, planRefusal, type TxnPlan } from "../txn/txn-plan.js";
 import type { WriteOutcome } from "../write-outcome.js";
 import { removeSpan } from "./delete-range.js";
 import { setKey } from "./put.js";
@@ -21,7 +21,7 @@ import { setKey } from "./put.js";
  * changes. What cannot be done is refused before anything is done.
  */
 export function* txnInParts(store: KvStore, txn: TxnCommand): InParts<WriteOutcome> {
-  const plan = planTxn(store, txn);
+  const plan = yield* planInParts(store, txn);
   const refusal = planRefusal(store, plan);
   if (refusal !== undefined) return refused(store, refusal);
   const execution = new TxnExecution(store);
@@ -30,6 +30,11 @@ export function* txnInParts(store: KvStore, txn: TxnCommand): InParts<WriteOutco
   const { succeeded } = plan;
   const detail = { kind: "txn", ...result } as const;
   return { succeeded, revision: store.revision, existed: execution.existed, detail };
+}
+
+/** Counting a range at a past revision examines every event since, so it makes a part by itself. */
+export function countsHistory({ revision, rangeEnd }: RangeQuery): boolean {
+  return revision !== 0 && rangeEnd !== undefined;
 }
 
 class TxnExecution {
@@ -81,7 +86,7 @@ class TxnExecution {
     const read = revision === 0 ? store.nextRevision : revision;
     const result = readRange(records, read, operation, this.#bytes);
     for (const entry of result.entries) this.#bytes -= entryBytes(entry);
-    this.#keys += result.entries.length;
+    this.#keys += result.entries.length + (countsHistory(operation) ? PART_KEYS : 0);
     return { kind: "range", ...result };
   }
 }

@@ -21,6 +21,12 @@ export class RecordsWithin implements RecordReader {
     for (const { key, previous } of later) this.#before.set(key, previous);
   }
 
+  /** Moves on to a later operation, which has seen `events` too. A revision changes each key once. */
+  advance(events: Iterable<KvEvent>): void {
+    for (const { key } of events) this.#before.delete(key);
+    this.#allGone = this.#allGone?.filter((key) => this.#before.has(key));
+  }
+
   get(key: string): KvRecord | undefined {
     return this.#before.has(key) ? this.#before.get(key) : this.#present.get(key);
   }

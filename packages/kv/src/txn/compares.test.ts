@@ -2,6 +2,7 @@ import { type Compare, stringToKey } from "@d-engine/codec";
 import { workDone, workSince } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { KvStore } from "../kv-store.js";
+import { wholeOf } from "../parts.js";
 import { compareHolds } from "./compares.js";
 
 const value = new Uint8Array(1);
@@ -43,7 +44,7 @@ describe("a compare over a range", () => {
         for (let number = 0; number <= store.revision + 1; number++) {
           const compare: Compare = { ...span, target, result, number, value };
           const expected = records.every((record) => holds[result](record[target], number));
-          expect([compare, compareHolds(store, compare)]).toEqual([compare, expected]);
+          expect([compare, wholeOf(compareHolds(store, compare))]).toEqual([compare, expected]);
         }
       }
     }
@@ -59,7 +60,7 @@ describe("a compare over a range", () => {
       const store = storeOf(keys);
       const number = back === undefined ? 0 : store.revision - back + 1;
       const before = workDone();
-      expect(compareHolds(store, { ...span, target, result, number, value })).toBe(true);
+      expect(wholeOf(compareHolds(store, { ...span, target, result, number, value }))).toBe(true);
       return workSince(before).reduce((sum, [, done]) => sum + done, 0);
     });
     expect(steps[0]).toBeLessThan(10);

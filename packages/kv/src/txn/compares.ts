@@ -5,9 +5,21 @@ import { compareBytes } from "../compare-bytes.js";
 import type { History } from "../history/history.js";
 import { visibleLease } from "../leases/lease.js";
 import type { LeaseTable } from "../leases/lease-table.js";
-import { type KeyRange, spanRange } from "../prefix-range.js";
+import type { InParts } from "../parts.js";
+import { type KeyRange, lowestByte, spanRange } from "../prefix-range.js";
 import type { RecordReader } from "../records/ordered-index.js";
 import { type KvRecord, recordValue } from "../records/record.js";
+
+/** Keys that range compares examine between two yields: about a millisecond of work. */
+const partKeys = 4_096;
+
+/** Events that are examined at once instead of the keys. With more, the keys are walked in parts. */
+const recentEventsMax = 8 * partKeys;
+
+/** Keys that the compares of a transaction have examined since the last yield. */
+export interface CompareWork {
+  keys: number;
+}
 
 /**
  * Whether a compare holds: of its key or, over a range, of every key in it. Of a key that does not
@@ -15,9 +27,13 @@ import { type KvRecord, recordValue } from "../records/record.js";
  * in etcd.
  *
  * The first key that is otherwise ends it. That there is none is known without a look at each where the
- * numbers of keys or the newest events say so.
+ * numbers of keys or the newest events say so. The source must not change between the parts.
  */
-export function compareHolds(source: CompareSource, compare: Compare): boolean {
+export function* compareHolds(
+  source: CompareSource,
+  compare: Compare,
+  work: CompareWork = { keys: 0 },
+): InParts<boolean> {
   const { records } = source;
   if (compare.rangeEnd === undefined) {
     return recordHolds(source, records.get(keyToString(compare.key)), compare);
@@ -26,14 +42,36 @@ export function compareHolds(source: CompareSource, compare: Compare): boolean {
   const keys = records.count(range);
   if (keys === 0) return recordHolds(source, undefined, compare);
   if (alwaysHolds(compare, source.revision)) return true;
-  const isOlder = isOlderThan(source, range, keys, compare);
-  if (isOlder !== undefined) return isOlder;
+  if (work.keys >= partKeys) {
+    work.keys = 0;
+    yield;
+  }
+  const isOlder = isOlderThan(source, range, Math.min(keys, recentEventsMax), compare, work);
+  return isOlder ?? (yield* allHold(source, range, compare, work));
+}
+
+function* allHold(
+  source: CompareSource,
+  range: KeyRange,
+  compare: Compare,
+  work: CompareWork,
+): InParts<boolean> {
+  // Long values take longer to compare.
+  const weight = 1 + (compare.value.length >>> 7);
   let holds = true;
-  records.walk(range, (_, record) => {
-    holds = recordHolds(source, record, compare);
-    return holds;
-  });
-  return holds;
+  for (let from: string | undefined = range.from; ; ) {
+    const rest = { from, to: range.to };
+    from = undefined;
+    source.records.walk(rest, (key, record) => {
+      holds = recordHolds(source, record, compare);
+      work.keys += weight;
+      if (work.keys >= partKeys) from = key + lowestByte;
+      return holds && from === undefined;
+    });
+    if (!holds || from === undefined) return holds;
+    work.keys = 0;
+    yield;
+  }
 }
 
 /** The present state: its records, and what led to them. */
@@ -54,20 +92,22 @@ function alwaysHolds({ target, result, number }: Compare, revision: number): boo
 
 /**
  * Whether all keys of the range were made, or written, before a revision, which most who ask for it
- * have read shortly before. `undefined` for another compare, and if more happened since than there are
- * keys to look at.
+ * have read shortly before. `undefined` for another compare, and if more happened since than `eventsMax`
+ * events.
  */
 function isOlderThan(
   { records, revision, history }: CompareSource,
   { from, to }: KeyRange,
-  keys: number,
+  eventsMax: number,
   { target, result, number }: Compare,
+  work: CompareWork,
 ): boolean | undefined {
   if (result !== "less" || (target !== "createRevision" && target !== "modRevision")) {
     return undefined;
   }
   let isOlder = true;
-  const isDone = history.visitPutsBack(number, revision, keys, (key) => {
+  const isDone = history.visitPutsBack(number, revision, eventsMax, (key) => {
+    work.keys += 1;
     if (key >= from && key < to) isOlder = (records.get(key)?.[target] ?? 0) < number;
     return isOlder;
   });

@@ -9,8 +9,9 @@ import { deleteRefusal } from "../handlers/delete-range.js";
 import { keepRefusal } from "../handlers/put.js";
 import { revisionRefusal } from "../history/revision-refusals.js";
 import type { KvStore } from "../kv-store.js";
+import { type InParts, wholeOf } from "../parts.js";
 import type { WriteRefusal } from "../write-outcome.js";
-import { type CompareSource, compareHolds } from "./compares.js";
+import { type CompareSource, type CompareWork, compareHolds } from "./compares.js";
 
 /** A transaction whose compares were evaluated: what is to be done. */
 export interface TxnPlan {
@@ -27,15 +28,27 @@ export type PlannedOperation = PutCommand | DeleteRangeCommand | RangeQuery | Tx
  * and can be refused, before anything is done.
  */
 export function planTxn(store: CompareSource, txn: TxnCommand): TxnPlan {
-  const succeeded = txn.compares.every((compare) => compareHolds(store, compare));
-  const branch = succeeded ? txn.success : txn.failure;
-  return {
-    kind: "txn",
-    succeeded,
-    operations: branch.map((operation) =>
-      operation.kind === "txn" ? planTxn(store, operation) : operation,
-    ),
-  };
+  return wholeOf(planInParts(store, txn));
+}
+
+/** The same in parts, as compares over ranges may examine every key. `store` must not change meanwhile. */
+export function* planInParts(
+  store: CompareSource,
+  txn: TxnCommand,
+  work: CompareWork = { keys: 0 },
+): InParts<TxnPlan> {
+  let succeeded = true;
+  for (const compare of txn.compares) {
+    succeeded = yield* compareHolds(store, compare, work);
+    if (!succeeded) break;
+  }
+  const operations: PlannedOperation[] = [];
+  for (const operation of succeeded ? txn.success : txn.failure) {
+    operations.push(
+      operation.kind === "txn" ? yield* planInParts(store, operation, work) : operation,
+    );
+  }
+  return { kind: "txn", succeeded, operations };
 }
 
 /** Why the plan cannot be carried out; `undefined`: it can, and nothing in it will fail. */

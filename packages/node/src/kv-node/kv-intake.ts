@@ -54,15 +54,17 @@ export class KvIntake {
    *   `CLUSTER_UNAVAILABLE`, `UNAUTHENTICATED`, `PERMISSION_DENIED`: no effect
    */
   admit(command: Uint8Array, caller?: Caller): KvProposal | undefined {
-    if (this.#store.auth.enabled) {
-      this.#store.validateClient(command);
-      return this.#admitAs(command, caller);
+    const { auth } = this.#store;
+    if (auth.enabled) {
+      // The leader goes first, as a follower may not know the token yet; then the caller, before any decoding.
+      this.#checkLeads();
+      const access = accessOf(auth, caller);
+      return this.#admitAs(command, caller, this.#store.validateClient(command, access));
     }
     const isPlain = isContractAlone(command);
     if (isPlain && command[0] !== insertTag) return undefined;
-    const demands = this.#store.demandsOf(command);
+    const demands = this.#store.validateClient(command);
     if (isPlain && !demands.stamp) return undefined;
-    this.#store.validateClient(command);
     this.#checkLeads();
     this.#checkLevel(levelOf(demands) ?? KV_COMMANDS_LEVEL);
     return this.#stampedIf(demands.stamp, command);
@@ -70,18 +72,17 @@ export class KvIntake {
 
   /** As `admit`, of a change of users and roles, which only nodes make. */
   admitAuth(command: Uint8Array, caller: Caller | undefined): KvProposal {
-    return this.#admitAs(command, caller);
+    this.#checkLeads();
+    const access = accessOf(this.#store.auth, caller);
+    if (access !== undefined) throwDenial(this.#store.denialOf(command, access));
+    return this.#admitAs(command, caller, this.#store.demandsOf(command));
   }
 
-  /** What the caller may not do is refused here, before the log, and again where it is applied. */
-  #admitAs(command: Uint8Array, caller: Caller | undefined): KvProposal {
-    this.#checkLeads();
-    const demands = this.#store.demandsOf(command);
+  /** Adds the caller's identity, so that its rights are checked again when the command is applied. */
+  #admitAs(command: Uint8Array, caller: Caller | undefined, demands: CommandDemands): KvProposal {
     // Of a restored backup, which may ask from its first entry on, it is not recorded yet.
     this.#checkLevel(levelOf(demands) ?? AUTH_LEVEL);
     const { auth } = this.#store;
-    const access = accessOf(auth, caller);
-    if (access !== undefined) throwDenial(this.#store.denialOf(command, access));
     if (!auth.enabled) return this.#stampedIf(demands.stamp, command);
     const named = withIdentity(this.#stamped, command, identityOf(auth, caller));
     return this.#stampedIf(demands.stamp, named);
@@ -94,7 +95,8 @@ export class KvIntake {
 
   #stampedIf(needsStamp: boolean, command: Uint8Array): KvProposal {
     if (!needsStamp) return { command, admission: "normal" };
-    const isRenewal = decodeWriteCommand(command).kind === "leaseKeepAlive";
+    const isRenewal =
+      command.length <= renewalBytesMax && decodeWriteCommand(command).kind === "leaseKeepAlive";
     return {
       command: appendStamp(this.#stamped, command, this.#driver.time.nowMs()),
       admission: isRenewal ? "renewal" : "normal",
@@ -126,6 +128,9 @@ function levelOf({ etcd, keepLease }: CommandDemands): number | undefined {
   if (etcd) return ETCD_LEVEL;
   return keepLease ? KEEP_LEASE_LEVEL : undefined;
 }
+
+/** Anything longer is not a renewal, and need not be decoded again to find that out. */
+const renewalBytesMax = 1_024;
 
 const insertTag = 0x0a;
 const compareAndSwapTag = 0x1a;

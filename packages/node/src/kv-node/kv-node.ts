@@ -15,6 +15,8 @@ import {
   type KvStateMachine,
   prefixRange,
   readDenialOf,
+  shortBound,
+  shortSpan,
   spanRange,
   type WriteOutcome,
 } from "@d-engine/kv";
@@ -188,10 +190,11 @@ export class KvNode implements LocalNode {
 
   /** The same with entries as `take` makes them, from views of the state, which it may not keep. */
   scanWith<Entry>(
-    prefix: Uint8Array,
+    givenPrefix: Uint8Array,
     take: (key: Uint8Array, value: Uint8Array) => Entry,
     options?: ScanRequestOptions,
   ): Promise<Scanned<Entry>> {
+    const prefix = shortBound(givenPrefix);
     return this.#readInTurn((store) => {
       const access = accessOf(store.auth, options?.caller);
       if (access !== undefined) throwDenial(readDenialOf(access, prefixRange(keyToString(prefix))));
@@ -261,6 +264,7 @@ export class KvNode implements LocalNode {
     } catch (error) {
       return Promise.reject(error);
     }
+    if (decoded.kind === "range") decoded = shortSpan(decoded);
     const bytesMax = options?.bytesMax ?? queryBytesDefault;
     const { time } = this.driver;
     return this.#readInTurn((store) => {
@@ -319,7 +323,7 @@ export class KvNode implements LocalNode {
   /** Throws when the keys of a watch are not (any more) to be read by whoever watches. */
   #checkWatcher(spec: WatchSpec, caller: Caller): void {
     const access = accessOf(this.store.auth, caller);
-    if (access !== undefined) throwDenial(readDenialOf(access, spanRange(spec)));
+    if (access !== undefined) throwDenial(readDenialOf(access, spanRange(shortSpan(spec))));
   }
 
   #throwRefusal({ refusal }: WriteOutcome): void {

@@ -1,9 +1,8 @@
 import { encodeReadSuccess, Slab } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
 import { client } from "@d-engine/proto";
 import type { LocalNode } from "../kv-node/local-node.js";
 import { AnswerBytes } from "../streams/answer-bytes.js";
-import { consistencyOf, decodeRequest } from "../streams/decode-request.js";
+import { consistencyOf, decodeRequest, tooManyKeys } from "../streams/decode-request.js";
 import type { StreamLimits } from "../streams/limits.js";
 import type { ServeUnary } from "../streams/served-call.js";
 import { errorAnswer } from "./client-response.js";
@@ -14,15 +13,10 @@ import { errorAnswer } from "./client-response.js";
  */
 export function handleClientRead(node: LocalNode, limits: StreamLimits): ServeUnary {
   const answers = new Slab();
+  const keys = { itemsMax: limits.readKeysMax, refusal: () => tooManyKeys(limits.readKeysMax) };
   return async (bytes, call) => {
     try {
-      const request = decodeRequest(client.ClientReadRequestSchema, bytes);
-      if (request.keys.length > limits.readKeysMax) {
-        throw new EngineError(
-          "INVALID_REQUEST",
-          `${request.keys.length} keys in one read, at most ${limits.readKeysMax} allowed`,
-        );
-      }
+      const request = decodeRequest(client.ClientReadRequestSchema, bytes, keys);
       const values = await node.read(request.keys, {
         consistency: consistencyOf(request.consistencyPolicy),
         caller: call.caller,

@@ -4,6 +4,7 @@ import type { AdminNode } from "../kv-node/admin-node.js";
 import type { LocalNode } from "../kv-node/local-node.js";
 import type { Founding } from "../members/founding.js";
 import type { PeerProof } from "../members/peer-proof.js";
+import { callerFirst } from "../streams/caller-first.js";
 import type { StreamLimits } from "../streams/limits.js";
 import { OpenCalls } from "../streams/open-calls.js";
 import { serveOperations } from "../streams/operations/operation-stream.js";
@@ -57,6 +58,7 @@ export interface MemberServicesSetup {
 /** For other services over the same node: theirs count among its own. */
 export interface SharedStreams {
   readonly watch: WatchSetup;
+  readonly onBug: BugListener;
   readonly countedWatches: (serve: ServeStream) => ServeStream;
   readonly countedStreams: (serve: ServeStream) => ServeStream;
   /** For calls with one answer that wait for others; with the streams. */
@@ -82,6 +84,7 @@ export class MemberServices {
     const watch = { ...setup, quota, answers, turns: new StreamTurns(setup.clock) };
     this.shared = {
       watch,
+      onBug: setup.onBug,
       countedWatches: (serve) => watches.counted(serve),
       countedStreams: (serve) => streams.counted(serve),
       countedWaits: (serve) => streams.countedWaits(serve),
@@ -100,7 +103,7 @@ export class MemberServices {
       {
         service: kvService.KvService,
         ownCodes: true,
-        unary: { Query: query(setup.node) },
+        unary: { Query: callerFirst(setup.node, query(setup.node)) },
         streams: { Watch: watches.counted(kvWatch(watch)) },
       },
       {
@@ -124,9 +127,9 @@ function raftClientService(
   streams: NonNullable<ServedService["streams"]>,
 ): ServedService {
   const unary = {
-    HandleClientWrite: handleClientWrite(node),
-    HandleClientRead: handleClientRead(node, limits),
-    HandleClientScan: handleClientScan(node, limits),
+    HandleClientWrite: callerFirst(node, handleClientWrite(node)),
+    HandleClientRead: callerFirst(node, handleClientRead(node, limits)),
+    HandleClientScan: callerFirst(node, handleClientScan(node, limits)),
   };
   return { service: client.RaftClientService, unary, streams };
 }

@@ -26,3 +26,8 @@ describe("endOf", () => {
     expect(endOf(new TypeError("secret"))).toEqual(end);
   });
 });
+
+it("shortens a message that quotes a long request, and keeps its end", () => {
+  const { details } = endOf(new EngineError("INVALID_REQUEST", `"${"x".repeat(9_000)}" is wrong`));
+  expect(details).toMatch(/^"x{399}\.\.\.x{390}" is wrong$/);
+});

@@ -25,14 +25,25 @@ export interface ServedEnd {
  */
 export function endOf(error: unknown, ownCodes = false): ServedEnd {
   if (error instanceof StatusError) {
-    return { code: CALL_STATUS[error.status], details: error.message, trailers: error.headers };
+    return { code: CALL_STATUS[error.status], details: detailsOf(error), trailers: error.headers };
   }
   if (!isEngineError(error)) {
     const details = "internal error; see the node's log";
     return { code: CALL_STATUS.INTERNAL, details, trailers: {} };
   }
   const code = CALL_STATUS[WIRE_ERRORS[error.code].status];
-  return { code, details: error.message, trailers: trailersOf(error, ownCodes) };
+  return { code, details: detailsOf(error), trailers: trailersOf(error, ownCodes) };
+}
+
+/** Errors may quote a request, and clients drop a response whose trailers exceed 8 KiB. */
+const detailsLengthMax = 800;
+
+/** Cuts the middle out of a long message, so that the advice at its end remains. */
+function detailsOf({ message }: Error): string {
+  if (message.length <= detailsLengthMax) return message;
+  const half = detailsLengthMax / 2;
+  const cut = `${message.slice(0, half)}...${message.slice(-half)}`;
+  return cut.replace(/\p{Surrogate}/gu, "");
 }
 
 /** The trailers of an answer to a call that another node should have been asked. */

@@ -1,19 +1,58 @@
-import { BinaryReader, WireType } from "@bufbuild/protobuf/wire";
+import { WireType } from "@bufbuild/protobuf/wire";
 import type { Consistency } from "@d-engine/client";
-import { CodecError, decodeKvQuery, type KvQuery } from "@d-engine/codec";
+import {
+  CodecError,
+  decodeKvQuery,
+  type KvQuery,
+  LimitError,
+  REQUEST_FIELDS_MAX,
+  Reader,
+} from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
 import { client, type DescMessage, fromBinary, type MessageShape } from "@d-engine/proto";
+import { LIST_ITEMS, scanRequest } from "./scan-request.js";
 
-/** Decodes a request. Throws `INVALID_REQUEST` for bytes that are not that message. */
+/** Bounds the items of all lists in a request together. */
+export interface ListLimit {
+  readonly itemsMax: number;
+  /** Makes the error for a request that has more. */
+  readonly refusal?: () => Error;
+}
+
+/** Enough for member ids, URLs and watch filters. */
+const shortLists: ListLimit = { itemsMax: 1_024 };
+
+/** Decodes a request after `checkRequest` has passed it, and throws as that does. */
 export function decodeRequest<Desc extends DescMessage>(
   schema: Desc,
   bytes: Uint8Array,
+  lists: ListLimit = shortLists,
 ): MessageShape<Desc> {
+  checkRequest(schema, bytes, lists);
   try {
-    return fromBinary(schema, bytes);
+    return fromBinary(schema, bytes, dropUnknown);
   } catch (cause) {
-    throw malformed(schema, bytes, cause);
+    throw invalid(schema, bytes, cause);
   }
+}
+
+const dropUnknown = { readUnknownFields: false };
+
+/** Throws `INVALID_REQUEST` for bytes that are not that message, or would be too costly to decode. */
+export function checkRequest(schema: DescMessage, bytes: Uint8Array, lists: ListLimit): void {
+  try {
+    scanRequest(schema, bytes, lists.itemsMax);
+  } catch (cause) {
+    const isTooLong = cause instanceof LimitError && cause.what === LIST_ITEMS;
+    throw (isTooLong ? lists.refusal?.() : undefined) ?? invalid(schema, bytes, cause);
+  }
+}
+
+/** The error for a read of more keys than allowed; `count` is unknown if counting stopped early. */
+export function tooManyKeys(readKeysMax: number, count?: number): EngineError {
+  const keys = count ?? `at least ${readKeysMax + 1}`;
+  const message = `${keys} keys in one read, at most ${readKeysMax} allowed; split the read`;
+  return new EngineError("INVALID_REQUEST", message);
 }
 
 /**
@@ -32,14 +71,15 @@ export function commandOfWriteRequest(bytes: Uint8Array): Uint8Array {
 export function bytesOfField(schema: DescMessage, wanted: number, bytes: Uint8Array): Uint8Array {
   const found: Uint8Array[] = [];
   try {
-    const reader = new BinaryReader(bytes);
-    while (reader.pos < reader.len) {
-      const [field, wireType] = reader.tag();
-      if (field === wanted && wireType === WireType.LengthDelimited) found.push(reader.bytes());
-      else reader.skip(wireType, field);
+    const reader = new Reader(bytes);
+    reader.limitFields(REQUEST_FIELDS_MAX);
+    while (reader.hasMore()) {
+      const tag = reader.tag(schema.name);
+      if (tag === wanted * 8 + WireType.LengthDelimited) found.push(reader.byteField(schema.name));
+      else reader.skipUnknown(schema.name, tag, false);
     }
   } catch (cause) {
-    throw malformed(schema, bytes, cause);
+    throw invalid(schema, bytes, cause);
   }
   const [only] = found;
   return found.length === 1 && only !== undefined ? only : Buffer.concat(found);
@@ -80,10 +120,12 @@ export function consistencyOf(
   }
 }
 
-function malformed(schema: DescMessage, bytes: Uint8Array, cause: unknown): EngineError {
-  return new EngineError(
-    "INVALID_REQUEST",
-    `the request (${bytes.length} bytes) is not a ${schema.typeName}`,
-    { cause },
-  );
+function invalid(schema: DescMessage, bytes: Uint8Array, cause: unknown): EngineError {
+  const problem =
+    cause instanceof LimitError
+      ? `has more than ${cause.max} ${cause.what}, the limit for a ${schema.typeName}; send less in one request`
+      : `is not a ${schema.typeName}`;
+  return new EngineError("INVALID_REQUEST", `the request (${bytes.length} bytes) ${problem}`, {
+    cause,
+  });
 }

@@ -13,6 +13,7 @@ import {
   type TimeoutNow,
   term,
 } from "@d-engine/core";
+import { decodeRequest } from "@d-engine/node";
 import { create, election, fromBinary, peer, toBinary } from "@d-engine/proto";
 
 /**
@@ -38,7 +39,7 @@ export function encodeRequestVote(from: NodeId, message: RequestVote): Uint8Arra
 }
 
 export function decodeRequestVote(bytes: Uint8Array): Addressed<RequestVote> {
-  const request = fromBinary(election.VoteRequestSchema, bytes);
+  const request = decodeRequest(election.VoteRequestSchema, bytes);
   const { leadershipTransfer } = request;
   const message = { kind: "requestVote", ...asked(request), leadershipTransfer } as const;
   return { from: nodeId(request.candidateId), message };
@@ -67,7 +68,7 @@ export function encodePreVote(from: NodeId, message: PreVote): Uint8Array {
 }
 
 export function decodePreVote(bytes: Uint8Array): Addressed<PreVote> {
-  const request = fromBinary(peer.PreVoteRequestSchema, bytes);
+  const request = decodeRequest(peer.PreVoteRequestSchema, bytes);
   return { from: nodeId(request.candidateId), message: { kind: "preVote", ...asked(request) } };
 }
 
@@ -100,7 +101,7 @@ export function encodeTimeoutNow(from: NodeId, message: TimeoutNow): Uint8Array 
 }
 
 export function decodeTimeoutNow(bytes: Uint8Array): Addressed<TimeoutNow> {
-  const request = fromBinary(peer.TimeoutNowRequestSchema, bytes);
+  const request = decodeRequest(peer.TimeoutNowRequestSchema, bytes);
   const message = { kind: "timeoutNow", term: term(Number(request.term)) } as const;
   return { from: nodeId(request.leaderId), message };
 }
@@ -118,7 +119,7 @@ export function encodeReadIndex(from: NodeId, message: ReadIndex): Uint8Array {
 }
 
 export function decodeReadIndex(bytes: Uint8Array): Addressed<ReadIndex> {
-  const request = fromBinary(peer.ReadIndexRequestSchema, bytes);
+  const request = decodeRequest(peer.ReadIndexRequestSchema, bytes);
   const message = { kind: "readIndex", term: term(Number(request.term)), id: readId(request) };
   return { from: nodeId(request.nodeId), message: message as ReadIndex };
 }

@@ -10,7 +10,7 @@ import {
   type Term,
   term,
 } from "@d-engine/core";
-import { snapshotMetadata } from "@d-engine/node";
+import { decodeRequest, snapshotMetadata } from "@d-engine/node";
 import { create, fromBinary, storage, toBinary } from "@d-engine/proto";
 
 /** One `SnapshotChunk` message of the wire. Numbers are in range, sizes are not compared yet. */
@@ -69,7 +69,7 @@ export function encodeChunk(
 
 /** @throws RangeError or the decoder's error for bytes that are no chunk */
 export function decodeChunk(bytes: Uint8Array): ChunkFrame {
-  const frame = fromBinary(storage.SnapshotChunkSchema, bytes);
+  const frame = decodeRequest(storage.SnapshotChunkSchema, bytes);
   const { metadata, chunkChecksum: sum } = frame;
   if (sum.length !== 4) throw new RangeError(`chunk_checksum has ${sum.length} bytes, not 4`);
   const crc32 = new DataView(sum.buffer, sum.byteOffset, sum.byteLength).getUint32(0);

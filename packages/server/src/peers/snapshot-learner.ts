@@ -1,5 +1,5 @@
-import type { ServedCall, ServedStream } from "@d-engine/node";
-import { fromBinary, storage } from "@d-engine/proto";
+import { decodeRequest, type ServedCall, type ServedStream } from "@d-engine/node";
+import { storage } from "@d-engine/proto";
 import type { SnapshotSending } from "./snapshot-sending.js";
 
 /** The learner at the other end of a StreamSnapshot call. What it says steers what it is sent. */
@@ -77,7 +77,7 @@ function gone(): Error {
 
 function decodeAck(bytes: Uint8Array): storage.SnapshotAck {
   try {
-    return fromBinary(storage.SnapshotAckSchema, bytes);
+    return decodeRequest(storage.SnapshotAckSchema, bytes);
   } catch (error) {
     throw new RangeError(`an acknowledgement cannot be read: ${String(error)}`);
   }

@@ -1,5 +1,5 @@
 import type { AdminNode, LocalNode, ServedService } from "@d-engine/node";
-import { unimplemented } from "@d-engine/node";
+import { callerFirst, unimplemented } from "@d-engine/node";
 import { admin as adminProto, auth } from "@d-engine/proto";
 import type { Authentication } from "../auth/log-in.js";
 import { authenticate } from "./authenticate.js";
@@ -33,8 +33,8 @@ export function adminService(node: LocalNode, admin: AdminNode | undefined): Ser
 export function authService(node: LocalNode, authentication: Authentication): ServedService {
   const unary = {
     Authenticate: authenticate(node, authentication),
-    Change: changeAuth(node, authentication),
-    Describe: describeAuth(node),
+    Change: callerFirst(node, changeAuth(node, authentication)),
+    Describe: callerFirst(node, describeAuth(node)),
   };
   return { service: auth.AuthService, ownCodes: true, unary };
 }

@@ -1,7 +1,9 @@
 import {
   type DecodedSessionOperation,
+  decodeLongRead,
   encodeCommandResult,
   encodeKvQueryResult,
+  type SessionLongRead,
   type SessionResult,
   sessionEntrySize,
   sessionValueSize,
@@ -11,15 +13,16 @@ import { Fifo } from "../../driver/fifo.js";
 import type { Caller } from "../../kv-node/caller.js";
 import type { LocalNode, ReadRequestOptions } from "../../kv-node/local-node.js";
 import { AnswerBytes, queryAnswerBytes } from "../answer-bytes.js";
-import { consistencyOf, queryOf } from "../decode-request.js";
+import { consistencyOf, queryOf, tooManyKeys } from "../decode-request.js";
 import type { StreamLimits } from "../limits.js";
 import type { UnreadAnswers } from "../unread-answers.js";
 import { Cancellation } from "./cancellation.js";
 import { failureOf } from "./failure.js";
+import { LongReads } from "./long-reads.js";
 import { LongResult, type ResultList } from "./long-result.js";
 import { type AskedRead, type ReadOperation, ReadTurns } from "./read-turns.js";
 
-type Operation = Exclude<DecodedSessionOperation, { readonly kind: "cancel" }>;
+type Operation = Exclude<DecodedSessionOperation, { readonly kind: "cancel" }> | SessionLongRead;
 type Write = Extract<Operation, { readonly kind: "write" }>;
 type Read = Extract<Operation, { readonly kind: "read" }>;
 type Query = Extract<Operation, { readonly kind: "query" }>;
@@ -52,12 +55,14 @@ export class NodeOperations {
   readonly #setup: NodeOperationsSetup;
   readonly #cancellations = new Map<number, Cancellation>();
   readonly #reads: ReadTurns;
+  readonly #longReads: LongReads;
   readonly #scansWaiting = new Fifo<AskedRead>();
   #scans = 0;
 
   constructor(setup: NodeOperationsSetup) {
     const { clock, limits, sink, answers } = setup;
     this.#setup = setup;
+    this.#longReads = new LongReads(clock);
     this.#reads = new ReadTurns({
       clock,
       bytesMax: limits.sessionAnswerBytesMax,
@@ -75,6 +80,7 @@ export class NodeOperations {
         this.#write(operation);
         break;
       case "read":
+      case "longRead":
       case "query":
         this.#reads.add(this.#asked(operation, nowMs));
         break;
@@ -151,19 +157,15 @@ export class NodeOperations {
   #serve(read: AskedRead): void {
     const { operation } = read;
     if (operation.kind === "read") void this.#readKeys(read, operation);
+    else if (operation.kind === "longRead") void this.#readLong(read, operation);
     else if (operation.kind === "query") void this.#query(read, operation);
     else void this.#scan(read, operation);
   }
 
-  async #readKeys(read: AskedRead, { id, keys, policy }: Read): Promise<void> {
+  async #readKeys(read: AskedRead, { id, keys, policy }: Omit<Read, "kind">): Promise<void> {
     const { node, limits } = this.#setup;
     try {
-      if (keys.length > limits.readKeysMax) {
-        throw new EngineError(
-          "INVALID_REQUEST",
-          `${keys.length} keys in one read, at most ${limits.readKeysMax} allowed`,
-        );
-      }
+      if (keys.length > limits.readKeysMax) throw tooManyKeys(limits.readKeysMax, keys.length);
       const values = await node.read(keys, this.#optionsOf(read, policy));
       const size = new AnswerBytes(limits.answerBytesMax, "ask for fewer keys at once");
       let bytes = 0;
@@ -172,6 +174,21 @@ export class NodeOperations {
         bytes += sessionValueSize(value);
       });
       if (this.#admits(read, bytes)) this.#addList(id, { kind: "read", elements: values }, bytes);
+    } catch (error) {
+      this.#failed(read, error);
+    }
+  }
+
+  async #readLong(read: AskedRead, operation: SessionLongRead): Promise<void> {
+    const { readKeysMax } = this.#setup.limits;
+    const { keyCount } = operation;
+    try {
+      if (keyCount > readKeysMax) throw tooManyKeys(readKeysMax, keyCount);
+      await this.#longReads.run(keyCount, () => {
+        read.signal.throwIfAborted();
+        read.hasWaited = true;
+        return this.#readKeys(read, { ...operation, keys: decodeLongRead(operation) });
+      });
     } catch (error) {
       this.#failed(read, error);
     }

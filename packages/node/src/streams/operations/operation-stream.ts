@@ -2,8 +2,10 @@ import {
   CodecError,
   type DecodedSessionOperation,
   type DecodedSessionRequest,
-  decodeSessionRequest,
+  decodeSessionRequestWithin,
   encodeSessionResponse,
+  LimitError,
+  type SessionLongRead,
   Slab,
 } from "@d-engine/codec";
 import { type Clock, EngineError } from "@d-engine/core";
@@ -32,9 +34,15 @@ export interface OperationStreamSetup {
 
 /** Keys and operations that are looked at within one turn of the event loop. */
 const turnCostMax = 16_384;
+/** Costly operations, such as transactions or refused ones, end a turn by time before that. */
+const turnMsMax = 10;
+/** Cost between two reads of the clock, which would slow plain puts down if it were read for each. */
+const clockEveryCost = 64;
+
+type Operation = DecodedSessionOperation | SessionLongRead;
 
 /**
- * One client's stream of operations; no session, in which writes happen exactly once. All operations of a message go to the node within one turn,
+ * One client's stream of operations; no session, in which writes happen exactly once. The operations of a message go to the node within one turn if time allows,
  * in their order, so that their writes form one proposal; answers leave as they come.
  *
  * Bounds: what is unanswered is limited in number and bytes by the announced window, and a client
@@ -51,7 +59,7 @@ class OperationStream implements ServedStream {
   readonly #slab = new Slab();
   /** Bytes of each unanswered operation, by id. */
   readonly #unanswered = new Map<number, number>();
-  readonly #todo = new Fifo<DecodedSessionOperation>();
+  readonly #todo = new Fifo<Operation>();
   #unansweredBytes = 0;
   #behind = false;
   #draining = false;
@@ -108,7 +116,7 @@ class OperationStream implements ServedStream {
   received(bytes: Uint8Array): void {
     if (this.#over) return;
     this.#guard(() => {
-      const request = decodeSessionRequest(bytes, this.#slab);
+      const request = this.#decode(bytes);
       this.#admit(request);
       for (const operation of request.operations) this.#todo.push(operation);
       if (request.ping !== undefined) this.#outbox.pong(request.ping);
@@ -146,8 +154,19 @@ class OperationStream implements ServedStream {
     }
   }
 
+  #decode(bytes: Uint8Array): DecodedSessionRequest<Operation> {
+    const { sessionOperationsMax } = this.#setup.limits;
+    try {
+      // A full window of operations, and a cancel for each.
+      return decodeSessionRequestWithin(bytes, this.#slab, 2 * sessionOperationsMax);
+    } catch (error) {
+      const isOverWindow = error instanceof LimitError && error.what === "operations";
+      throw isOverWindow ? tooManyOperations(sessionOperationsMax) : error;
+    }
+  }
+
   /** Counts the operations in. Throws before anything is begun if one of them breaks a rule. */
-  #admit({ operations, sizes }: DecodedSessionRequest): void {
+  #admit({ operations, sizes }: DecodedSessionRequest<Operation>): void {
     const { sessionOperationsMax, sessionBytesMax } = this.#setup.limits;
     operations.forEach((operation, at) => {
       if (operation.kind === "cancel") return;
@@ -158,9 +177,7 @@ class OperationStream implements ServedStream {
       this.#unanswered.set(id, bytes);
       this.#unansweredBytes += bytes;
     });
-    if (this.#unanswered.size > sessionOperationsMax) {
-      throw exceeded(`${sessionOperationsMax} operations (operations_max)`);
-    }
+    if (this.#unanswered.size > sessionOperationsMax) throw tooManyOperations(sessionOperationsMax);
     if (this.#unansweredBytes > sessionBytesMax) {
       throw exceeded(`${sessionBytesMax} bytes of operations (operation_bytes_max)`);
     }
@@ -168,19 +185,26 @@ class OperationStream implements ServedStream {
 
   /** Starts what was admitted; a turn that would take too long is continued in the next one. */
   #run(): void {
-    const nowMs = this.#setup.clock.nowMs();
+    const { clock } = this.#setup;
+    const nowMs = clock.nowMs();
     let cost = 0;
+    let untimedCost = 0;
     while (cost < turnCostMax) {
       const operation = this.#todo.shift();
       if (operation === undefined) break;
-      cost += operation.kind === "read" ? 1 + operation.keys.length : 1;
+      const keys = keyCountOf(operation);
+      cost += 1 + keys;
       this.#start(operation, nowMs);
+      untimedCost += 1 + (operation.kind === "write" ? operation.command.length >>> 8 : keys);
+      if (untimedCost < clockEveryCost) continue;
+      untimedCost = 0;
+      if (clock.nowMs() - nowMs >= turnMsMax) break;
     }
-    if (this.#todo.length > 0) this.#setup.clock.defer(this.#runTurn);
+    if (this.#todo.length > 0) clock.defer(this.#runTurn);
     this.#pace();
   }
 
-  #start(operation: DecodedSessionOperation, nowMs: number): void {
+  #start(operation: Operation, nowMs: number): void {
     if (operation.kind === "cancel") {
       this.#operations.cancel(operation.target);
     } else if (this.#draining) {
@@ -208,12 +232,21 @@ class OperationStream implements ServedStream {
   }
 }
 
+function keyCountOf(operation: Operation): number {
+  if (operation.kind === "read") return operation.keys.length;
+  return operation.kind === "longRead" ? operation.keyCount : 0;
+}
+
 function statusOf(error: unknown): unknown {
   return error instanceof CodecError ? invalid(error.message) : error;
 }
 
 function invalid(what: string): StatusError {
   return new StatusError("INVALID_ARGUMENT", `not a session request: ${what}`);
+}
+
+function tooManyOperations(max: number): StatusError {
+  return exceeded(`${max} operations (operations_max)`);
 }
 
 function exceeded(bound: string): StatusError {

@@ -1,13 +1,12 @@
-import type { DecodedSessionOperation } from "@d-engine/codec";
+import type { DecodedSessionOperation, SessionLongRead } from "@d-engine/codec";
 import { type Clock, EngineError, type Timer } from "@d-engine/core";
 import { Fifo } from "../../driver/fifo.js";
 import type { Cancellation } from "./cancellation.js";
 
 /** What changes nothing: it may wait, and be done again. */
-export type ReadOperation = Extract<
-  DecodedSessionOperation,
-  { readonly kind: "read" | "query" | "scan" }
->;
+export type ReadOperation =
+  | Extract<DecodedSessionOperation, { readonly kind: "read" | "query" | "scan" }>
+  | SessionLongRead;
 
 /** A read on its way to its answer. */
 export interface AskedRead<Operation extends ReadOperation = ReadOperation> {

@@ -18,6 +18,7 @@ import type { WatchSetup } from "./watch-stream.js";
 export function contractWatch(setup: WatchSetup): ServeStream {
   const { node, limits, quota, turns, answers } = setup;
   return afterRequest((bytes, call) => {
+    node.auth.checkUser(call.caller);
     const { key, prefix, prevKv } = decodeRequest(client.WatchRequestSchema, bytes);
     const span = prefix ? prefixSpan(key) : { key, rangeEnd: undefined };
     const spec = { ...span, prevKv, progress: true, needsLeader: true };

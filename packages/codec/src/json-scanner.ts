@@ -1,0 +1,101 @@
+import { LimitError } from "./request-limits.js";
+
+/** Objects and arrays inside one another. */
+const JSON_DEPTH_MAX = 100;
+
+const [quote, backslash, comma, colon] = [0x22, 0x5c, 0x2c, 0x3a];
+const [openArray, closeArray, openObject, closeObject] = [0x5b, 0x5d, 0x7b, 0x7d];
+
+/**
+ * Finds where JSON values end and counts what they contain, without allocating. It does not validate:
+ * `JSON.parse` does that, once the count has shown that parsing is affordable.
+ */
+export class JsonScanner {
+  readonly #bytes: Uint8Array;
+  position = 0;
+  /** Objects skipped so far. */
+  objects = 0;
+
+  constructor(bytes: Uint8Array) {
+    this.#bytes = bytes;
+  }
+
+  /** Skips white space, and returns the next byte without consuming it; `undefined` at the end. */
+  peek(): number | undefined {
+    const bytes = this.#bytes;
+    let at = this.position;
+    while (at < bytes.length && isSpace(bytes[at]!)) at++;
+    this.position = at;
+    return bytes[at];
+  }
+
+  isAt(character: string): boolean {
+    return this.peek() === character.charCodeAt(0);
+  }
+
+  /** Consumes `character` if it comes next. */
+  take(character: string): boolean {
+    if (!this.isAt(character)) return false;
+    this.position++;
+    return true;
+  }
+
+  /**
+   * Skips the next value, and returns the number of values in it, including itself. An empty object or
+   * array counts twice. Stops within the value as soon as the count exceeds `valuesMax`.
+   *
+   * @throws LimitError for nesting deeper than `JSON_DEPTH_MAX`
+   */
+  skipValue(valuesMax: number): number {
+    const first = this.peek();
+    if (first === openObject || first === openArray) return this.#skipContainer(valuesMax);
+    const bytes = this.#bytes;
+    // Even a stray bracket is consumed, so that callers always advance.
+    let at = this.position + 1;
+    if (first === quote) at = stringEnd(bytes, at);
+    else while (at < bytes.length && !endsLiteral(bytes[at]!)) at++;
+    this.position = at;
+    return 1;
+  }
+
+  #skipContainer(valuesMax: number): number {
+    const bytes = this.#bytes;
+    let at = this.position;
+    let depth = 0;
+    let values = 1;
+    do {
+      const byte = bytes[at++];
+      if (byte === quote) at = stringEnd(bytes, at);
+      else if (byte === closeObject || byte === closeArray) depth--;
+      else if (byte === comma || byte === openObject || byte === openArray) {
+        if (++values > valuesMax) break;
+        if (byte === openObject) this.objects++;
+        if (byte !== comma && ++depth > JSON_DEPTH_MAX) {
+          throw new LimitError("JSON", "levels of nesting", JSON_DEPTH_MAX);
+        }
+      }
+    } while (depth > 0 && at < bytes.length);
+    this.position = at;
+    return values;
+  }
+}
+
+/** The position after the closing quote of a string whose contents begin at `from`. */
+function stringEnd(bytes: Uint8Array, from: number): number {
+  for (let at = from; at < bytes.length; at++) {
+    const byte = bytes[at];
+    if (byte === quote) return at + 1;
+    if (byte === backslash) at++;
+  }
+  return bytes.length;
+}
+
+function isSpace(byte: number): boolean {
+  return byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09;
+}
+
+function endsLiteral(byte: number): boolean {
+  return (
+    isSpace(byte) || byte === comma || byte === colon || byte === closeObject || byte === closeArray
+  );
+}

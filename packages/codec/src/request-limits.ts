@@ -1,0 +1,26 @@
+import { CodecError } from "./codec-error.js";
+
+/**
+ * A field takes two bytes on the wire and up to a hundred times that once decoded, so the size of a
+ * request does not bound its cost. Decoders of requests therefore count fields as they read. None of
+ * this applies to the log or to snapshots, which must always decode.
+ */
+
+/** Fields of a request outside its lists, including unknown and duplicate ones. */
+export const REQUEST_FIELDS_MAX = 1_024;
+
+/** Further fields allowed per list item. The largest item, an etcd range in a transaction, has 15. */
+export const ITEM_FIELDS_MAX = 20;
+
+/** Thrown as soon as a decoder has counted more of something than a request may have. */
+export class LimitError extends CodecError {
+  /** The plural noun for the message: "fields", "operations". */
+  readonly what: string;
+  readonly max: number;
+
+  constructor(field: string, what: string, max: number) {
+    super(field, `more than ${max} ${what}`);
+    this.what = what;
+    this.max = max;
+  }
+}

@@ -1,0 +1,20 @@
+import type { IncomingMessage } from "node:http";
+import { Readable } from "node:stream";
+import { expect, it, vi } from "vitest";
+import { readJson } from "./read-json.js";
+
+const requestOf = (body: string) => Readable.from([Buffer.from(body)]) as IncomingMessage;
+
+it.each([
+  ["many values", `{"a":[${Array(100_000).fill("{}")}]}`],
+  ["deep nesting", "[".repeat(100_000)],
+])("refuses a body with %s without parsing it", async (_, body) => {
+  using parse = vi.spyOn(JSON, "parse");
+  await expect(readJson(requestOf(body))).rejects.toThrow("more than 64 JSON values");
+  expect(parse).not.toHaveBeenCalledWith(body);
+});
+
+it("does not count what strings contain", async () => {
+  const fields = { password: '\\"{[,'.repeat(100) };
+  expect(await readJson(requestOf(JSON.stringify(fields)))).toEqual(fields);
+});

@@ -1,0 +1,98 @@
+import { Reader } from "@d-engine/codec";
+import type { InParts } from "@d-engine/kv";
+import { checkRequest, decodeRequest } from "@d-engine/node";
+import { create } from "@d-engine/proto";
+import {
+  mergeFromBinary,
+  type RequestOp,
+  RequestOpSchema,
+  type TxnRequest,
+  TxnRequestSchema,
+} from "@d-engine/proto/etcd";
+import { refusal } from "../errors.js";
+import { ETCD_TXN_OPERATIONS_MAX } from "./txn-request.js";
+
+/** Bytes that the generated code decodes at once: a few milliseconds, however dense they are. */
+export const TXN_PART_BYTES = 4_096;
+
+/**
+ * Decodes a `TxnRequest`, a large one in parts. Nested transactions can have 10,000 operations and as
+ * many compares, for which the generated code needs longer than a heartbeat may wait.
+ *
+ * @throws StatusError for more operations than the store or etcd allows, before any is decoded
+ * @throws EngineError `INVALID_REQUEST` as `decodeRequest`
+ */
+export function* decodeTxn(bytes: Uint8Array, txnOperationsMax: number): InParts<TxnRequest> {
+  // A flat read-only transaction bypasses the log, so only etcd's limit applies to its three lists.
+  const itemsMax = Math.max(2 * txnOperationsMax, 3 * ETCD_TXN_OPERATIONS_MAX);
+  const lists = { itemsMax, refusal: tooManyOperations };
+  if (bytes.length <= TXN_PART_BYTES) return decodeRequest(TxnRequestSchema, bytes, lists);
+  checkRequest(TxnRequestSchema, bytes, lists);
+  const txn = create(TxnRequestSchema);
+  yield* new TxnParts().readTxn(bytes, txn);
+  return txn;
+}
+
+function tooManyOperations(): Error {
+  return refusal("tooManyOperations");
+}
+
+const [successTag, failureTag, requestTxnTag] = [0x12, 0x1a, 0x22];
+const dropUnknown = { readUnknownFields: false };
+
+class TxnParts {
+  /** Decoded since the last yield. */
+  #bytes = 0;
+
+  *readTxn(bytes: Uint8Array, txn: TxnRequest): InParts<void> {
+    for (const { tag, field } of fieldsOf(bytes)) {
+      if (field.length > TXN_PART_BYTES && (tag === successTag || tag === failureTag)) {
+        const operation = yield* this.#readOperation(payloadOf(field));
+        (tag === successTag ? txn.success : txn.failure).push(operation);
+      } else {
+        mergeFromBinary(TxnRequestSchema, txn, field, dropUnknown);
+        if (this.#endsPart(field)) yield;
+      }
+    }
+  }
+
+  *#readOperation(bytes: Uint8Array): InParts<RequestOp> {
+    const operation = create(RequestOpSchema);
+    for (const { tag, field } of fieldsOf(bytes)) {
+      if (tag === requestTxnTag) {
+        const { request } = operation;
+        const value = request.case === "requestTxn" ? request.value : create(TxnRequestSchema);
+        operation.request = { case: "requestTxn", value };
+        yield* this.readTxn(payloadOf(field), value);
+      } else {
+        mergeFromBinary(RequestOpSchema, operation, field, dropUnknown);
+        if (this.#endsPart(field)) yield;
+      }
+    }
+    return operation;
+  }
+
+  #endsPart({ length }: Uint8Array): boolean {
+    this.#bytes += length;
+    if (this.#bytes < TXN_PART_BYTES) return false;
+    this.#bytes = 0;
+    return true;
+  }
+}
+
+/** Each field of a message, including its tag. */
+function* fieldsOf(bytes: Uint8Array): Generator<{ tag: number; field: Uint8Array }, void> {
+  const reader = new Reader(bytes);
+  while (reader.hasMore()) {
+    const from = reader.position;
+    const tag = reader.tag("TxnRequest");
+    reader.skipUnknown("TxnRequest", tag, false);
+    yield { tag, field: bytes.subarray(from, reader.position) };
+  }
+}
+
+function payloadOf(field: Uint8Array): Uint8Array {
+  const reader = new Reader(field);
+  reader.tag("TxnRequest");
+  return reader.byteField("TxnRequest");
+}

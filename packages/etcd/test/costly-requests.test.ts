@@ -1,0 +1,194 @@
+import { ANONYMOUS, type Caller } from "@d-engine/node";
+import { create, fromBinary, toBinary } from "@d-engine/proto";
+import { Auth, fromJson, KV, type TxnRequest, TxnRequestSchema } from "@d-engine/proto/etcd";
+import { beforeEach, describe, expect, it, vi } from "vitest";
+import { field, filled, jsonShapes } from "../../../tools/costly-requests/shapes.mjs";
+import { startCluster } from "../../node/src/driver/testing/start-kv-node.js";
+import { readJsonRequests } from "../src/json/json-requests.js";
+import { ROUTES } from "../src/json/routes.js";
+import { plainRangeOf } from "../src/kv/plain-range.js";
+import { decodeTxn } from "../src/kv/txn-decoder.js";
+import { Bed } from "./bed.js";
+import { callerOf } from "./plain-users.js";
+
+const times = <T>(length: number, make: (at: number) => T): T[] =>
+  Array.from({ length }, (_, at) => make(at));
+const base64 = (text: string): string => Buffer.from(text).toString("base64");
+
+function countParts<T>(parts: Generator<undefined, T>): {
+  readonly count: number;
+  readonly value: T;
+} {
+  for (let count = 1; ; count++) {
+    const part = parts.next();
+    if (part.done === true) return { count, value: part.value };
+  }
+}
+
+/** 32 inner transactions, in which each put is followed by ranges that see it and miss the next. */
+const nestedJson = {
+  compare: [{ key: base64("none"), version: 0 }],
+  unknown: [1, { a: ']}\\"' }],
+  success: times(32, (outer) => ({
+    requestTxn: {
+      compare: [],
+      failure: null,
+      success: times(32, (inner) => 32 * outer + inner).flatMap((at) => [
+        { request_put: { key: base64(`k${at}`), value: base64("v".repeat(100)) } },
+        { request_range: { key: base64("k"), range_end: base64("l"), count_only: true } },
+        { request_range: { key: base64(`k${at + 1}`) } },
+      ]),
+    },
+  })),
+};
+const nested = fromJson(TxnRequestSchema, nestedJson, { ignoreUnknownFields: true });
+
+describe("a large transaction", () => {
+  it("is decoded in parts, to the same request", () => {
+    const { count, value } = countParts(decodeTxn(toBinary(TxnRequestSchema, nested), 10_000));
+    expect(count).toBeGreaterThan(20);
+    expect(toBinary(TxnRequestSchema, value)).toEqual(toBinary(TxnRequestSchema, nested));
+  });
+
+  it("is converted from JSON in parts, to the same request", () => {
+    const body = Buffer.from(
+      `\ufeff${JSON.stringify({ success: [{ request_txn: nestedJson }] }, null, 1)}`,
+    );
+    const { count, value } = countParts(readJsonRequests(TxnRequestSchema, body));
+    const outer = create(TxnRequestSchema, {
+      success: [{ request: { case: "requestTxn", value: nested } }],
+    });
+    expect(count).toBeGreaterThan(5);
+    expect(
+      value.map((bytes) => toBinary(TxnRequestSchema, fromBinary(TxnRequestSchema, bytes))),
+    ).toEqual([toBinary(TxnRequestSchema, outer)]);
+  });
+
+  it("shows each range the puts before it", async () => {
+    const told = await (await Bed.start()).ask(KV.method.txn, nested);
+    if (!("answer" in told)) throw new Error(told.text);
+    const counts = told.answer.responses
+      .flatMap(({ response }) => (response.case === "responseTxn" ? response.value.responses : []))
+      .flatMap(({ response }) =>
+        response.case === "responseRange" ? [Number(response.value.count)] : [],
+      );
+    expect(counts).toEqual(times(1_024, (at) => [at + 1, 0]).flat());
+  });
+
+  it("that only reads compares many keys as they were when it began", async () => {
+    const bed = await Bed.start();
+    await bed.ask(KV.method.txn, nested);
+    const span = { key: base64("k"), range_end: base64("l") };
+    const last = { key: base64("k999") };
+    const compares: TxnRequest = fromJson(TxnRequestSchema, {
+      compare: times(128, () => ({ ...span, version: 1 })),
+      success: [{ request_range: { ...last, serializable: true } }],
+    });
+    const order: string[] = [];
+    const reading = bed.begin(KV.method.txn, compares).finally(() => order.push("read"));
+    await bed.ask(KV.method.put, { key: Buffer.from("k999") });
+    order.push("written");
+    await bed.running.clock.advanceUntil(() => order.length === 2);
+    expect(order).toEqual(["written", "read"]);
+    expect(await reading).toMatchObject({
+      answer: { succeeded: true, responses: [{ response: { value: { kvs: [{ version: 1n }] } } }] },
+    });
+  });
+
+  it("is refused with etcd's text before its first part is decoded", () => {
+    expect(() => decodeTxn(filled(field(1), 50_000), 10_000).next()).toThrow(
+      "etcdserver: too many operations in txn request",
+    );
+  });
+});
+
+it("leaves a range that repeats its fields to the decoder with limits", () => {
+  expect(plainRangeOf(filled(field(1, "k"), 30))).toBeUndefined();
+});
+
+describe("a JSON body", () => {
+  const refusalOf = (route: string, body: string | Buffer) => () =>
+    countParts(readJsonRequests(ROUTES[route]!.input, Buffer.from(body)));
+
+  it.each([
+    ["/kv/txn", `{"compare":[${Array(50_000).fill("{}")}]}`, "too many operations in txn request"],
+    ["/kv/put", "{}\n".repeat(10_001), "more than 10000 messages"],
+    ["/kv/put", `{"a":[${Array(200_000).fill("[]")}]}`, "more than 300000 values"],
+    ["/kv/put", `{"a":${"[".repeat(200)}`, "more than 100 levels of nesting"],
+  ])("of %s is refused by its counts, without being parsed (%#)", (route, body, message) => {
+    using parse = vi.spyOn(JSON, "parse");
+    expect(refusalOf(route, body)).toThrow(message);
+    expect(parse).not.toHaveBeenCalled();
+  });
+
+  it.each([
+    [
+      "/watch",
+      `{"create_request":{"filters":[${Array(2_000).fill(0)}]}}`,
+      "1024 values in one WatchCreateRequest",
+    ],
+    ["/kv/put", `{${times(2_000, (at) => `"k${at}":0`)}}`, "1024 values in one PutRequest"],
+    ["/kv/txn", `{"compare":[{"version":"${"9".repeat(20_000)}"}]}`, '16384 bytes in "version"'],
+    ["/kv/txn", `{"compare":[${Array(1_000).fill("{}")}}`, "expected ']'"],
+    ["/kv/txn", `{"compare":[${Array(1_000).fill("{}")},]}`, "JSON"],
+    ["/kv/put", "{} }", "JSON"],
+  ])("of %s is refused while it is converted (%#)", (route, body, message) => {
+    expect(refusalOf(route, body)).toThrow(message);
+  });
+
+  it("ignores the names of Object.prototype, as fields and as enum values", async () => {
+    const body = '{"key":"YQ==","__proto__":{"key":1},"constructor":1,"sort_order":"valueOf"}';
+    expect(await (await Bed.start()).post("/v3/kv/range", body)).toContain('"header"');
+  });
+});
+
+describe("with users enabled", () => {
+  let leader: Bed;
+  let follower: Bed;
+  const large = { key: Buffer.from("k"), value: new Uint8Array(2_000) };
+
+  beforeEach(async () => {
+    const cluster = await startCluster();
+    const beds = Bed.ofCluster(cluster.nodes);
+    leader = beds.find(({ running }) => running === cluster.leader())!;
+    follower = beds.find((bed) => bed !== leader)!;
+    await leader.ask(Auth.method.userAdd, { name: "root", password: "one" });
+    await leader.ask(Auth.method.userGrantRole, { user: "root", role: "root" });
+    await follower.ask(Auth.method.authEnable, {});
+  });
+
+  it("refuses an anonymous caller before it parses a large body, on every route but the login", async () => {
+    leader.httpCall.caller = ANONYMOUS;
+    for (const [route, { input }] of Object.entries(ROUTES)) {
+      const [lines] = jsonShapes(input, 40_000);
+      const expected = route === "/auth/authenticate" ? "10000 messages" : "user name is empty";
+      expect(await leader.post(`/v3${route}`, `${lines?.body()}`), route).toContain(expected);
+    }
+  });
+
+  it("refuses an anonymous caller before it decodes a large request", async () => {
+    const compare = times(30_000, () => ({}));
+    expect(await follower.as(undefined).ask(KV.method.txn, { compare })).toEqual({
+      status: "INVALID_ARGUMENT",
+      text: "etcdserver: user name is empty",
+    });
+  });
+
+  it("reports a missing key before a missing user in a small request, as etcd does", async () => {
+    expect(await leader.as(undefined).ask(KV.method.put, {})).toMatchObject({
+      text: "etcdserver: key is not provided",
+    });
+  });
+
+  it("accepts a token that a lagging follower has yet to learn of", async () => {
+    const given = await leader.ask(Auth.method.authenticate, { name: "root", password: "one" });
+    if (!("answer" in given)) throw new Error(given.text);
+    const root = callerOf(given.answer.token);
+    const caller: Caller = {
+      identityIn: (auth) => (auth.roles.has("new") ? root : ANONYMOUS).identityIn(auth),
+    };
+    await leader.ask(Auth.method.roleAdd, { name: "new" });
+    expect(follower.running.node.auth.state.roles.has("new")).toBe(false);
+    expect(await follower.ask(KV.method.put, large, caller)).toHaveProperty("answer");
+  });
+});

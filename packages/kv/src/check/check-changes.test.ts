@@ -1,0 +1,69 @@
+import { stringToKey, type TxnCommand, type TxnOperation } from "@d-engine/codec";
+import fc from "fast-check";
+import { expect, it } from "vitest";
+import { spanRange } from "../prefix-range.js";
+import { checkChanges } from "./check-changes.js";
+import { sortKeys } from "./sort-keys.js";
+
+const key = fc.constantFrom(..."abcdefghijklmnop", "a\0", "ab").map(stringToKey);
+const { txn } = fc.letrec<{ txn: TxnCommand; operation: TxnOperation }>((tie) => ({
+  txn: fc.record({
+    kind: fc.constant("txn"),
+    compares: fc.constant([]),
+    success: fc.array(tie("operation"), { maxLength: 3 }),
+    failure: fc.array(tie("operation"), { maxLength: 3 }),
+  }),
+  operation: fc.oneof(
+    { maxDepth: 3 },
+    key.map((key) => ({ kind: "put", key, value: key, lease: 0, ttlMs: 0 }) as const),
+    fc.record({
+      kind: fc.constant("deleteRange" as const),
+      key,
+      rangeEnd: fc.oneof(key, fc.constantFrom(undefined, new Uint8Array(0))),
+    }),
+    tie("txn"),
+  ),
+}));
+
+function leavesOf(operation: TxnOperation): TxnOperation[] {
+  if (operation.kind !== "txn") return [operation];
+  return [...operation.success, ...operation.failure].flatMap(leavesOf);
+}
+
+function covers(change: TxnOperation, put: TxnOperation): boolean {
+  if (put.kind !== "put" || change.kind === "txn") return false;
+  const { from, to } = spanRange({ rangeEnd: undefined, ...change });
+  const key = spanRange({ key: put.key, rangeEnd: undefined }).from;
+  return from <= key && key < to;
+}
+
+/** Compares all pairs of changes that can run together. */
+function conflicts(operation: TxnOperation): boolean {
+  if (operation.kind !== "txn") return false;
+  return [operation.success, operation.failure].some((branch) =>
+    branch.some((one, at) => {
+      const others = branch.filter((_, other) => other !== at).flatMap(leavesOf);
+      return conflicts(one) || leavesOf(one).some((put) => others.some((it) => covers(it, put)));
+    }),
+  );
+}
+
+it("refuses exactly the transactions in which two changes can meet", () => {
+  fc.assert(
+    fc.property(txn, (command) => {
+      if (conflicts(command)) expect(() => checkChanges(command)).toThrow("twice");
+      else checkChanges(command);
+    }),
+    { numRuns: 2_000 },
+  );
+});
+
+it("sorts keys with long common prefixes in byte order", () => {
+  const part = fc.constantFrom("", "\0", "\u00ff", "a".repeat(47), "a".repeat(48), "b".repeat(30));
+  const long = fc.array(part, { maxLength: 6 }).map((parts) => parts.join(""));
+  fc.assert(
+    fc.property(fc.uniqueArray(long, { minLength: 40, maxLength: 200 }), (keys) => {
+      expect(sortKeys([...keys])).toEqual([...keys].sort());
+    }),
+  );
+});

@@ -1,0 +1,94 @@
+import {
+  type Compare,
+  encodeKvWrite,
+  type KvCommand,
+  Slab,
+  type TxnCommand,
+} from "@d-engine/codec";
+import { APPLY_AGAIN, type LogIndex } from "@d-engine/core";
+import { describe, expect, it } from "vitest";
+import { applyNext, bytes, put } from "../../test/commands.js";
+import type { Access } from "../auth/access.js";
+import { KvStateMachine } from "../kv-state-machine.js";
+
+const encoded = (command: KvCommand): Uint8Array => encodeKvWrite(new Slab(), command);
+const txn = (parts: Partial<TxnCommand>): Uint8Array =>
+  encoded({ kind: "txn", compares: [], success: [], failure: [], ...parts });
+const times = <T>(length: number, make: (at: number) => T): T[] =>
+  Array.from({ length }, (_, at) => make(at));
+
+const span = { key: bytes("k"), rangeEnd: bytes("l") };
+const compare: Compare = {
+  ...span,
+  target: "version",
+  result: "equal",
+  number: 1,
+  value: bytes(""),
+};
+const putOf = (at: number, lease = 0) =>
+  ({ kind: "put", key: bytes(`k${at}`), value: bytes("v"), lease, ttlMs: 0 }) as const;
+
+/** Applies a command, and returns in how many parts and with what outcome. */
+function applyInParts(machine: KvStateMachine, command: Uint8Array) {
+  machine.appliesInParts = true;
+  const index = (machine.lastApplied + 1) as LogIndex;
+  for (let parts = 1; ; parts++) {
+    const outcome = machine.apply(index, command);
+    if ((outcome as unknown) !== APPLY_AGAIN) return { parts, outcome };
+  }
+}
+
+describe("a command beyond the decoding limits", () => {
+  it.each([
+    ["compares", txn({ compares: times(10_500, () => compare) }), "at least 10001 compares"],
+    ["operations", txn({ success: times(10_500, putOf) }), "at least 10001 operations"],
+    ["merged fields", Buffer.concat(times(600, () => put("k", "v"))), "more than 1024 fields"],
+  ])("is refused at the first excess of %s, yet applies from the log", (_, command, message) => {
+    const machine = new KvStateMachine();
+    expect(() => machine.validateClient(command)).toThrow(message);
+    expect(() => machine.validate(command)).toThrow(message);
+    expect(applyNext(machine, command).refusal).toBeUndefined();
+  });
+});
+
+describe("the largest transaction", () => {
+  it("is admitted", () => {
+    const command = txn({ compares: times(10_000, () => compare), success: times(10_000, putOf) });
+    expect(() => new KvStateMachine({ txnOperationsMax: 10_000 }).validate(command)).not.toThrow();
+  });
+
+  it("checks the keys of a lease once, however many puts name it", () => {
+    const machine = new KvStateMachine();
+    applyNext(machine, encoded({ kind: "leaseGrant", id: 7, ttlMs: 60_000, session: false }));
+    const command = txn({ success: times(100, (at) => putOf(at, 7)) });
+    applyNext(machine, command);
+    let checks = 0;
+    const access: Access = {
+      name: "app",
+      root: false,
+      mayRead: () => true,
+      mayWrite: () => ++checks > 0,
+    };
+    machine.validateClient(command, access);
+    expect(checks).toBe(200);
+  });
+
+  it("compares ranges in parts, and sees every key", () => {
+    const machine = new KvStateMachine();
+    applyNext(machine, txn({ success: times(5_000, putOf) }));
+    const command = txn({ compares: times(8, () => compare) });
+    const { parts, outcome } = applyInParts(machine, command);
+    expect(parts).toBeGreaterThanOrEqual(9);
+    expect(outcome.succeeded).toBe(true);
+    applyInParts(machine, put("k999", "the last key, at version 2"));
+    expect(applyInParts(machine, command).outcome.succeeded).toBe(false);
+  });
+
+  it("counts each range of a past revision in a part of its own", () => {
+    const machine = new KvStateMachine();
+    for (const key of ["k1", "k2"]) applyNext(machine, put(key, "v"));
+    const flags = { limit: 0, keysOnly: false, countOnly: true, descending: false };
+    const success = times(5, () => ({ kind: "range", ...span, ...flags, revision: 1 }) as const);
+    expect(applyInParts(machine, txn({ success })).parts).toBe(5);
+  });
+});

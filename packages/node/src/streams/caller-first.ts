@@ -1,0 +1,53 @@
+import { isEngineError } from "@d-engine/core";
+import type { Caller } from "../kv-node/caller.js";
+import type { LocalNode } from "../kv-node/local-node.js";
+import type { ServeUnary, UnaryRequest } from "./served-call.js";
+
+type Node = Pick<LocalNode, "auth" | "read" | "status">;
+
+/**
+ * Requests up to this size go straight to their handler, which checks the caller itself. Decoding them
+ * takes microseconds, and their contents decide the error: etcd reports a missing key before a missing
+ * user, and an eventual read is refused without asking the leader.
+ */
+export const UNCHECKED_BYTES_MAX = 1_024;
+
+/** Wraps a method that needs a user, so that it never decodes a large request from anyone else. */
+export function callerFirst(node: Node, serve: ServeUnary): ServeUnary {
+  return (request, call) => {
+    if (request.length <= UNCHECKED_BYTES_MAX) return serve(request, call);
+    const checking = checkCaller(node, call);
+    return checking === undefined
+      ? serve(request, call)
+      : checking.then(() => serve(request, call));
+  };
+}
+
+/**
+ * Returns `undefined` if the call may go ahead at once. Otherwise this node may just not have applied
+ * the caller's token yet, so it catches up with the leader before it refuses. Without a leader it cannot
+ * know, and leaves the verdict to the handler.
+ *
+ * Rejects with `UNAUTHENTICATED`, or as a linearizable read does.
+ */
+export function checkCaller(
+  node: Node,
+  call: Pick<UnaryRequest, "caller" | "signal" | "timeoutMs">,
+): Promise<void> | undefined {
+  const { caller } = call;
+  if (isUser(node, caller) || node.status().leaderId === undefined) return undefined;
+  const { signal, timeoutMs } = call;
+  return node
+    .read([], { consistency: "linearizable", signal, timeoutMs })
+    .then(() => node.auth.checkUser(caller));
+}
+
+function isUser({ auth }: Node, caller: Caller): boolean {
+  try {
+    auth.checkUser(caller);
+    return true;
+  } catch (error) {
+    if (isEngineError(error)) return false;
+    throw error;
+  }
+}

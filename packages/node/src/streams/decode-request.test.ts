@@ -1,0 +1,92 @@
+import * as proto from "@d-engine/proto";
+import * as etcd from "@d-engine/proto/etcd";
+import { beforeEach, describe, expect, it, vi } from "vitest";
+import { binaryShapes, field, filled } from "../../../../tools/costly-requests/shapes.mjs";
+import { bytesOfField, decodeRequest, queryOf } from "./decode-request.js";
+
+vi.mock("@d-engine/proto", async (original) => {
+  const module = await original<typeof proto>();
+  return { ...module, fromBinary: vi.fn(module.fromBinary) };
+});
+
+beforeEach(() => {
+  vi.mocked(proto.fromBinary).mockClear();
+});
+
+const methods = [etcd, ...Object.values(proto)]
+  .flatMap((file): unknown[] => Object.values(file))
+  .filter((value): value is proto.DescService => (value as proto.DescService)?.kind === "service")
+  .flatMap((service) => service.methods);
+
+const size = 20_000;
+
+describe("decodeRequest", () => {
+  it("refuses floods of fields in the request of every method without decoding them", () => {
+    expect(methods.length).toBeGreaterThan(70);
+    for (const { input } of methods) {
+      for (const { name, body } of binaryShapes(input, size)) {
+        if (name.endsWith(" long")) continue;
+        expect(() => decodeRequest(input, body()), `${input.name}: ${name}`).toThrow(
+          expect.objectContaining({ code: "INVALID_REQUEST" }),
+        );
+      }
+    }
+    expect(proto.fromBinary).not.toHaveBeenCalled();
+  });
+
+  const nested = Array.from({ length: 12 }).reduce<Buffer>(
+    (inner) => field(2, field(4, inner)),
+    Buffer.alloc(0),
+  );
+  const unusedAllowance = Buffer.concat([filled(field(1), 400), field(1, filled(field(3), 2_200))]);
+
+  it.each([
+    [
+      "a packed list",
+      etcd.WatchRequestSchema,
+      field(1, field(5, filled("\0", 1_025))),
+      "1024 list items",
+    ],
+    [
+      "a long string",
+      etcd.AuthenticateRequestSchema,
+      field(1, filled("a", size)),
+      '16384 bytes in "name"',
+    ],
+    ["deep nesting", etcd.TxnRequestSchema, nested, "24 levels of nesting"],
+    [
+      "one dense item after many sparse ones",
+      etcd.TxnRequestSchema,
+      unusedAllowance,
+      "1024 fields",
+    ],
+    ["a message sent as a varint", etcd.TxnRequestSchema, Buffer.from([0x08, 0]), "is not a"],
+    ["a key sent as a varint", etcd.PutRequestSchema, Buffer.from([0x08, 0]), "is not a"],
+    [
+      "a packed varint that overruns its list",
+      etcd.WatchCreateRequestSchema,
+      Buffer.from([0x2a, 1, 0x80, 0x08, 0]),
+      "is not a",
+    ],
+  ])("refuses %s", (_, schema, bytes, message) => {
+    expect(() => decodeRequest(schema, bytes)).toThrow(message);
+    expect(proto.fromBinary).not.toHaveBeenCalled();
+  });
+
+  it("decodes a list up to its limit, and drops unknown fields", () => {
+    const schema = proto.client.ClientReadRequestSchema;
+    const lists = { itemsMax: 10_000, refusal: () => new RangeError("one too many") };
+    const keys = filled(field(2, "k"), 30_000);
+    const request = decodeRequest(schema, Buffer.concat([keys, field(99, "new")]), lists);
+    expect([request.keys.length, request.$unknown]).toEqual([10_000, undefined]);
+    expect(() => decodeRequest(schema, Buffer.concat([keys, field(2)]), lists)).toThrow(
+      "one too many",
+    );
+  });
+});
+
+it("bounds the fields of a write's envelope and of a query", () => {
+  const schema = proto.client.ClientWriteRequestSchema;
+  expect(() => bytesOfField(schema, 2, filled(field(2), size))).toThrow("more than 1024 fields");
+  expect(() => queryOf(field(1, filled(field(1), 200)))).toThrow("more than 64 fields");
+});
