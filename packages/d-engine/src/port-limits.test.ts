@@ -69,6 +69,8 @@ describe("the bounds of a node's ports", () => {
     await silent.closed;
     const admin = engine.adminAddress ?? "";
     const operators = [await RawSocket.open(admin), await RawSocket.open(admin)];
+    // A silent connection would run into the handshake timeout here, too.
+    for (const operator of operators) operator.send(Buffer.from("GET"));
     await (await RawSocket.open(admin)).closed;
     operators[0]?.close();
     await expect.poll(() => metricsAt(admin)).toMatch(/refused_total/);

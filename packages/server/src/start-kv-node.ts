@@ -14,7 +14,7 @@ import { settingAdvice } from "./settings/setting-conflicts.js";
 import { ownRoom, watchHeap } from "./settings/store-room.js";
 import { keepingStoredFiles } from "./settings/stored-files.js";
 import { givenAddresses, type StartSurroundings, startNode, waysToJoin } from "./start-node.js";
-import { type NodePorts, nodePorts } from "./wire/node-ports.js";
+import { type NodePorts, nodePorts, requestMemoryBytes } from "./wire/node-ports.js";
 
 /** A running node of the key-value store. */
 export interface StartedKvNode {
@@ -117,9 +117,13 @@ async function openKvNode(
   const node = new KvNode(driver, store, features, settings.watch, peers.admission.guard);
   keepRoom({ node, peers, logger });
   const nowMs = (): number => nodeClock.nowMs();
-  const ports = nodePorts(settings.ports, logger, nowMs, (refused) =>
-    diagnostics.connectionRefused(refused),
-  );
+  const ports = nodePorts(settings.ports, logger, nowMs, {
+    onRefused: (refused) => diagnostics.connectionRefused(refused),
+    requestMemoryBytesMax: requestMemoryBytes(
+      settings.ports.requestBytesMax,
+      settings.driver.pendingProposalBytesMax,
+    ),
+  });
   const diskSpace = new DiskSpace(owned.realPath, nowMs);
   const attempts = new Attempts(nowMs);
   const { logCounters } = storage;

@@ -81,7 +81,9 @@ export class RawSocket {
 
   static async open(address: string): Promise<RawSocket> {
     const at = address.lastIndexOf(":");
-    const socket = connect(Number(address.slice(at + 1)), address.slice(0, at));
+    // Without a port, it is the path of a socket.
+    const socket =
+      at < 0 ? connect(address) : connect(Number(address.slice(at + 1)), address.slice(0, at));
     const raw = new RawSocket(socket);
     await once(socket, "connect");
     return raw;

@@ -49,11 +49,11 @@ function statusOfHttp(status: string): keyof typeof CALL_STATUS {
 }
 
 /** A call whose stream was broken off. Only the other end can know what it had done by then. */
-export function endOfBroken({ code, isUntouched }: BrokenStream): CallEnd {
+export function endOfBroken({ code, isUntouched, reason }: BrokenStream): CallEnd {
   if (isUntouched) return endedHere("UNAVAILABLE", "the node took up no more calls");
   switch (code) {
     case undefined:
-      return endedHere("UNAVAILABLE", "Connection dropped");
+      return endedHere("UNAVAILABLE", `Connection dropped${reason ? `: ${reason}` : ""}`);
     case H2_CODE.cancel:
       return endedHere("CANCELLED", "the call was canceled by the node");
     case H2_CODE.enhanceYourCalm:

@@ -23,6 +23,7 @@ const alongMs = 10;
 /** Collects the frames of one turn of the event loop, and writes them at once. */
 export class FrameWriter {
   readonly #socket: Socket;
+  readonly #guard: (work: () => void) => void;
   #chunks: Uint8Array[] = [];
   /** Small frames stand here one after the other. Never written to twice; `#reserve` may put another in its place. */
   #slab = Buffer.alloc(0);
@@ -36,8 +37,10 @@ export class FrameWriter {
   #along: Timer | undefined;
   readonly #flush = (): void => this.flush();
 
-  constructor(socket: Socket) {
+  /** `guard` runs the callbacks of `whenTaken`. */
+  constructor(socket: Socket, guard = (work: () => void): void => work()) {
     this.#socket = socket;
+    this.#guard = guard;
   }
 
   /** Whether answers should wait until the socket has room. */
@@ -163,7 +166,7 @@ export class FrameWriter {
     if (last > 0) this.#socket.cork();
     for (let at = 0; at < last; at++) this.#socket.write(chunks[at]!);
     if (taken.length === 0) this.#socket.write(chunks[last]!);
-    else this.#socket.write(chunks[last]!, () => callAll(taken));
+    else this.#socket.write(chunks[last]!, () => this.#callAll(taken));
     if (last > 0) this.#socket.uncork();
   }
 
@@ -187,12 +190,12 @@ export class FrameWriter {
     this.#from = this.#to;
   }
 
+  #callAll(taken: readonly (() => void)[]): void {
+    for (const each of taken) this.#guard(each);
+  }
+
   #schedule(): void {
     this.#isScheduled = true;
     setImmediate(this.#flush);
   }
-}
-
-function callAll(taken: readonly (() => void)[]): void {
-  for (const each of taken) each();
 }

@@ -17,6 +17,10 @@ export class HeaderList implements ReceivedHeaders {
     this.isTooLarge = isTooLarge;
   }
 
+  get areValidTrailers(): boolean {
+    return this.#fields.every(({ name, isMalformed }) => !isMalformed && !name.startsWith(":"));
+  }
+
   /** The first value of that name; empty if there is none. */
   first(name: string): string {
     for (const field of this.#fields) if (field.name === name) return field.value;

@@ -11,6 +11,9 @@ const tableBytesMax = 4_096;
 /** Blocks that are remembered while the table stays as it is. */
 const blocksMax = 64;
 const blockBytesMax = 512;
+/** RFC 9113, section 8.2.1: visible ASCII without upper case, and a colon only at the start. */
+const validName = /^:?[!-9;-@[-~]+$/;
+const invalidInValue = /[\0\r\n]/;
 
 /**
  * Decodes the headers of one connection, in the order in which they arrive (RFC 7541). Clients repeat the same
@@ -54,15 +57,22 @@ export class HpackDecoder<Headers extends HeaderList = HeaderList> {
     const fields: HeaderField[] = [];
     let listBytes = 0;
     let hasChangedTable = false;
+    let lateContentType: HeaderField | undefined;
     while (this.#at < block.length) {
       const first = block[this.#at]!;
       const field = this.#next(first);
       // All but indexed fields, and those that are not to be remembered.
       hasChangedTable ||= (first & 0xc0) === 0x40 || (first & 0xe0) === 0x20;
-      if (field === undefined) continue;
+      if (field === undefined) {
+        if (listBytes > 0) throw broken("a table size update follows a field");
+        continue;
+      }
       listBytes += sizeOf(field);
       if (listBytes <= this.#listBytesMax) fields.push(field);
+      else if (field.name === "content-type") lateContentType = field;
     }
+    // Kept beyond the limit, because it decides in which form the request is refused.
+    if (lateContentType !== undefined) fields.push(lateContentType);
     const headers = this.#listOf(fields, listBytes > this.#listBytesMax);
     if (hasChangedTable) this.#blocks.clear();
     else if (key !== undefined && this.#blocks.size < blocksMax) this.#blocks.set(key, headers);
@@ -88,7 +98,10 @@ export class HpackDecoder<Headers extends HeaderList = HeaderList> {
   #literal(prefixBits: number): HeaderField {
     const index = this.#integer(prefixBits);
     const name = index === 0 ? this.#string() : this.#field(index).name;
-    return { name, value: this.#string() };
+    const value = this.#string();
+    // Checked here, so that a field in the table is checked only once.
+    const isValid = validName.test(name) && !invalidInValue.test(value);
+    return isValid ? { name, value } : { name, value, isMalformed: true };
   }
 
   #field(index: number): HeaderField {

@@ -1,8 +1,9 @@
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { FRAME, frame, grpcFrame, headerBlock, PREFACE } from "../../../server/test/raw-socket.js";
 import { callStatusName } from "../calls/call-status.js";
 import type { CallEnd } from "../calls/call-types.js";
+import { outgoingConnectionErrors } from "./connection-errors.js";
 import { FrameReader } from "./frame-reader.js";
 import { HeaderList } from "./header-list.js";
 import { HpackDecoder } from "./hpack-decoder.js";
@@ -118,6 +119,35 @@ describe("a call that the node has not taken up", () => {
     };
     expect(await ask("a")).toBe("answer to /pa");
     expect(peers.map(({ asked }) => [...asked.keys()])).toEqual([[1], [1]]);
+  });
+});
+
+describe("a bad response", () => {
+  it("fails its call if it has an unknown encoding", async () => {
+    serve = ({ socket }, stream) => {
+      const headers = headerBlock({ ":status": "200", "grpc-encoding": "valueOf" });
+      socket.write(frame(FRAME.HEADERS, endHeaders, stream, headers));
+      socket.write(frame(FRAME.DATA, 0, stream, grpcFrame(Buffer.of(0), 1)));
+    };
+    expect(await ask("a")).toMatch(/^INTERNAL: grpc-encoding must be one of/);
+  });
+
+  it("closes its connection if it causes an exception, which is counted", async () => {
+    const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+    onTestFinished(() => warn.mockRestore());
+    const before = outgoingConnectionErrors();
+    const ended = await new Promise<CallEnd>((resolve) => {
+      const received = (): never => {
+        throw new TypeError("a bug");
+      };
+      const call = calls.open({ path: "/p" }, { received, ended: resolve });
+      call.end();
+    });
+    expect(told(ended)).toBe("UNAVAILABLE: Connection dropped: internal error");
+    expect(outgoingConnectionErrors()).toBe(before + 1);
+    expect(warn).toHaveBeenCalledOnce();
+    expect(await ask("a")).toBe("answer to /pa");
+    expect(peers).toHaveLength(2);
   });
 });
 

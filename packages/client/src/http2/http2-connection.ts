@@ -18,7 +18,7 @@ import { FrameWriter } from "./frame-writer.js";
 import { HeaderEncoder, type HeaderFields } from "./header-encoder.js";
 import type { HeaderList } from "./header-list.js";
 import { HpackDecoder } from "./hpack-decoder.js";
-import type { Http2Stream, StreamOwner } from "./http2-stream.js";
+import type { BrokenStream, Http2Stream, StreamOwner } from "./http2-stream.js";
 import { OpenBlock, type WholeBlock } from "./open-block.js";
 import { withoutPadding } from "./padding.js";
 import { Sending } from "./sending.js";
@@ -34,12 +34,16 @@ export interface ConnectionSides<Headers extends HeaderList> {
   readonly listOf: (fields: readonly HeaderField[], isTooLarge: boolean) => Headers;
   /** Whether a field that is sent will probably be sent again. */
   readonly isRepeated: (name: string, value: string) => boolean;
+  /** Reports an unexpected exception, for which the connection is closed. Must not throw. */
+  readonly onError: (error: unknown) => void;
 }
 
 /** Answers wait in their streams before this much waits for the socket: beyond are signs that nobody reads. */
 const unreadSignsMax = 2 * 1024 * 1024;
 /** From the last that is sent until the other end must have closed the connection. */
 const hangUpMs = 1_000;
+/** Entries in one SETTINGS frame. Each may cost a pass over all streams, and only six are defined. */
+const settingsMax = 32;
 const empty = Buffer.alloc(0);
 
 /**
@@ -59,6 +63,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   readonly #block: OpenBlock;
   readonly #decoder: HpackDecoder<Headers>;
   readonly #encoder: HeaderEncoder;
+  readonly #onError: (error: unknown) => void;
   #receiveWindow = WINDOW_BYTES;
   /** Received since the other end was last told that it may send more. */
   #credit = 0;
@@ -74,17 +79,19 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   /** Questions that had to be answered at once, since somebody counted them last. */
   pings = 0;
 
-  constructor(socket: Socket, { headerBytesMax, listOf, isRepeated }: ConnectionSides<Headers>) {
+  constructor(socket: Socket, sides: ConnectionSides<Headers>) {
+    const { headerBytesMax, listOf, isRepeated, onError } = sides;
     this.socket = socket;
+    this.#onError = onError;
     this.#block = new OpenBlock(headerBytesMax);
     this.#decoder = new HpackDecoder(headerBytesMax, listOf);
     this.#encoder = new HeaderEncoder(isRepeated);
-    this.writer = new FrameWriter(socket);
+    this.writer = new FrameWriter(socket, (work) => this.guard(work));
     this.sending = new Sending(this.writer);
     socket.setNoDelay(true);
     socket.on("data", (chunk: Buffer) => this.#received(chunk));
-    socket.on("drain", () => this.sending.goOn());
-    socket.once("close", () => this.#closed());
+    socket.on("drain", () => this.guard(() => this.sending.goOn()));
+    socket.once("close", () => this.guard(() => this.#closed()));
   }
 
   /** Whether both ends have told, and taken, their settings. */
@@ -103,8 +110,20 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   end(code: H2Code, reason: string): void {
     if (this.isEnding) return;
     this.sayGoodbye(code, reason);
-    this.breakStreams();
     this.hangUp();
+    this.breakStreams({ code: undefined, isUntouched: false, reason });
+  }
+
+  /**
+   * Runs `work` on behalf of this connection. An exception closes the connection and never reaches the process.
+   * Every callback that acts on the peer's bytes must go through here.
+   */
+  guard(work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      this.#fail(error);
+    }
   }
 
   destroy(): void {
@@ -164,6 +183,16 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   /** The newest stream of the other end that was taken up. */
   protected abstract get lastStream(): number;
 
+  /** DATA or HEADERS arrived for a stream that is closed. They may have crossed our reset. */
+  protected lateFrame(_id: number, _type: number): void {
+    // A client ignores them.
+  }
+
+  /** The peer broke the protocol on one stream. */
+  protected streamError(stream: Http2Stream, code: H2Code): void {
+    stream.reset(code);
+  }
+
   /** The other end takes up no stream beyond `lastStream`. */
   protected saidGoodbye(_lastStream: number): void {
     // A client that says so closes the connection itself.
@@ -173,6 +202,8 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     if (id === SETTING.headerTableSize) this.#encoder.limit(value);
     else if (id === SETTING.initialWindowSize) {
       this.sending.resizeStreams(value, this.streams.values());
+    } else if (id === SETTING.enablePush) {
+      if (value > 1) throw protocolFault(`SETTINGS_ENABLE_PUSH is ${value}, not 0 or 1`);
     } else if (id === SETTING.maxFrameSize) {
       // Larger frames than all have to take would only keep other streams waiting.
       if (value < FRAME_PAYLOAD_BYTES || value > 0xff_ffff) throw protocolFault("that frame size");
@@ -204,31 +235,38 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   /** The other end reads what was sent last, and closes its side. Were that broken off, it could lose the end. */
   protected hangUp(): void {
     this.isEnding = true;
-    this.socket.end();
+    // Also if it was paused: the peer's end is seen only by reading.
+    this.socket.resume().end();
     this.#hangingUp = quietTimer(hangUpMs, () => this.socket.destroy());
   }
 
-  protected breakStreams(): void {
-    for (const stream of [...this.streams.values()]) stream.break();
+  protected breakStreams(how?: BrokenStream): void {
+    // Each by itself, so that a listener that throws does not leave the others waiting.
+    for (const stream of [...this.streams.values()]) this.guard(() => stream.break(how));
   }
 
-  /** Acts on frames until `mustWait` says so, and returns what is left then. */
+  /** Handles frames until `mustWait` returns true, and returns the rest. Call it within `guard`. */
   protected readFrames(bytes: Buffer, mustWait?: () => boolean): Buffer | undefined {
     if (this.isEnding) return undefined;
-    try {
-      const rest = this.#reader.push(bytes, mustWait);
-      if (this.writer.waitingBytes <= unreadSignsMax) return rest;
-      this.end(H2_CODE.enhanceYourCalm, "answers to frames are not read");
-    } catch (error) {
-      if (!(error instanceof ConnectionFault)) throw error;
-      this.end(error.code, error.message);
-    }
-    return undefined;
+    const rest = this.#reader.push(bytes, mustWait);
+    if (this.writer.waitingBytes <= unreadSignsMax) return rest;
+    throw new ConnectionFault(H2_CODE.enhanceYourCalm, "responses to control frames are not read");
   }
 
   #received(chunk: Buffer): void {
     this.heardMs = performance.now();
-    if (!this.isEnding) this.arrived(chunk);
+    // Like `guard`, without a closure for each read.
+    try {
+      if (!this.isEnding) this.arrived(chunk);
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  #fail(error: unknown): void {
+    if (error instanceof ConnectionFault) return this.end(error.code, error.message);
+    this.#onError(error);
+    this.end(H2_CODE.internalError, "internal error");
   }
 
   #frame(type: number, flags: number, id: number, payload: Buffer): void {
@@ -242,8 +280,10 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
       case FRAME.data:
         return this.#data(id, payload, flags);
       case FRAME.headers:
-        if ((id & 1) === 0) throw protocolFault(`headers on stream ${id}`);
-        return this.#headers(this.#block.begin(id, withoutPadding(payload, flags, true), flags));
+        return this.#beginHeaders(id, payload, flags);
+      case FRAME.priority:
+        if (payload.length !== 5) throw sizeFault("PRIORITY");
+        return checkPriority(id, payload, 0);
       case FRAME.continuation:
         return this.#headers(this.#block.goOn(id, payload, flags));
       case FRAME.rstStream:
@@ -255,12 +295,13 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
       case FRAME.windowUpdate:
         return this.#windowUpdate(id, payload);
       case FRAME.goaway:
+        if (id !== 0) throw protocolFault("GOAWAY on a stream");
         if (payload.length < 8) throw sizeFault("GOAWAY");
         return this.saidGoodbye(payload.readUInt32BE(0) & 0x7fff_ffff);
       case FRAME.pushPromise:
         throw protocolFault("nothing may be pushed");
       default:
-        // Priorities mean nothing here.
+        // Unknown frame types must be ignored.
         return undefined;
     }
   }
@@ -269,7 +310,9 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     if (payload.length !== 4) throw sizeFault("RST_STREAM");
     this.#expectKnown(id);
     const stream = this.streams.get(id);
-    if (stream !== undefined) this.broken(stream, payload.readUInt32BE(0));
+    if (stream === undefined) return;
+    stream.isResetByPeer = true;
+    this.broken(stream, payload.readUInt32BE(0));
   }
 
   #data(id: number, payload: Buffer, flags: number): void {
@@ -279,13 +322,17 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     if (this.#receiveWindow < 0) throw windowFault();
     if (this.#credit >= WINDOW_BYTES / 4) this.#giveCredit();
     const stream = this.streams.get(id);
-    // Of a stream that was ended here, more may be on its way.
-    if (stream === undefined) return;
-    if (stream.isReceived) return stream.reset(H2_CODE.streamClosed);
+    const part = withoutPadding(payload, flags, false);
+    if (stream === undefined) return this.lateFrame(id, FRAME.data);
+    if (stream.isReceived) return this.streamError(stream, H2_CODE.streamClosed);
     stream.receiveWindow -= payload.length;
     if (stream.receiveWindow < 0) throw windowFault();
     stream.isReceived = (flags & FLAG.endStream) !== 0;
-    const part = withoutPadding(payload, flags, false);
+    if (stream.expectedBytes >= 0) {
+      stream.expectedBytes -= part.length;
+      const isWrong = stream.isReceived ? stream.expectedBytes !== 0 : stream.expectedBytes < 0;
+      if (isWrong) return this.streamError(stream, H2_CODE.protocolError);
+    }
     stream.unreadBytes += payload.length;
     if (part.length < payload.length) stream.read(payload.length - part.length);
     stream.listener?.received(part, stream.isReceived);
@@ -297,6 +344,13 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     this.#credit = 0;
   }
 
+  #beginHeaders(id: number, payload: Buffer, flags: number): void {
+    if ((id & 1) === 0) throw protocolFault(`headers on stream ${id}`);
+    const fragment = withoutPadding(payload, flags, true);
+    if ((flags & FLAG.priority) !== 0) checkPriority(id, payload, flags & FLAG.padded ? 1 : 0);
+    this.#headers(this.#block.begin(id, fragment, flags));
+  }
+
   /** Headers are always decoded, as later ones build on them. */
   #headers(block: WholeBlock | undefined): void {
     if (block === undefined) return;
@@ -304,23 +358,29 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     const headers = this.#decoder.decode(block.bytes);
     const stream = this.streams.get(id);
     if (stream === undefined) {
-      if (!this.isKnown(id)) this.opened(id, headers, isLast);
+      if (this.isKnown(id)) this.lateFrame(id, FRAME.headers);
+      else this.opened(id, headers, isLast);
       return;
     }
-    if (stream.isReceived) return;
+    if (stream.isReceived) return this.streamError(stream, H2_CODE.streamClosed);
     stream.isReceived = isLast;
-    if (stream.listener?.answered !== undefined) stream.listener.answered(headers, isLast);
-    else if (isLast) stream.listener?.received(empty, true);
-    else throw protocolFault(`headers in the middle of stream ${id}`);
+    if (stream.listener?.answered !== undefined) return stream.listener.answered(headers, isLast);
+    const areTrailers = isLast && stream.expectedBytes <= 0 && headers.areValidTrailers;
+    if (areTrailers) stream.listener?.received(empty, true);
+    else this.streamError(stream, H2_CODE.protocolError);
   }
 
   #settings(payload: Buffer, flags: number, id: number): void {
     if (id !== 0) throw protocolFault("SETTINGS on a stream");
     if ((flags & FLAG.ack) !== 0) {
+      if (payload.length > 0) throw sizeFault("SETTINGS");
       this.#hasAcknowledged = true;
       return;
     }
     if (payload.length % 6 !== 0) throw sizeFault("SETTINGS");
+    if (payload.length > 6 * settingsMax) {
+      throw new ConnectionFault(H2_CODE.enhanceYourCalm, `more than ${settingsMax} settings`);
+    }
     for (let at = 0; at < payload.length; at += 6) {
       this.setting(payload.readUInt16BE(at), payload.readUInt32BE(at + 2));
     }
@@ -358,7 +418,9 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     } else {
       this.#expectKnown(id);
       const stream = this.streams.get(id);
-      if (stream !== undefined) this.sending.widenStream(stream, more);
+      if (stream !== undefined && !this.sending.widenStream(stream, more)) {
+        this.streamError(stream, H2_CODE.flowControlError);
+      }
     }
     this.sending.goOn();
   }
@@ -375,4 +437,11 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     this.breakStreams();
     this.closed();
   }
+}
+
+/** Priorities are ignored, but they must be well-formed. */
+function checkPriority(id: number, payload: Buffer, at: number): void {
+  if (id === 0) throw protocolFault("PRIORITY on stream 0");
+  const dependency = payload.readUInt32BE(at) & 0x7fff_ffff;
+  if (dependency === id) throw protocolFault(`stream ${id} depends on itself`);
 }

@@ -13,6 +13,8 @@ export interface BrokenStream {
   readonly code: number | undefined;
   /** Whether the other end has said that it did nothing with it. */
   readonly isUntouched: boolean;
+  /** Why this end closed the connection, if it did. */
+  readonly reason?: string;
 }
 
 /**
@@ -47,6 +49,8 @@ export interface StreamOwner {
   sentAll(stream: Http2Stream): void;
   /** The stream is over. */
   over(stream: Http2Stream): void;
+  /** Runs `work`; an exception closes the connection instead of reaching the process. */
+  guard(work: () => void): void;
 }
 
 interface Piece {
@@ -66,8 +70,12 @@ export class Http2Stream {
   readonly openedMs: number;
   /** Whether all of the request must be there in time: calls that send one message. */
   readonly mustComplete: boolean;
-  readonly #owner: StreamOwner;
+  readonly owner: StreamOwner;
   listener: StreamListener | undefined;
+  /** Called once when the stream is over, however it ended. */
+  onOver: (() => void) | undefined;
+  /** Body bytes that `content-length` still promises; -1 without that header. */
+  expectedBytes = -1;
   /** When the caller stops waiting. */
   deadlineMs = Number.POSITIVE_INFINITY;
   /** What the other end still takes, and what it may still send. */
@@ -77,6 +85,8 @@ export class Http2Stream {
   isReceived = false;
   isSent = false;
   isOver = false;
+  /** Whether the peer has reset the stream. */
+  isResetByPeer = false;
   /** When something of the answer left last, or began to wait. */
   movedMs: number;
   /** Answers that were handed over and have not left completely. */
@@ -96,7 +106,7 @@ export class Http2Stream {
     windows: { readonly send: number; readonly receive: number },
     begun: { readonly nowMs: number; readonly mustComplete: boolean },
   ) {
-    this.#owner = owner;
+    this.owner = owner;
     this.id = id;
     this.sendWindow = windows.send;
     this.receiveWindow = windows.receive;
@@ -107,11 +117,11 @@ export class Http2Stream {
 
   /** Of its connection. */
   get writer(): FrameWriter {
-    return this.#owner.writer;
+    return this.owner.writer;
   }
 
   sendHeaders(fields: HeaderFields): void {
-    if (!this.isOver) this.#owner.sendHeaders(this, fields, false);
+    if (!this.isOver) this.owner.sendHeaders(this, fields, false);
   }
 
   /**
@@ -129,12 +139,19 @@ export class Http2Stream {
     }
     const prefix = Buffer.alloc(MESSAGE_PREFIX_BYTES);
     prefix.writeUInt32BE(length, 1);
-    const last = pieces.length;
-    for (const [at, bytes] of [prefix, ...pieces].entries()) {
-      this.unsentBytes += bytes.length;
-      this.#queue.push({ bytes, taken: at === last ? taken : undefined });
-    }
-    this.#owner.wantsToSend(this);
+    this.#enqueue([prefix, ...pieces], taken);
+  }
+
+  /** Sends part of a plain HTTP body, without the prefix of a gRPC message. Otherwise like `send`. */
+  sendBody(part: Uint8Array, taken?: () => void, isLast = false): void {
+    if (this.isOver || this.#isEnding) return;
+    this.#isEnding = isLast;
+    if (this.#queue.length === 0) this.movedMs = performance.now();
+    this.#enqueue([part], taken);
+  }
+
+  guard(work: () => void): void {
+    this.owner.guard(work);
   }
 
   /** Says no more behind what was sent, but perhaps trailers. */
@@ -143,14 +160,14 @@ export class Http2Stream {
     this.#isEnding = true;
     this.#trailers = trailers;
     if (this.#queue.length > 0) return;
-    if (trailers === undefined) this.#owner.writer.begin(FRAME.data, FLAG.endStream, this.id, 0);
+    if (trailers === undefined) this.owner.writer.begin(FRAME.data, FLAG.endStream, this.id, 0);
     this.#saidAll();
   }
 
   /** Ends the stream now, and drops what has not left. */
   reset(code: H2Code): void {
     if (this.isOver) return;
-    this.#owner.writer.reset(this.id, code);
+    this.owner.writer.reset(this.id, code);
     this.break({ code, isUntouched: false });
   }
 
@@ -165,7 +182,7 @@ export class Http2Stream {
   /** The other end has said everything; what this one had to say is of no use any more. */
   leave(): void {
     if (this.isOver) return;
-    if (!this.isSent) this.#owner.writer.reset(this.id, H2_CODE.cancel);
+    if (!this.isSent) this.owner.writer.reset(this.id, H2_CODE.cancel);
     this.complete();
   }
 
@@ -176,12 +193,18 @@ export class Http2Stream {
     this.listener = undefined;
     this.#queue.length = 0;
     this.unsentBytes = 0;
-    this.#owner.over(this);
+    this.onOver?.();
+    this.owner.over(this);
   }
 
   /** So much of what was received is done with, and may be followed by more. */
   read(bytes: number): void {
-    this.#owner.hasRead(this, bytes);
+    this.owner.hasRead(this, bytes);
+  }
+
+  /** Pieces that wait for flow-control credit or for the socket. */
+  get queuedPieces(): number {
+    return this.#queue.length;
   }
 
   get hasData(): boolean {
@@ -190,7 +213,7 @@ export class Http2Stream {
 
   /** Sends one frame with as much as there is, up to `bytesMax`; returns how much that was. */
   sendFrame(bytesMax: number, nowMs: number): number {
-    const { writer } = this.#owner;
+    const { writer } = this.owner;
     const queue = this.#queue;
     let waiting = -this.#sentBytes;
     let at = 0;
@@ -229,17 +252,26 @@ export class Http2Stream {
     bytes: number,
     taken: (() => void) | undefined,
   ): boolean {
-    if (!this.#owner.takesAtOnce(this, MESSAGE_PREFIX_BYTES + bytes)) return false;
-    const { writer } = this.#owner;
+    if (!this.owner.takesAtOnce(this, MESSAGE_PREFIX_BYTES + bytes)) return false;
+    const { writer } = this.owner;
     writer.message(this.#isEnding ? FLAG.endStream : 0, this.id, pieces, bytes);
     if (taken !== undefined) writer.whenTaken(taken);
     if (this.#isEnding) this.#saidAll();
     return true;
   }
 
+  #enqueue(pieces: readonly Uint8Array[], taken: (() => void) | undefined): void {
+    const last = pieces.length - 1;
+    for (const [at, bytes] of pieces.entries()) {
+      this.unsentBytes += bytes.length;
+      this.#queue.push({ bytes, taken: at === last ? taken : undefined });
+    }
+    this.owner.wantsToSend(this);
+  }
+
   #saidAll(): void {
-    if (this.#trailers !== undefined) this.#owner.sendHeaders(this, this.#trailers, true);
+    if (this.#trailers !== undefined) this.owner.sendHeaders(this, this.#trailers, true);
     this.isSent = true;
-    this.#owner.sentAll(this);
+    this.owner.sentAll(this);
   }
 }

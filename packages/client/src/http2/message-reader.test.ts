@@ -106,3 +106,68 @@ it("lends messages from the same memory, but keeps those apart that wait behind 
   const [as, bs] = ["a".repeat(10_000), "b".repeat(10_000)];
   expect(told).toEqual([as, bs, "c", as, bs, "end"]);
 });
+
+it("decompresses one message at a time, and gives no credit while it is paused", async () => {
+  const { told, over, listener } = listen();
+  let credit = 0;
+  const source = {
+    owner: {},
+    read: (bytes: number) => {
+      credit += bytes;
+    },
+    guard: (work: () => void) => work(),
+  };
+  const first = new Promise<void>((resolve) => {
+    const { message } = listener;
+    listener.message = (bytes) => {
+      message(bytes);
+      reader.setPaused(told.length === 1);
+      resolve();
+    };
+  });
+  const reader = new MessageReader(listener, 1_000, "gzip", source);
+  const [a, b, c] = [..."abc"].map((text) => grpcFrame(gzipSync(text), 1));
+  const body = Buffer.concat([a!, b!, c!]);
+  reader.push(body, true);
+  await first;
+  expect({ told, credit }).toEqual({ told: ["a"], credit: 0 });
+  expect(reader.bufferedBytes).toBe(b!.length + c!.length - 5);
+  reader.setPaused(false);
+  await over;
+  expect({ told, credit }).toEqual({ told: ["a", "b", "c", "end"], credit: body.length });
+});
+
+it("holds a message whose decompression finishes during a pause", async () => {
+  const { told, over, listener } = listen();
+  const reader = new MessageReader(listener, 1_000, "gzip");
+  reader.push(grpcFrame(gzipSync("abc"), 1), true);
+  reader.setPaused(true);
+  await expect.poll(() => reader.bufferedBytes).toBe(3);
+  expect(told).toEqual([]);
+  reader.setPaused(false);
+  await over;
+  expect(told).toEqual(["abc", "end"]);
+});
+
+it("delivers a backlog over several event-loop iterations", async () => {
+  const { told, over, listener } = listen();
+  const reader = new MessageReader(listener, 1_000, "");
+  reader.setPaused(true);
+  reader.push(Buffer.alloc(5 * 1_000), true);
+  reader.setPaused(false);
+  await Promise.resolve();
+  expect(told).toHaveLength(256);
+  await over;
+  expect(told).toHaveLength(1_001);
+});
+
+it.each([
+  { encoding: "", flag: 1, expected: "garbled" },
+  { encoding: "identity", flag: 1, expected: "garbled" },
+  { encoding: "gzip", flag: 2, expected: "garbled" },
+  { encoding: "valueOf", flag: 1, expected: "unknownEncoding" },
+])("rejects the flag $flag with the encoding $encoding", ({ encoding, flag, expected }) => {
+  const { told, listener } = listen();
+  new MessageReader(listener, 100, encoding).push(grpcFrame(gzipSync("a"), flag), true);
+  expect(told).toEqual([expected]);
+});

@@ -1,201 +1,257 @@
-import { gunzip, inflate } from "node:zlib";
+import { constants } from "node:buffer";
+import { ByteQueue } from "./byte-queue.js";
+import { ACCEPTED_ENCODINGS, DECOMPRESSORS, queueDecompression } from "./decompression.js";
 
 /**
- * In front of each message: whether it is compressed, and its length in four bytes.
+ * Each message starts with a flag that says whether it is compressed, and its length in four bytes.
  * @internal
  */
 export const MESSAGE_PREFIX_BYTES = 5;
 
 /**
- * Why something is no message, or none that is taken.
+ * Why the body of a call was rejected.
  * @internal
  */
 export type BadMessage = "tooLarge" | "incomplete" | "unknownEncoding" | "garbled";
 
 /**
- * Told of what arrives in a call, in order.
+ * Receives the messages of a call, in order.
  * @internal
  */
 export interface MessageListener {
-  /** A message in a buffer of its own, unless the reader lends them. */
+  /** The message has a buffer of its own, unless the reader lends them. */
   message(bytes: Buffer): void;
-  /** The last message was told. */
+  /** All messages were delivered. */
   ended(): void;
-  /** What arrived is no message, or one that is too large. Nothing is told afterwards. */
+  /** The body is malformed, or a message is too large. Nothing follows. */
   failed(kind: BadMessage, message: string): void;
+}
+
+/**
+ * The stream that a reader gets its bytes from.
+ * @internal
+ */
+export interface MessageSource {
+  /** Identifies the connection. */
+  readonly owner: object;
+  /** Lets the peer send `bytes` more. */
+  read(bytes: number): void;
+  /** Runs deferred work; an exception closes the connection. */
+  guard(work: () => void): void;
 }
 
 /** Larger messages get a buffer of their own even from a reader that lends. */
 const lentBytesMax = 256 * 1024;
-
-/** A message, or the end of the request, behind one that is still being unpacked. */
-interface Place {
-  message: Buffer | undefined;
-  isReady: boolean;
-}
+/** A backlog is delivered in slices of this many messages, one slice per event-loop iteration. */
+const sliceMessages = 256;
+const prefix = Buffer.alloc(MESSAGE_PREFIX_BYTES);
+const detached: MessageSource = { owner: {}, read: () => undefined, guard: (work) => work() };
 
 /**
- * Puts the messages of a call together, whatever pieces they arrive in, and unpacks compressed ones.
+ * Splits the body of a gRPC call into messages, and decompresses them one at a time. While it is paused or
+ * decompressing, it keeps the raw bytes and gives no flow-control credit, so the peer stops after one window.
  * @internal
  */
 export class MessageReader {
   readonly #listener: MessageListener;
+  readonly #source: MessageSource;
   readonly #bytesMax: number;
+  readonly #queue = new ByteQueue();
   #encoding: string;
-  #pieces: Buffer[] = [];
-  /** Where the first piece goes on. */
-  #at = 0;
-  #have = 0;
-  /** Of the message that has begun; -1 before its prefix is complete. */
+  /** Length of the next message; -1 until its prefix has arrived. */
   #size = -1;
-  #isPacked = false;
-  readonly #places: Place[] = [];
+  #isCompressed = false;
+  /** Bytes for which the peer has not received credit yet. */
+  #uncredited = 0;
+  #isUnary = false;
+  #isPaused = false;
+  /** A decompression or the next slice is pending. */
+  #isBusy = false;
+  #hasEnded = false;
+  #isClosed = false;
   #isDone = false;
-  /** Where lent messages are put together; `undefined` unless the reader lends. */
+  /** Where lent messages are assembled; `undefined` unless the reader lends. */
   #lent: Buffer | undefined;
 
   /** `encoding` is the header `grpc-encoding`. */
-  constructor(listener: MessageListener, bytesMax: number, encoding: string) {
+  constructor(listener: MessageListener, bytesMax: number, encoding: string, source = detached) {
     this.#listener = listener;
     this.#bytesMax = bytesMax;
     this.#encoding = encoding || "identity";
+    this.#source = source;
   }
 
-  /** The other end has said how it packs messages. */
+  /** Bytes that were received and not delivered yet. */
+  get bufferedBytes(): number {
+    return this.#queue.length;
+  }
+
+  /** Sets the encoding that the peer has announced. */
   unpack(encoding: string): void {
     this.#encoding = encoding;
   }
 
-  /** From now on a message is good only until the listener returns, and its memory is used again. */
+  /** From now on a message is valid only until the listener returns, because its memory is reused. */
   lend(): void {
     this.#lent ??= Buffer.alloc(0);
   }
 
-  /** Takes the next part of a body. `isLast`: nothing more comes. */
+  /** The call cannot start before its body ends, so its message stays compressed until then. */
+  expectOne(): void {
+    this.#isUnary = true;
+  }
+
+  /** Delivery resumes in a microtask, because the caller may not be ready for a message yet. */
+  setPaused(isPaused: boolean): void {
+    const resumes = this.#isPaused && !isPaused;
+    this.#isPaused = isPaused;
+    if (!resumes || this.#isBusy) return;
+    this.#isBusy = true;
+    queueMicrotask(() => this.#continue());
+  }
+
+  /** Takes the next part of the body. `isLast`: the body ends with it. */
   push(part: Buffer, isLast: boolean): void {
     if (this.#isDone) return;
+    this.#uncredited += part.length;
+    this.#hasEnded ||= isLast;
     if (this.#isOneMessage(part)) {
       const size = part.length - MESSAGE_PREFIX_BYTES;
       const message = this.#bufferFor(size);
       message.set(new Uint8Array(part.buffer, part.byteOffset + MESSAGE_PREFIX_BYTES, size));
-      this.#hand(message);
-    } else if (part.length > 0) {
-      this.#pieces.push(part);
-      this.#have += part.length;
-    }
-    while (!this.#isDone && this.#have >= (this.#size < 0 ? MESSAGE_PREFIX_BYTES : this.#size)) {
-      if (this.#size < 0) this.#begin();
-      else this.#complete();
-    }
-    if (!isLast || this.#isDone) return;
-    if (this.#have > 0 || this.#size >= 0)
-      this.#fail("incomplete", "the call ends within a message");
-    else this.#hand(undefined);
+      this.#listener.message(message);
+    } else this.#queue.push(part);
+    this.#deliver(Number.POSITIVE_INFINITY);
   }
 
-  /** Whether `part` is a whole message that is not packed, and nothing else. Nearly all are. */
+  /** Ends the body. Unlike `push`, this reports the end even while paused, once no message is left. */
+  close(): void {
+    this.#hasEnded = true;
+    this.#isClosed = true;
+    this.#deliver(Number.POSITIVE_INFINITY);
+  }
+
+  /** Drops what is buffered. The listener is not called again. */
+  stop(): void {
+    this.#isDone = true;
+    this.#queue.clear();
+  }
+
+  /** The common case: `part` is exactly one uncompressed message, and nothing is ahead of it. */
   #isOneMessage(part: Buffer): boolean {
+    if (this.#isPaused || this.#isBusy || this.#size >= 0 || this.#queue.length > 0) return false;
     const size = part.length - MESSAGE_PREFIX_BYTES;
-    if (this.#have > 0 || this.#size >= 0 || size < 0 || size > this.#bytesMax) return false;
-    return part[0] === 0 && part.readUInt32BE(1) === size;
+    return size >= 0 && size <= this.#bytesMax && part[0] === 0 && part.readUInt32BE(1) === size;
   }
 
-  #begin(): void {
-    const first = this.#pieces[0]!;
-    const isWhole = first.length - this.#at >= MESSAGE_PREFIX_BYTES;
-    const prefix = isWhole ? first : this.#fill(Buffer.allocUnsafe(MESSAGE_PREFIX_BYTES));
-    const at = isWhole ? this.#at : 0;
-    if (isWhole) this.#skip(MESSAGE_PREFIX_BYTES);
-    this.#isPacked = prefix[at] !== 0 && this.#encoding !== "identity";
-    this.#size = prefix.readUInt32BE(at + 1);
+  #continue(): void {
+    this.#isBusy = false;
+    this.#source.guard(() => this.#deliver(sliceMessages));
+  }
+
+  #deliver(messagesMax: number): void {
+    for (let count = 0; !this.#isBusy && this.#hasMessage(); count++) {
+      if (this.#isPaused) return;
+      if (count === messagesMax) {
+        this.#isBusy = true;
+        setImmediate(() => this.#continue());
+      } else if (!this.#isCompressed) this.#listener.message(this.#take());
+      else if (this.#awaitsEnd()) break;
+      else this.#decompress();
+    }
+    if (this.#isDone || this.#isBusy || (this.#isPaused && !this.#isClosed)) return;
+    if (this.#uncredited > 0) this.#source.read(this.#uncredited);
+    this.#uncredited = 0;
+    if (this.#hasEnded) this.#end();
+  }
+
+  #awaitsEnd(): boolean {
+    return this.#isUnary && !this.#hasEnded && this.#queue.length === this.#size;
+  }
+
+  #hasMessage(): boolean {
+    if (this.#size < 0 && this.#queue.length >= MESSAGE_PREFIX_BYTES) this.#readPrefix();
+    return !this.#isDone && this.#size >= 0 && this.#queue.length >= this.#size;
+  }
+
+  #readPrefix(): void {
+    const flag = this.#queue.take(prefix)[0]!;
+    this.#isCompressed = flag === 1;
+    this.#size = prefix.readUInt32BE(1);
     if (this.#size > this.#bytesMax) {
       this.#fail("tooLarge", tooLarge(String(this.#size), this.#bytesMax));
+    } else if (flag > 1) {
+      this.#fail("garbled", `invalid compressed flag ${flag}: must be 0 or 1`);
+    } else if (this.#isCompressed && this.#encoding === "identity") {
+      this.#fail("garbled", "the message is flagged as compressed, but grpc-encoding is not set");
+    } else if (this.#isCompressed && !DECOMPRESSORS.has(this.#encoding)) {
+      this.#fail(
+        "unknownEncoding",
+        `grpc-encoding must be one of ${ACCEPTED_ENCODINGS.join(", ")}`,
+      );
     }
   }
 
-  #complete(): void {
+  #take(): Buffer {
     const size = this.#size;
-    const message = this.#fill(this.#isPacked ? Buffer.allocUnsafe(size) : this.#bufferFor(size));
     this.#size = -1;
-    if (this.#isPacked) this.#unpack(message);
-    else this.#hand(message);
+    return this.#queue.take(this.#isCompressed ? Buffer.allocUnsafe(size) : this.#bufferFor(size));
   }
 
-  /** For a message that is not packed. One that has to wait behind a packed one cannot be lent. */
   #bufferFor(bytes: number): Buffer {
-    if (this.#lent === undefined || bytes > lentBytesMax || this.#places.length > 0) {
-      return Buffer.allocUnsafe(bytes);
-    }
+    if (this.#lent === undefined || bytes > lentBytesMax) return Buffer.allocUnsafe(bytes);
     if (this.#lent.length < bytes) {
       this.#lent = Buffer.allocUnsafeSlow(Math.min(2 * bytes, lentBytesMax));
     }
     return this.#lent.subarray(0, bytes);
   }
 
-  /** With the next bytes. */
-  #fill(taken: Buffer): Buffer {
-    const bytes = taken.length;
-    let length = 0;
-    while (length < bytes) {
-      const copied = this.#pieces[0]!.copy(taken, length, this.#at, this.#at + bytes - length);
-      length += copied;
-      this.#skip(copied);
-    }
-    return taken;
-  }
-
-  /** Within the first piece. */
-  #skip(bytes: number): void {
-    this.#at += bytes;
-    this.#have -= bytes;
-    if (this.#at < this.#pieces[0]!.length) return;
-    this.#pieces.shift();
-    this.#at = 0;
-  }
-
-  #unpack(packed: Buffer): void {
-    const unpack = { gzip: gunzip, deflate: inflate }[this.#encoding];
-    if (unpack === undefined) {
-      const message =
-        "messages may be packed with gzip or deflate, as the header grpc-encoding must say";
-      return this.#fail("unknownEncoding", message);
-    }
-    const place: Place = { message: undefined, isReady: false };
-    this.#places.push(place);
-    unpack(packed, { maxOutputLength: this.#bytesMax }, (error, unpacked) => {
-      place.message = unpacked;
-      place.isReady = true;
-      if (error === null) this.#handReady();
-      else if ((error as NodeJS.ErrnoException).code === "ERR_BUFFER_TOO_LARGE") {
-        this.#fail("tooLarge", tooLarge("unpacked", this.#bytesMax));
-      } else this.#fail("garbled", `a packed message cannot be read: ${error.message}`);
+  #decompress(): void {
+    this.#isBusy = true;
+    const decompress = DECOMPRESSORS.get(this.#encoding)!;
+    const options = { maxOutputLength: Math.min(this.#bytesMax, constants.MAX_LENGTH) };
+    queueDecompression(this.#source.owner, (done) => {
+      if (this.#isDone) return done();
+      decompress(this.#take(), options, (error, message) => {
+        done();
+        this.#source.guard(() => this.#decompressed(error, message));
+      });
     });
   }
 
-  #hand(message: Buffer | undefined): void {
-    if (this.#places.length > 0) this.#places.push({ message, isReady: true });
-    else if (message === undefined) this.#listener.ended();
-    else this.#listener.message(message);
+  #decompressed(error: NodeJS.ErrnoException | null, message: Buffer): void {
+    if (this.#isDone) return;
+    if (error?.code === "ERR_BUFFER_TOO_LARGE") {
+      return this.#fail("tooLarge", tooLarge("unpacked", this.#bytesMax));
+    }
+    if (error !== null)
+      return this.#fail("garbled", `cannot decompress a message: ${error.message}`);
+    this.#isBusy = false;
+    if (!this.#isPaused) this.#listener.message(message);
+    else {
+      // It waits at the front of the queue, as if it had arrived uncompressed.
+      this.#queue.unshift(message);
+      this.#size = message.length;
+      this.#isCompressed = false;
+    }
+    this.#deliver(sliceMessages);
   }
 
-  #handReady(): void {
-    while (!this.#isDone && this.#places[0]?.isReady) {
-      const { message } = this.#places.shift()!;
-      if (message === undefined) this.#listener.ended();
-      else this.#listener.message(message);
+  #end(): void {
+    if (this.#size >= 0 || this.#queue.length > 0) {
+      return this.#fail("incomplete", "the call ended in the middle of a message");
     }
+    this.#isDone = true;
+    this.#listener.ended();
   }
 
   #fail(kind: BadMessage, message: string): void {
-    if (this.#isDone) return;
-    this.#isDone = true;
-    this.#pieces = [];
-    this.#have = 0;
+    this.stop();
     this.#listener.failed(kind, message);
   }
 }
 
-/** In the words of the gRPC library, by which clients know that nothing was done. */
+/** Worded like the gRPC library's error, from which clients conclude that the call had no effect. */
 function tooLarge(size: string, bytesMax: number): string {
   return `Received message larger than max (${size} vs ${bytesMax})`;
 }

@@ -1,4 +1,5 @@
 import { type Timer, timerMsMax } from "@d-engine/core";
+import { CALL_STATUS } from "../calls/call-status.js";
 import type { CallEnd, CallListener, CallStart } from "../calls/call-types.js";
 import { systemClock } from "../internal/system-clock.js";
 import { endedHere, endOfBroken, endOfHeaders } from "./call-result.js";
@@ -45,9 +46,6 @@ export class OutgoingCall implements StreamListener {
   #saidBytes = 0;
   #hasSaidAll = false;
   #isPaused = false;
-  /** What has come while nothing was to be received. */
-  #held: Buffer[] = [];
-  #unreadBytes = 0;
   #end: CallEnd | undefined;
   #isOver = false;
 
@@ -74,17 +72,20 @@ export class OutgoingCall implements StreamListener {
 
   /** Says on a connection what was said so far. */
   begin(connection: ClientConnection): void {
+    const stream = connection.open(this.#headers(), this);
     const listener = {
-      message: (message: Buffer) => this.#receive(message),
+      message: (message: Buffer) => this.#listener.received(message),
       ended: () =>
-        this.#finish(this.#end ?? endedHere("UNKNOWN", "the call ended without a status")),
+        this.#report(this.#end ?? endedHere("UNKNOWN", "the call ended without a status")),
       failed: (kind: BadMessage, details: string) => {
-        const end = endedHere(kind === "tooLarge" ? "RESOURCE_EXHAUSTED" : "INTERNAL", details);
-        this.#breakOff(end);
+        // A failure explains why the last message was cut short.
+        const hasFailed = this.#end !== undefined && this.#end.code !== CALL_STATUS.OK;
+        const status = kind === "tooLarge" ? "RESOURCE_EXHAUSTED" : "INTERNAL";
+        this.#report(kind === "incomplete" && hasFailed ? this.#end! : endedHere(status, details));
       },
     };
-    this.#reader = new MessageReader(listener, this.#bytesMax, "");
-    const stream = connection.open(this.#headers(), this);
+    this.#reader = new MessageReader(listener, this.#bytesMax, "", stream);
+    if (this.#isPaused) this.#reader.setPaused(true);
     this.#stream = stream;
     for (const said of this.#said ?? []) this.#write(stream, said);
     if (this.#hasSaidAll && !this.#said?.at(-1)?.isLast) stream.end();
@@ -116,13 +117,13 @@ export class OutgoingCall implements StreamListener {
     if (this.#isOver) return;
     const end = endedHere("CANCELLED", "the call was canceled");
     this.#letGo(H2_CODE.cancel);
+    this.#reader?.stop();
     queueMicrotask(() => this.#listener.ended(end));
   }
 
-  /** What was held is told later, as whoever goes on may not be ready for it within the same turn. */
   setPaused(isPaused: boolean): void {
     this.#isPaused = isPaused;
-    if (!isPaused) queueMicrotask(() => this.#flow());
+    this.#reader?.setPaused(isPaused);
   }
 
   /** There is no connection, and will be none. */
@@ -140,28 +141,24 @@ export class OutgoingCall implements StreamListener {
       this.#start.greeted?.(headers);
       return;
     }
-    this.#end = endOfHeaders(headers);
-    // No gRPC, and perhaps a page of HTML that follows.
-    if (!isLast) this.#breakOff(this.#end);
-    else this.#reader?.push(Buffer.alloc(0), true);
+    // Unless these are the last, the response is not gRPC, and a page of HTML may follow.
+    this.#finish(endOfHeaders(headers), isLast ? undefined : H2_CODE.cancel);
   }
 
   received(part: Buffer, isLast: boolean): void {
-    const isRead = !this.#isPaused;
     this.#reader?.push(part, isLast);
-    if (isRead) this.#stream?.read(part.length);
-    else this.#unreadBytes += part.length;
   }
 
   expired(): void {
-    if (!this.#isOver) this.#breakOff(endedHere("DEADLINE_EXCEEDED", "Deadline exceeded"));
+    if (this.#isOver) return;
+    this.#finish(endedHere("DEADLINE_EXCEEDED", "Deadline exceeded"), H2_CODE.cancel);
   }
 
   broken(how: BrokenStream): void {
     this.#stream = undefined;
     if (this.#isOver) return;
     if (how.isUntouched && this.#said !== undefined) this.#way.again(this);
-    else this.#finish(this.#end ?? endOfBroken(how));
+    else this.#finish(endOfBroken(how));
   }
 
   #headers(): HeaderFields {
@@ -189,37 +186,16 @@ export class OutgoingCall implements StreamListener {
     stream.send([message], taken, isLast);
   }
 
-  #flow(): void {
-    while (!this.#isPaused && this.#held.length > 0) this.#listener.received(this.#held.shift()!);
-    if (this.#isPaused) return;
-    const unread = this.#unreadBytes;
-    this.#unreadBytes = 0;
-    if (unread > 0) this.#stream?.read(unread);
-    if (this.#end !== undefined && this.#isOver) this.#tellEnd(this.#end);
+  /** Ends the call. The listener first receives the messages that have arrived. */
+  #finish(end: CallEnd, code?: (typeof H2_CODE)["cancel"]): void {
+    this.#letGo(code);
+    this.#end = end;
+    if (this.#reader === undefined) this.#listener.ended(end);
+    else this.#reader.close();
   }
 
-  #receive(message: Buffer): void {
-    if (this.#isPaused || this.#held.length > 0) this.#held.push(message);
-    else this.#listener.received(message);
-  }
-
-  #breakOff(end: CallEnd): void {
-    this.#letGo(H2_CODE.cancel);
-    this.#tellEnd(end);
-  }
-
-  #finish(end: CallEnd): void {
-    this.#letGo(undefined);
-    this.#tellEnd(end);
-  }
-
-  /** Behind what is held. */
-  #tellEnd(end: CallEnd): void {
-    if (this.#held.length > 0) {
-      this.#end = end;
-      return;
-    }
-    this.#end = undefined;
+  #report(end: CallEnd): void {
+    if (!this.#isOver) this.#letGo(H2_CODE.cancel);
     this.#listener.ended(end);
   }
 

@@ -37,12 +37,16 @@ export class Sending {
 
   /** The other end takes so much more, in all streams together. */
   widen(by: number): void {
-    this.#window = widened(this.#window, by);
+    if (this.#window + by > WINDOW_BYTES_MAX) throw windowFault();
+    this.#window += by;
   }
 
-  widenStream(stream: Http2Stream, by: number): void {
-    stream.sendWindow = widened(stream.sendWindow, by);
+  /** Returns false, and changes nothing, if the window would overflow. */
+  widenStream(stream: Http2Stream, by: number): boolean {
+    if (stream.sendWindow + by > WINDOW_BYTES_MAX) return false;
+    stream.sendWindow += by;
     if (stream.hasData) this.#waiting.add(stream);
+    return true;
   }
 
   /** The other end has told what each stream may send, which holds for those that are open, too. */
@@ -50,7 +54,7 @@ export class Sending {
     if (window > WINDOW_BYTES_MAX) throw windowFault();
     const change = window - this.streamWindow;
     this.streamWindow = window;
-    for (const stream of open) this.widenStream(stream, change);
+    for (const stream of open) if (!this.widenStream(stream, change)) throw windowFault();
   }
 
   goOn(): void {
@@ -76,9 +80,4 @@ export class Sending {
     stream.sendWindow -= bytes;
     this.frames += 1;
   }
-}
-
-function widened(window: number, by: number): number {
-  if (window + by > WINDOW_BYTES_MAX) throw windowFault();
-  return window + by;
 }

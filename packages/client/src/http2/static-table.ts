@@ -69,6 +69,8 @@ www-authenticate`;
 export interface HeaderField {
   readonly name: string;
   readonly value: string;
+  /** The name or the value contains a character that HTTP/2 forbids. */
+  readonly isMalformed?: true;
 }
 
 export const STATIC_TABLE: readonly HeaderField[] = text

@@ -1,6 +1,6 @@
 import type { ServedRequest } from "./served-call.js";
 
-/** A request over HTTP/1.1, and the way to answer it: once as a whole, or piece by piece. */
+/** A plain HTTP/1.1 or HTTP/2 request. Its response is sent whole, or piece by piece. */
 export interface HttpCall extends Omit<ServedRequest, "greet"> {
   readonly method: string;
   /** Tells connections apart. */
@@ -10,14 +10,20 @@ export interface HttpCall extends Omit<ServedRequest, "greet"> {
   readonly body: Uint8Array;
   /** Aborts when the caller has gone. */
   readonly signal: AbortSignal;
+  /**
+   * Counts a response of about this size against `unsentBytesMax`, before it is built.
+   *
+   * @throws EngineError `OUTCOME_UNKNOWN` if the caller has gone, or has too much left to read
+   */
+  reserve(bytes: number): void;
   answer(status: number, contentType: string, body: string | Uint8Array): void;
   /** Sends a part of an answer that goes on; `taken`: the connection has room for more. */
   write(contentType: string, part: string, taken?: () => void): void;
   /** Ends an answer that went on. */
   end(): void;
-  /** Breaks the connection: the caller does not read. */
+  /** Aborts the response of a caller that does not read. */
   drop(): void;
 }
 
-/** Answers everything that comes over HTTP/1.1. Must not throw, nor reject. */
+/** Serves plain HTTP. An exception closes the connection. */
 export type ServeHttp = (call: HttpCall) => void;

@@ -19,7 +19,7 @@ export interface OpenLocalPort {
  */
 export async function openLocalPort(
   dataDir: string,
-  { node, security, logger, directory }: StartedKvNode,
+  { node, security, logger, directory, ports }: StartedKvNode,
   timeoutMs: number,
 ): Promise<OpenLocalPort | undefined> {
   // Windows has no such sockets; a second process is refused.
@@ -35,6 +35,7 @@ export async function openLocalPort(
   const port = new LocalPort({
     node: new ForwardingNode(node, client, nodeClock),
     admin: node.driver,
+    ports,
     lockDirectory,
     system,
     // Lists of version 0.2.0 do not name their origin, so their writers have to be seen alive.

@@ -1,10 +1,12 @@
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
-import type { AddressInfo } from "node:net";
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { type AddressInfo, createServer, type Server } from "node:net";
 import { parseHostPort } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
 import type { Health } from "@d-engine/node";
 import { nodeClock } from "@d-engine/storage";
 import type { StartedKvNode } from "../start-kv-node.js";
+import { Http1Server } from "../wire/http1/http1-server.js";
+import { RequestTurns } from "../wire/request-turns.js";
 import { NodeRegistry } from "./node-registry.js";
 import { type NodeReading, readNode } from "./observed-node.js";
 
@@ -45,10 +47,12 @@ export class AdminServer implements AsyncDisposable {
   /** `host:port` as bound. */
   readonly address: string;
   readonly #server: Server;
+  readonly #http: Http1Server;
   readonly #site: AdminSite | undefined;
   #closed: Promise<void> | undefined;
 
-  private constructor(server: Server, address: string, site: AdminSite | undefined) {
+  private constructor(server: Server, http: Http1Server, address: string, site?: AdminSite) {
+    this.#http = http;
     this.#server = server;
     this.#site = site;
     this.address = address;
@@ -57,28 +61,37 @@ export class AdminServer implements AsyncDisposable {
   /** @throws EngineError `INVALID_ADDRESS` when the address cannot be parsed or bound */
   static async start(options: AdminServerOptions): Promise<AdminServer> {
     const { host, port } = parseHostPort(options.listen, { portMin: 0 });
-    const server = createServer(LIMITS, pagesOf(options));
-    server.on("connection", (socket) => {
-      if (!options.started.ports.operators.admit(socket)) socket.destroy();
+    const { settings, operators, metrics, events } = options.started.ports;
+    const http = new Http1Server({
+      ...{ ...settings, metrics, events, handle: pagesOf(options) },
+      turns: new RequestTurns(nodeClock, metrics),
+      handshakeTimeoutMs: Math.min(settings.handshakeTimeoutMs, timeoutMsMax),
+      slowRequestMs: Math.min(settings.slowRequestMs, timeoutMsMax),
+      connectionIdleMs: Math.min(settings.connectionIdleMs, timeoutMsMax),
+    });
+    const server = createServer({ noDelay: true, allowHalfOpen: true }, (socket) => {
+      if (operators.admit(socket)) http.serve(socket);
+      else socket.destroy();
     });
     await listening(server, host, port, options.listen);
+    server.on("error", events.acceptFailure);
     const bound = server.address() as AddressInfo;
     // Whoever closes the node closes this; it must not keep a process alive that has ended its work.
     server.unref();
     const address = parseHostPort(`${bracketed(host)}:${bound.port}`).text;
-    return new AdminServer(server, address, options.site);
+    return new AdminServer(server, http, address, options.site);
   }
 
   /** Takes no more questions, answers those under way. Idempotent; never rejects. */
   close(): Promise<void> {
     this.#site?.close();
     this.#closed ??= new Promise((resolve) => {
-      const force = nodeClock.setTimer(drainMs, () => this.#server.closeAllConnections());
+      const force = nodeClock.setTimer(drainMs, () => this.#http.destroy());
       this.#server.close(() => {
         force.cancel();
         resolve();
       });
-      this.#server.closeIdleConnections();
+      this.#http.drain();
     });
     return this.#closed;
   }
@@ -189,6 +202,6 @@ function bracketed(host: string): string {
   return host.includes(":") ? `[${host}]` : host;
 }
 
-/** Questions are short, and so is the time for asking them. */
-const LIMITS = { maxHeaderSize: 8_192, headersTimeout: 5_000, requestTimeout: 5_000 };
+/** This port allows few connections, and its requests are small, so it waits less than the others. */
+const timeoutMsMax = 5_000;
 const drainMs = 1_000;

@@ -1,3 +1,4 @@
+import { outgoingConnectionErrors } from "@d-engine/client";
 import type { RoleKind } from "@d-engine/core";
 import { VERSION } from "../version.js";
 import {
@@ -237,6 +238,34 @@ export const METRICS: readonly MetricRow[] = [
     "connections ended because they sent more than the node was ready to read",
     ({ ports }) => ports.ended.unreadRequests ?? 0,
   ),
+  gauge("requests_unfinished_bytes", "bytes of requests that are arriving or being served", (r) => {
+    return r.ports.ended.requestBytes();
+  }),
+  counter(
+    "requests_evicted_total",
+    "calls ended because unfinished requests took too much memory",
+    ({ ports }) => ports.ended.requestsEvicted,
+  ),
+  counter(
+    "connection_floods_total",
+    "connections closed for a flood of resets, pings, streams or other frames",
+    ({ ports }) => ports.ended.floods,
+  ),
+  {
+    name: "connection_errors_total",
+    help: "connections closed because of a bug in d-engine; outgoing ones count for the whole process",
+    kind: "counter",
+    label: "direction",
+    read: ({ ports }) => [
+      { value: ports.ended.connectionErrors, labels: { direction: "incoming" } },
+      { value: outgoingConnectionErrors(), labels: { direction: "outgoing" } },
+    ],
+  },
+  counter(
+    "tls_handshake_failures_total",
+    "incoming TLS handshakes that failed",
+    ({ ports }) => ports.ended.tlsFailures,
+  ),
   counter(
     "request_waits_total",
     "times that a client's requests were left for a later turn of the event loop",
@@ -269,6 +298,7 @@ export const METRICS: readonly MetricRow[] = [
     read: ({ ports }) => [
       { value: ports.clients.open, labels: { port: "clients" } },
       { value: ports.operators.open, labels: { port: "operators" } },
+      { value: ports.guests.open, labels: { port: "local" } },
     ],
   },
   {
@@ -276,8 +306,8 @@ export const METRICS: readonly MetricRow[] = [
     help: "connections refused, by the setting that was exceeded",
     kind: "counter",
     label: "limit",
-    read: ({ ports: { clients, operators } }) => [
-      { value: clients.refused, labels: { limit: "connections_max" } },
+    read: ({ ports: { clients, operators, guests } }) => [
+      { value: clients.refused + guests.refused, labels: { limit: "connections_max" } },
       { value: clients.refusedOfAddress, labels: { limit: "connections_per_address_max" } },
       { value: operators.refused, labels: { limit: "admin_connections_max" } },
       { value: operators.refusedOfAddress, labels: { limit: "admin_connections_per_address_max" } },

@@ -38,6 +38,7 @@ export interface NodeReading {
 export interface PortsReading {
   readonly clients: GateMetrics;
   readonly operators: GateMetrics;
+  readonly guests: GateMetrics;
   readonly ended: Readonly<PortMetrics>;
 }
 
@@ -70,6 +71,7 @@ export function readNode(
     ports: {
       clients: ports.clients.metrics(),
       operators: ports.operators.metrics(),
+      guests: ports.guests.metrics(),
       ended: ports.metrics,
     },
     peers: peers.metrics,

@@ -60,3 +60,8 @@ function refused(unread: number, why: string): EngineError {
   const message = `${unread} bytes of answers are unread on this connection, and ${why}`;
   return new EngineError("OUTCOME_UNKNOWN", `${message}; read them, or ask for less at once`);
 }
+
+/** The caller no longer waits, so it cannot learn whether its call took effect. */
+export function callerGone(): EngineError {
+  return new EngineError("OUTCOME_UNKNOWN", "the caller canceled, or its deadline passed");
+}

@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import { throttledLog } from "./throttled-log.js";
 
 export interface GateBounds {
   readonly max: number;
@@ -29,8 +30,6 @@ export interface GateMetrics {
   readonly refusedOfAddress: number;
 }
 
-const noticeEveryMs = 10_000;
-
 /**
  * Counts the connections of one port, in total and by address. One beyond a bound is closed as soon
  * as it is there: whoever has too many must not cost others theirs. It is told nothing: HTTP/2 has reasons
@@ -43,11 +42,11 @@ export class ConnectionGate {
   #open = 0;
   #refused = 0;
   #refusedOfAddress = 0;
-  #noticedMs = Number.NEGATIVE_INFINITY;
-  #untold = 0;
+  readonly #warn: (line: string) => void;
 
   constructor(setup: GateSetup) {
     this.#setup = setup;
+    this.#warn = throttledLog(setup.nowMs, setup.onNotice);
   }
 
   /** Counts the socket until it is closed. False: it is one too many, and the caller's to close. */
@@ -58,13 +57,13 @@ export class ConnectionGate {
     if (this.#open >= max) {
       this.#refused += 1;
       this.#setup.onRefused?.({ address, limit: names.max });
-      this.#tell(`${max} connections are open (${names.max}); that of ${address} was closed`);
+      this.#warn(`${max} connections are open (${names.max}); that of ${address} was closed`);
       return false;
     }
     if (ofAddress >= perAddressMax) {
       this.#refusedOfAddress += 1;
       this.#setup.onRefused?.({ address, limit: names.perAddressMax });
-      this.#tell(
+      this.#warn(
         `${address} has ${perAddressMax} connections open (${names.perAddressMax}); one more was closed`,
       );
       return false;
@@ -84,17 +83,5 @@ export class ConnectionGate {
     const left = (this.#byAddress.get(address) ?? 1) - 1;
     if (left === 0) this.#byAddress.delete(address);
     else this.#byAddress.set(address, left);
-  }
-
-  #tell(line: string): void {
-    const nowMs = this.#setup.nowMs();
-    if (nowMs - this.#noticedMs < noticeEveryMs) {
-      this.#untold += 1;
-      return;
-    }
-    this.#noticedMs = nowMs;
-    const more = this.#untold === 0 ? "" : `, and ${this.#untold} others since the last line`;
-    this.#untold = 0;
-    this.#setup.onNotice(line + more);
   }
 }

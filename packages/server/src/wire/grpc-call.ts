@@ -1,4 +1,3 @@
-import { EngineError } from "@d-engine/core";
 import {
   type BugListener,
   endOf,
@@ -14,7 +13,7 @@ import type {
   UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import type { Callers } from "../auth/callers.js";
-import type { AnswerRoom } from "./answer-room.js";
+import { type AnswerRoom, callerGone } from "./answer-room.js";
 import { type ErrorOf, streamCall } from "./grpc-stream.js";
 import { metadataOf, serviceErrorOf } from "./metadata.js";
 import { cutOff } from "./stream-of-call.js";
@@ -125,10 +124,6 @@ function asBuffer(bytes: Uint8Array): Buffer {
 
 function asIs(bytes: Buffer): Buffer {
   return bytes;
-}
-
-function callerGone(): EngineError {
-  return new EngineError("OUTCOME_UNKNOWN", "the caller canceled, or its deadline passed");
 }
 
 function timeLeft(deadline: Date | number): number | undefined {

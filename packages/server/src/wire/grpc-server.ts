@@ -13,7 +13,7 @@ import type {
   SharedStreams,
   UserAccounts,
 } from "@d-engine/node";
-import { MemberServices, ofCluster, UnreadAnswers } from "@d-engine/node";
+import { MemberServices, ofCluster } from "@d-engine/node";
 import { nodeClock } from "@d-engine/storage";
 import { ServerCredentials } from "@grpc/grpc-js";
 import { Attempts } from "../auth/attempts.js";
@@ -28,9 +28,9 @@ import type { NodeSecurity } from "../security/node-security.js";
 import { adminService, authService } from "../services/operator-services.js";
 import { AnswerRoom } from "./answer-room.js";
 import { bind } from "./bind.js";
-import type { ConnectionGate } from "./connection-gate.js";
 import { pathOf, sendsOn } from "./grpc-call.js";
-import { Http1Port } from "./http1/http1-port.js";
+import { http1Calls } from "./http1/http1-calls.js";
+import { Http1Server } from "./http1/http1-server.js";
 import { Http2Port } from "./http2/http2-port.js";
 import { type CallSetup, ServedCalls } from "./http2/served-calls.js";
 import { LibraryPort } from "./library-port.js";
@@ -38,8 +38,8 @@ import { GRPC_LIMITS, type GrpcLimits } from "./limits.js";
 import { memberRelay } from "./member-relay.js";
 import { type NodePorts, nodePorts } from "./node-ports.js";
 import { PortGuard } from "./port-guard.js";
-import type { PortMetrics } from "./port-metrics.js";
 import type { PortServer } from "./port-server.js";
+import { RequestTurns } from "./request-turns.js";
 
 export interface ServingOptions {
   /** The node that answers. It must outlive the server. */
@@ -107,7 +107,7 @@ export interface MemberParts {
 /** What clients of another system find at a node's port. */
 export interface OtherApi {
   readonly services: readonly ServedService[];
-  /** Answers what comes over HTTP/1.1; only with our own framing. */
+  /** Serves plain HTTP/1.1 and HTTP/2 requests; only with our own framing. */
   readonly http: ServeHttp;
 }
 
@@ -154,7 +154,8 @@ export function serveNode(
 ): { readonly server: PortServer; close(): Promise<void> } {
   const limits: GrpcLimits = { ...GRPC_LIMITS, ...options.ports?.settings, ...options.limits };
   const nowMs = (): number => performance.now();
-  const { clients: gate, metrics } = options.ports ?? nodePorts(limits, silentLogger, nowMs);
+  const ports = options.ports ?? nodePorts(limits, silentLogger, nowMs);
+  const { metrics, answers } = ports;
   const onBug = options.onBug ?? warnOfBug;
   const { clusterId } = options.node.identity;
   const tokens = { clusterId, nowMs: () => Date.now() };
@@ -162,16 +163,6 @@ export function serveNode(
   const attempts = options.attempts ?? new Attempts(nowMs);
   const tokenLifetimeMs = options.tokenLifetimeMs ?? TOKEN_LIFETIME_MS;
   const { node, admin, instances, founding } = options;
-  const answers = new UnreadAnswers({
-    clock: nodeClock,
-    // What one connection may have unread, two that stand still may have together.
-    bytesMax: 2 * limits.unsentBytesMax,
-    onEnded: (calls, stillMs) => {
-      metrics.stillReaders = (metrics.stillReaders ?? 0) + calls;
-      options.ports?.onStillReaders?.(calls, stillMs);
-    },
-  });
-  metrics.unreadBytes = () => answers.bytes;
   const member = new MemberServices({
     node,
     clock: nodeClock,
@@ -208,7 +199,7 @@ export function serveNode(
     ...(other?.services ?? []),
     ...(options.peers === undefined ? [] : peerServices(options.peers, snapshotSource(options))),
   ];
-  const { server, calls } = portServer(limits, gate, metrics, openEnded(services), other?.http);
+  const { server, calls } = portServer(limits, ports, openEnded(services), other?.http);
   const room = new AnswerRoom({
     ...limits,
     answers,
@@ -231,8 +222,7 @@ export function serveNode(
 /** The server of a port, and what tells it which services there are. */
 function portServer(
   limits: GrpcLimits,
-  gate: ConnectionGate,
-  metrics: PortMetrics,
+  { clients: gate, metrics, events, requests }: NodePorts,
   isOpenEnded: (path: string) => boolean,
   http: ServeHttp | undefined,
 ): {
@@ -244,12 +234,14 @@ function portServer(
     const server = new LibraryPort(limits, guard);
     return { server, calls: (services, setup) => server.serve(services, setup) };
   }
-  const server = new Http2Port({ ...limits, gate, metrics, isOpenEnded, isOfMember: isPeerPath });
+  const shared = { ...limits, metrics, events, turns: new RequestTurns(nodeClock, metrics) };
+  const server = new Http2Port({ ...shared, gate, requests, isOpenEnded, isOfMember: isPeerPath });
   return {
     server,
     calls: (services, setup) => {
-      const http1 = http && new Http1Port({ ...limits, ...setup, serve: http });
-      server.serve(new ServedCalls(services, setup), http1);
+      const handle = http && http1Calls({ ...setup, serve: http }, requests);
+      const http1 = handle && new Http1Server({ ...shared, handle });
+      server.serve(new ServedCalls(services, setup, http), http1);
     },
   };
 }

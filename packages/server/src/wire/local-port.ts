@@ -3,9 +3,10 @@ import { PROGRAM } from "@d-engine/node";
 import type { LocalSystem } from "@d-engine/storage";
 import { HostSocket } from "../local/host-socket.js";
 import { type ServingOptions, serveNode } from "./grpc-server.js";
-import { GRPC_LIMITS } from "./limits.js";
+import type { NodePorts } from "./node-ports.js";
 
-export interface LocalPortOptions extends Omit<ServingOptions, "callers" | "security" | "ports"> {
+export interface LocalPortOptions extends Omit<ServingOptions, "callers" | "security" | "limits"> {
+  readonly ports: NodePorts;
   /** That of a data directory whose lock this process has. */
   readonly lockDirectory: string;
   readonly system: LocalSystem;
@@ -31,6 +32,10 @@ export class LocalPort {
 
   constructor(options: LocalPortOptions) {
     this.#options = options;
+    // Failures to listen are reported by `listen`.
+    this.#server.once("listening", () =>
+      this.#server.on("error", options.ports.events.acceptFailure),
+    );
   }
 
   /**
@@ -83,11 +88,11 @@ export class LocalPort {
   }
 
   #serve(): ReturnType<typeof serveNode> {
-    const limits = { ...GRPC_LIMITS, ...this.#options.limits };
-    const { connectionsMax: connectionsPerAddressMax } = limits;
-    const options = {
+    const { ports } = this.#options;
+    const options: ServingOptions = {
       ...this.#options,
-      limits: { ...limits, connectionsPerAddressMax },
+      ports: { ...ports, clients: ports.guests },
+      limits: { grpcFraming: "own" },
       callers: { of: () => PROGRAM },
     };
     return serveNode(options, (authority) => authority);

@@ -230,7 +230,8 @@ function startOf(call: ServedRequest) {
 /** As the member ended it. */
 function errorOf({ code, details, metadata }: CallEnd): StatusError {
   const trailers = [CODE_TRAILER, LEADER_TRAILER, RETRY_AFTER_TRAILER, CLUSTER_HEADER];
-  const status = callStatusName(code) as keyof typeof CALL_STATUS;
+  const name = callStatusName(code);
+  const status = Object.hasOwn(CALL_STATUS, name) ? (name as keyof typeof CALL_STATUS) : "UNKNOWN";
   return new StatusError(status, details, copied(metadata, trailers));
 }
 

@@ -1,28 +1,47 @@
 import type { Logger } from "@d-engine/core";
+import { UnreadAnswers } from "@d-engine/node";
 import { ConnectionGate, type GateSetup } from "./connection-gate.js";
+import { type PortEvents, portEvents } from "./port-events.js";
 import { newPortMetrics, type PortMetrics } from "./port-metrics.js";
 import type { PortSettings } from "./port-settings.js";
+import { RequestMemory } from "./request-memory.js";
 
-/** What a node's ports are held to, and what came of it. */
+/** The limits, budgets and counters that all ports of a node share. */
 export interface NodePorts {
   readonly settings: PortSettings;
   readonly clients: ConnectionGate;
   readonly operators: ConnectionGate;
+  /** For the socket in the data directory, whose connections all have the same address. */
+  readonly guests: ConnectionGate;
   readonly metrics: PortMetrics;
-  /** Calls were ended for the sake of others, as their callers had read nothing for so long. */
-  readonly onStillReaders?: (calls: number, stillMs: number) => void;
+  readonly events: PortEvents;
+  readonly answers: UnreadAnswers;
+  readonly requests: RequestMemory;
+}
+
+export interface NodePortsOptions {
+  readonly onRefused?: GateSetup["onRefused"];
+  /** Memory for unfinished requests. @defaultValue `requestMemoryBytes` */
+  readonly requestMemoryBytesMax?: number;
+}
+
+/** Twice what the node accepts as waiting writes, so that this limit is not the first that writers reach. */
+export function requestMemoryBytes(requestBytesMax: number, pendingProposalBytesMax = 0): number {
+  return Math.max(128 * 1024 * 1024, 2 * pendingProposalBytesMax, 8 * requestBytesMax);
 }
 
 export function nodePorts(
   settings: PortSettings,
   logger: Logger,
   nowMs: () => number,
-  onRefused?: GateSetup["onRefused"],
+  options: NodePortsOptions = {},
 ): NodePorts {
+  const { onRefused, requestMemoryBytesMax = requestMemoryBytes(settings.requestBytesMax) } =
+    options;
   const onNotice = (line: string): void => logger.warn(line);
   const gate = (
     max: "connectionsMax" | "adminConnectionsMax",
-    perAddressMax: "connectionsPerAddressMax" | "adminConnectionsPerAddressMax",
+    perAddressMax: typeof max | "connectionsPerAddressMax" | "adminConnectionsPerAddressMax",
   ): ConnectionGate =>
     new ConnectionGate({
       max: settings[max],
@@ -32,15 +51,33 @@ export function nodePorts(
       onNotice,
       onRefused,
     });
+  const metrics = newPortMetrics();
+  // Two stalled connections together may hold twice what one may.
+  const unreadBytesMax = 2 * settings.unsentBytesMax;
+  const answers = new UnreadAnswers({
+    clock: { nowMs },
+    bytesMax: unreadBytesMax,
+    onEnded: (calls, stillMs) => {
+      metrics.stillReaders = (metrics.stillReaders ?? 0) + calls;
+      onNotice(
+        `more than ${unreadBytesMax} bytes of answers were unread (twice unsentBytesMax): ` +
+          `${calls} calls ended whose callers had read nothing for ${Math.round(stillMs)} ms or longer`,
+      );
+    },
+  });
+  const requests = new RequestMemory(requestMemoryBytesMax, () => {
+    metrics.requestsEvicted += 1;
+  });
+  metrics.unreadBytes = () => answers.bytes;
+  metrics.requestBytes = () => requests.bytes;
   return {
     settings,
     clients: gate("connectionsMax", "connectionsPerAddressMax"),
     operators: gate("adminConnectionsMax", "adminConnectionsPerAddressMax"),
-    metrics: newPortMetrics(),
-    onStillReaders: (calls, stillMs) =>
-      onNotice(
-        `more than ${2 * settings.unsentBytesMax} bytes of answers were unread (twice unsentBytesMax): ` +
-          `${calls} calls ended whose callers had read nothing for ${Math.round(stillMs)} ms or longer`,
-      ),
+    guests: gate("connectionsMax", "connectionsMax"),
+    metrics,
+    events: portEvents(metrics, logger, nowMs),
+    answers,
+    requests,
   };
 }

@@ -20,6 +20,15 @@ export interface PortMetrics {
   requestWaits?: number;
   /** Watches turned away at `watchesPerConnectionMax`. */
   watchesRefused: number;
+  /** Connections closed by an unexpected exception. */
+  connectionErrors: number;
+  /** Connections closed for a flood of resets, pings, streams or other frames. */
+  floods: number;
+  tlsFailures: number;
+  /** Calls ended because unfinished requests took too much memory. */
+  requestsEvicted: number;
+  /** Bytes of requests that are arriving or being served. */
+  requestBytes: () => number;
 }
 
 export function newPortMetrics(): PortMetrics {
@@ -32,5 +41,10 @@ export function newPortMetrics(): PortMetrics {
     stillReaders: 0,
     unreadBytes: () => 0,
     watchesRefused: 0,
+    connectionErrors: 0,
+    floods: 0,
+    tlsFailures: 0,
+    requestsEvicted: 0,
+    requestBytes: () => 0,
   };
 }

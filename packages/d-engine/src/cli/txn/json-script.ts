@@ -34,10 +34,11 @@ function partsOf(node: JsonNode, members: Members): ScriptPart[] {
 }
 
 function conditionOf(node: JsonNode): TxnCondition {
-  const condition: Record<string, unknown> = {};
-  for (const [name, member] of objectOf(node, "a condition")) {
-    condition[name] = name === "key" ? selectionOf(member) : testOf(member);
-  }
+  const members = [...objectOf(node, "a condition")];
+  // Not by assignment, which would treat a member named `__proto__` as the prototype.
+  const condition = Object.fromEntries(
+    members.map(([name, member]) => [name, name === "key" ? selectionOf(member) : testOf(member)]),
+  );
   // Which tests there are is for the transaction's builder to say.
   return condition as unknown as TxnCondition;
 }
@@ -54,7 +55,8 @@ function testOf(node: JsonNode): unknown {
 function stepOf(node: JsonNode): TxnStep {
   const given = objectOf(node, "a step").get("kind");
   const kind = given?.kind === "scalar" ? String(given.value) : undefined;
-  const known = kind === undefined ? undefined : stepMembers[kind];
+  const known =
+    kind !== undefined && Object.hasOwn(stepMembers, kind) ? stepMembers[kind] : undefined;
   if (known === undefined) {
     throw scriptError(node.line, `a step's kind is one of ${Object.keys(stepMembers).join(", ")}`);
   }

@@ -163,6 +163,7 @@ describe("a script in JSON", () => {
       text: '{\n"when": []}',
       says: /^line 2: a transaction has no when; there are if, then, else$/,
     },
+    { text: '{"then": [{"kind": "constructor"}]}', says: /^line 1: a step's kind is one of/ },
     { text: '{"then": {}}', says: /^line 1: then is a list$/ },
     { text: '{"then": [\n{"kind": "pot"}]}', says: /^line 2: a step's kind is one of put, delete/ },
     {

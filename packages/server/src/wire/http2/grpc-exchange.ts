@@ -1,22 +1,28 @@
 import {
+  ACCEPTED_ENCODINGS,
   type BadMessage,
   CALL_STATUS,
   type CallHeaders,
   H2_CODE,
   type HeaderFields,
   type Http2Stream,
+  type MessageListener,
   MessageReader,
   type StreamListener,
 } from "@d-engine/client";
+import type { EngineError } from "@d-engine/core";
 import { type ServedEnd, StatusError } from "@d-engine/node";
+import type { HeldRequest, RequestAccount } from "../request-memory.js";
 import type { RequestHeaders } from "./request-headers.js";
 
 /** Whoever serves a call. */
 export interface ExchangeListener {
   received(message: Buffer): void;
   inputEnded(): void;
-  /** What arrived is no request; the call is to be ended with this. */
+  /** The request is malformed; the call must end with `error`. */
   garbled(error: StatusError): void;
+  /** The node needs the memory of this request. The call may fail with `refusal` only if it has had no effect. */
+  evicted(refusal: EngineError): void;
   /** The caller canceled or is gone, before the call had ended. */
   broken(): void;
 }
@@ -25,6 +31,10 @@ export interface ExchangeListener {
 const beginning: HeaderFields = Object.freeze([
   [":status", "200"],
   ["content-type", "application/grpc+proto"],
+] as const);
+const beginningWithEncodings: HeaderFields = Object.freeze([
+  ...beginning,
+  ["grpc-accept-encoding", ACCEPTED_ENCODINGS.join()],
 ] as const);
 const endedWell: HeaderFields = Object.freeze([
   ["grpc-status", String(CALL_STATUS.OK)],
@@ -38,37 +48,52 @@ const statusOf = {
   garbled: "INTERNAL",
 } as const;
 
+/** With this many response pieces queued, a stream's requests are not read: each could add another. */
+const queuedPiecesMax = 16_384;
+/** A complete request below this size is not worth counting. */
+const smallRequestBytes = 16 * 1024;
+
+export interface ExchangeSetup {
+  readonly requestBytesMax: number;
+  readonly requests: RequestAccount;
+  /** Whether the method takes exactly one message. */
+  readonly isUnary: boolean;
+}
+
 /** One call of gRPC on a stream of HTTP/2: messages and headers in both directions, and a status. */
-export class GrpcExchange implements StreamListener {
+export class GrpcExchange implements StreamListener, MessageListener, HeldRequest {
   readonly headers: RequestHeaders;
   readonly #stream: Http2Stream;
   readonly #reader: MessageReader;
   readonly #listener: ExchangeListener;
+  readonly #requests: RequestAccount;
+  readonly #isUnary: boolean;
+  readonly #beginning: HeaderFields;
   #hasBegun = false;
   #isHurried = false;
-  #isLent = false;
   #isPaused = false;
-  /** What has come while nothing was to be received; `undefined` is the end. */
-  readonly #held: (Buffer | undefined)[] = [];
-  /** Bytes of the request for which the caller was given no credit yet. */
-  #unreadBytes = 0;
+  #isBackedUp = false;
+  /** The message of a unary call, which stays in memory until the call ends. */
+  #keptBytes = 0;
+  #countedBytes = 0;
 
   constructor(
     stream: Http2Stream,
     headers: RequestHeaders,
-    requestBytesMax: number,
+    { requestBytesMax, requests, isUnary }: ExchangeSetup,
     listener: ExchangeListener,
   ) {
     this.#stream = stream;
     this.headers = headers;
     this.#listener = listener;
-    const own = {
-      message: (bytes: Buffer) => this.#receive(bytes),
-      ended: () => this.#receive(undefined),
-      failed: (kind: BadMessage, message: string) =>
-        this.#listener.garbled(new StatusError(statusOf[kind], message)),
-    };
-    this.#reader = new MessageReader(own, requestBytesMax, headers.first("grpc-encoding"));
+    this.#requests = requests;
+    this.#isUnary = isUnary;
+    const encoding = headers.first("grpc-encoding");
+    const isAccepted = encoding === "" || ACCEPTED_ENCODINGS.includes(encoding);
+    this.#beginning = isAccepted ? beginning : beginningWithEncodings;
+    this.#reader = new MessageReader(this, requestBytesMax, encoding, stream);
+    if (isUnary) this.#reader.expectOne();
+    stream.onOver = () => this.#stopReading();
     this.timeoutMs = timeoutOf(headers.first("grpc-timeout"));
     if (this.timeoutMs !== undefined) stream.deadlineMs = stream.openedMs + this.timeoutMs;
   }
@@ -81,11 +106,31 @@ export class GrpcExchange implements StreamListener {
   }
 
   received(part: Buffer, isLast: boolean): void {
-    // While messages are held, the caller gets no credit, and stops by itself.
-    const isRead = !this.#isPaused;
     this.#reader.push(part, isLast);
-    if (isRead) this.#stream.read(part.length);
-    else this.#unreadBytes += part.length;
+    this.#countMemory();
+  }
+
+  message(bytes: Buffer): void {
+    if (this.#isUnary) this.#keptBytes = bytes.length;
+    this.#listener.received(bytes);
+    this.#countMemory();
+  }
+
+  ended(): void {
+    this.#listener.inputEnded();
+  }
+
+  failed(kind: BadMessage, message: string): void {
+    this.#listener.garbled(new StatusError(statusOf[kind], message));
+  }
+
+  evict(refusal: EngineError): void {
+    this.#stream.guard(() => this.#listener.evicted(refusal));
+  }
+
+  /** Runs deferred work; an exception closes the connection. */
+  guard(work: () => void): void {
+    this.#stream.guard(work);
   }
 
   expired(): void {
@@ -95,27 +140,32 @@ export class GrpcExchange implements StreamListener {
   }
 
   broken(): void {
-    this.#held.length = 0;
     this.#listener.broken();
   }
 
-  /** What was held is told later, as whoever goes on may not be ready for it within the same turn. */
   setPaused(isPaused: boolean): void {
     this.#isPaused = isPaused;
-    if (!isPaused) queueMicrotask(() => this.#flow());
+    this.#reader.setPaused(isPaused || this.#isBackedUp);
   }
 
   /** Tells the caller that its call was taken up. Nothing if it knows already. */
   begin(headers: CallHeaders = none): void {
     if (this.#hasBegun) return;
     this.#hasBegun = true;
-    this.#stream.sendHeaders(withMore(beginning, headers));
+    this.#stream.sendHeaders(withMore(this.#beginning, headers));
   }
 
   send(pieces: readonly Uint8Array[], taken?: () => void): void {
     if (this.#isHurried) this.#stream.writer.flushSoon();
     this.begin();
-    this.#stream.send(pieces, taken);
+    if (this.#isBackedUp || this.#stream.queuedPieces < queuedPiecesMax) {
+      return this.#stream.send(pieces, taken);
+    }
+    this.#setBackedUp(true);
+    this.#stream.send(pieces, () => {
+      this.#setBackedUp(false);
+      taken?.();
+    });
   }
 
   /** From now on messages leave when the callback that sends them has ended. */
@@ -125,7 +175,6 @@ export class GrpcExchange implements StreamListener {
 
   /** From now on a message is good only until the listener returns. */
   lend(): void {
-    this.#isLent = true;
     this.#reader.lend();
   }
 
@@ -140,8 +189,9 @@ export class GrpcExchange implements StreamListener {
       ["grpc-status", String(code)],
       ["grpc-message", percentEncoded(details)],
     ] as const;
-    const fields = this.#hasBegun ? status : [...beginning, ...status];
+    const fields = this.#hasBegun ? status : [...this.#beginning, ...status];
     this.#hasBegun = true;
+    this.#stopReading();
     this.#stream.end(withMore(fields, trailers));
   }
 
@@ -150,22 +200,23 @@ export class GrpcExchange implements StreamListener {
     this.#stream.reset(H2_CODE.cancel);
   }
 
-  #flow(): void {
-    while (!this.#isPaused && this.#held.length > 0) this.#tell(this.#held.shift());
-    if (this.#isPaused || this.#unreadBytes === 0) return;
-    const unread = this.#unreadBytes;
-    this.#unreadBytes = 0;
-    this.#stream.read(unread);
+  #setBackedUp(isBackedUp: boolean): void {
+    this.#isBackedUp = isBackedUp;
+    this.setPaused(this.#isPaused);
   }
 
-  #receive(message: Buffer | undefined): void {
-    if (!this.#isPaused && this.#held.length === 0) this.#tell(message);
-    else this.#held.push(this.#isLent && message !== undefined ? Buffer.from(message) : message);
+  #stopReading(): void {
+    this.#reader.stop();
+    this.#keptBytes = 0;
+    this.#countMemory();
   }
 
-  #tell(message: Buffer | undefined): void {
-    if (message === undefined) this.#listener.inputEnded();
-    else this.#listener.received(message);
+  #countMemory(): void {
+    const kept = this.#keptBytes < smallRequestBytes ? 0 : this.#keptBytes;
+    const bytes = this.#reader.bufferedBytes + kept;
+    if (bytes === this.#countedBytes) return;
+    this.#countedBytes = bytes;
+    this.#requests.set(this, bytes);
   }
 }
 

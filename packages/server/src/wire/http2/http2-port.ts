@@ -5,18 +5,25 @@ import type { Timer } from "@d-engine/core";
 import { nodeClock } from "@d-engine/storage";
 import type { ServerCredentials } from "@grpc/grpc-js";
 import type { ConnectionGate } from "../connection-gate.js";
-import type { Http1Port } from "../http1/http1-port.js";
+import { detectProtocol } from "../detect-protocol.js";
+import type { CallConnection } from "../http-exchange.js";
+import type { Http1Server } from "../http1/http1-server.js";
+import type { PortEvents } from "../port-events.js";
 import type { PortMetrics } from "../port-metrics.js";
 import type { PortServer } from "../port-server.js";
-import { firstBytes } from "./first-bytes.js";
-import { RequestTurns } from "./request-turns.js";
-import type { CallPlace, ServedCalls } from "./served-calls.js";
+import type { RequestMemory } from "../request-memory.js";
+import type { RequestTurns } from "../request-turns.js";
+import type { ServedCalls } from "./served-calls.js";
 import { ServerConnection } from "./server-connection.js";
+import { tlsFailureOf } from "./tls-failure.js";
 import { type Bounds, Upkeep } from "./upkeep.js";
 
 export interface Http2PortSetup extends Bounds {
   readonly gate: ConnectionGate;
   readonly metrics: PortMetrics;
+  readonly events: PortEvents;
+  readonly requests: RequestMemory;
+  readonly turns: RequestTurns;
   readonly handshakeTimeoutMs: number;
   readonly callsPerConnectionMax: number;
   readonly headerBytesMax: number;
@@ -36,12 +43,12 @@ const restMs = 1_000;
 export class Http2Port implements PortServer {
   readonly #setup: Http2PortSetup;
   #calls: ServedCalls | undefined;
-  #http1: Http1Port | undefined;
+  #http1: Http1Server | undefined;
   /** Connections that have sent nothing yet, where they may speak either. */
   readonly #silent = new Set<Socket>();
   readonly #connections = new Map<string, ServerConnection>();
   readonly #upkeep: Upkeep;
-  readonly #turns: RequestTurns;
+  readonly #places = new WeakMap<ServerConnection, CallConnection>();
   /** Times that a look must not be much longer than. */
   readonly #boundsMs: readonly number[];
   /** Accepted by a port with TLS, from the first byte on. */
@@ -58,11 +65,10 @@ export class Http2Port implements PortServer {
     const { slowReaderMs, slowRequestMs, keepaliveTimeoutMs, connectionIdleMs } = setup;
     this.#boundsMs = [slowReaderMs, slowRequestMs, keepaliveTimeoutMs, connectionIdleMs];
     this.#upkeep = new Upkeep(setup, setup.metrics);
-    this.#turns = new RequestTurns(nodeClock, setup.metrics);
   }
 
   /** Called before any connection is there. `http1` takes those that speak that, if anybody does. */
-  serve(calls: ServedCalls, http1?: Http1Port): void {
+  serve(calls: ServedCalls, http1?: Http1Server): void {
     this.#calls = calls;
     this.#http1 = http1;
   }
@@ -75,7 +81,7 @@ export class Http2Port implements PortServer {
     return await new Promise((resolve, reject) => {
       server.once("error", reject);
       server.listen({ host, port, exclusive: true }, () => {
-        server.off("error", reject);
+        server.off("error", reject).on("error", this.#setup.events.acceptFailure);
         const address = server.address();
         resolve(typeof address === "object" && address !== null ? address.port : port);
       });
@@ -87,8 +93,10 @@ export class Http2Port implements PortServer {
     else this.#sort(socket);
   }
 
-  unsentBytes(connection: string): number {
-    return this.#connections.get(connection)?.unsentBytes ?? 0;
+  unsentBytes(name: string): number {
+    const connection = this.#connections.get(name);
+    if (connection === undefined) return this.#http1?.unsentBytes(name) ?? 0;
+    return connection.unsentBytes + this.#places.get(connection)!.reservedBytes;
   }
 
   async close(drainTimeoutMs: number): Promise<void> {
@@ -101,7 +109,7 @@ export class Http2Port implements PortServer {
       for (const connection of this.#connections.values()) connection.destroy();
       this.#http1?.destroy();
     });
-    this.#http1?.close();
+    this.#http1?.drain();
     for (const socket of this.#silent) socket.destroy();
     const empty = new Promise<void>((resolve) => {
       this.#onEmpty = resolve;
@@ -112,7 +120,10 @@ export class Http2Port implements PortServer {
       else connection.destroy();
     }
     const served = new Set([...this.#connections.keys()]);
-    for (const socket of this.#unencrypted) if (!served.has(nameOf(socket))) socket.destroy();
+    for (const socket of this.#unencrypted) {
+      const name = nameOf(socket);
+      if (!served.has(name) && this.#http1?.has(name) !== true) socket.destroy();
+    }
     if (this.#connections.size > 0) await empty;
     await stopped;
     force.cancel();
@@ -133,7 +144,7 @@ export class Http2Port implements PortServer {
       if (context !== null) server.setSecureContext(context);
     });
     // Counted before the handshake, which costs more than anything else.
-    const { gate, metrics } = this.#setup;
+    const { gate, metrics, events } = this.#setup;
     server.prependListener("connection", (socket: Socket) => {
       this.#unencrypted.add(socket);
       socket.once("close", () => this.#unencrypted.delete(socket));
@@ -141,6 +152,8 @@ export class Http2Port implements PortServer {
     });
     server.on("tlsClientError", (error: NodeJS.ErrnoException, socket) => {
       if (error.code === "ERR_TLS_HANDSHAKE_TIMEOUT") metrics.handshakes += 1;
+      const failure = this.#isClosing ? undefined : tlsFailureOf(error, socket);
+      if (failure !== undefined) events.tlsFailure(failure.peer, failure.reason);
       socket.destroy();
     });
     return server;
@@ -152,21 +165,24 @@ export class Http2Port implements PortServer {
     if (http1 === undefined) return this.#serve(socket);
     this.#silent.add(socket);
     socket.once("close", () => this.#silent.delete(socket));
-    firstBytes(socket, this.#setup.handshakeTimeoutMs, (isHttp2) => {
+    detectProtocol(socket, this.#setup.handshakeTimeoutMs, (protocol) => {
       this.#silent.delete(socket);
-      if (isHttp2 === undefined) this.#setup.metrics.handshakes += 1;
-      else if (isHttp2) this.#serve(socket);
+      if (protocol === "timeout") this.#setup.metrics.handshakes += 1;
+      else if (protocol === "http2") this.#serve(socket);
       else http1.serve(socket);
     });
   }
 
   #serve(socket: Socket): void {
-    const { metrics, handshakeTimeoutMs, callsPerConnectionMax, ...bounds } = this.#setup;
-    const place: CallPlace = { name: nameOf(socket), lingering: 0 };
+    const { metrics, events, requests, handshakeTimeoutMs, callsPerConnectionMax, ...bounds } =
+      this.#setup;
+    const name = nameOf(socket);
+    const place = { name, requests: requests.account(), lingering: 0, reservedBytes: 0 };
     const connection = new ServerConnection(socket, {
       ...bounds,
       streamsMax: callsPerConnectionMax,
-      turns: this.#turns,
+      onError: (error) => events.bug(name, error),
+      onFlood: (reason) => events.flood(name, reason),
       lingering: () => place.lingering,
       opened: (stream, headers) => {
         const listener = this.#calls?.open(stream, headers, place);
@@ -188,7 +204,8 @@ export class Http2Port implements PortServer {
         connection.destroy();
       });
     });
-    this.#connections.set(place.name, connection);
+    this.#connections.set(name, connection);
+    this.#places.set(connection, place);
     this.#tendLater(false);
   }
 

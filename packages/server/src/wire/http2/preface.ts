@@ -1,12 +1,15 @@
 /** What every connection of HTTP/2 begins with. */
 const expected = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "latin1");
 
+/** For browsers and scripts that come to the wrong port. */
+export const GRPC_ONLY =
+  "This port speaks gRPC, which needs HTTP/2. The web console and metrics have a port of their own " +
+  "(admin_listen_address), and etcd's JSON gateway needs the setting etcd = true.\n";
+
+export const HTTP1_REFUSAL = `HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\n${GRPC_ONLY}`;
+
 /** Reads the beginning of a connection, which tells HTTP/2 from anything else. */
 export class Preface {
-  /** For browsers and scripts that come to the wrong port. */
-  static readonly answerToOthers =
-    "HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\n" +
-    "This port speaks gRPC, which needs HTTP/2. The web console and metrics have a port of their own.\n";
   #read = 0;
 
   get isComplete(): boolean {

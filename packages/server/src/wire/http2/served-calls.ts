@@ -5,7 +5,7 @@ import {
   type ReceivedHeaders,
   type StreamListener,
 } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
+import type { EngineError } from "@d-engine/core";
 import {
   type BugListener,
   type Caller,
@@ -16,14 +16,17 @@ import {
   leaderTrailers,
   type ServedEnd,
   type ServedService,
+  type ServeHttp,
   type ServeStream,
   type ServeUnary,
   StatusError,
   type UnaryRequest,
 } from "@d-engine/node";
 import type { Callers } from "../../auth/callers.js";
-import type { AnsweredCall, AnswerRoom } from "../answer-room.js";
+import { type AnsweredCall, type AnswerRoom, callerGone } from "../answer-room.js";
+import type { CallConnection } from "../http-exchange.js";
 import { type ExchangeListener, GrpcExchange } from "./grpc-exchange.js";
+import { openPlainRequest, serveNoPages, serveNotGrpc } from "./plain-request.js";
 import type { RequestHeaders } from "./request-headers.js";
 
 /** What every call is served with. */
@@ -32,14 +35,6 @@ export interface CallSetup {
   readonly room: AnswerRoom;
   readonly onBug: BugListener;
   readonly requestBytesMax: number;
-}
-
-/** A connection, as its calls know it. */
-export interface CallPlace {
-  /** Tells connections apart. */
-  readonly name: string;
-  /** Calls that are worked on although their callers are gone. */
-  lingering: number;
 }
 
 interface Method {
@@ -51,10 +46,13 @@ interface Method {
 /** Finds out what serves a call, and serves it. */
 export class ServedCalls {
   readonly #setup: CallSetup;
+  readonly #http: ServeHttp;
   readonly #methods = new Map<string, Method>();
 
-  constructor(services: readonly ServedService[], setup: CallSetup) {
+  /** `http` serves the requests that are not gRPC. */
+  constructor(services: readonly ServedService[], setup: CallSetup, http = serveNoPages) {
     this.#setup = setup;
+    this.#http = http;
     for (const { service, ownCodes = false, unary = {}, streams = {} } of services) {
       const end = (error: unknown, path: string): ServedEnd => {
         if (!isAnswer(error)) setup.onBug(error, path);
@@ -68,12 +66,21 @@ export class ServedCalls {
   }
 
   /** Takes up the request on a new stream. */
-  open(stream: Http2Stream, headers: RequestHeaders, place: CallPlace): StreamListener {
-    const refusal = refusalOf(headers);
+  open(stream: Http2Stream, headers: RequestHeaders, place: CallConnection): StreamListener {
     const method = this.#methods.get(headers.path);
+    if (!headers.isGrpc) {
+      const serve = method === undefined ? this.#http : serveNotGrpc;
+      return openPlainRequest(stream, headers, { ...this.#setup, serve }, place);
+    }
+    const refusal = headers.isTooLarge ? headersTooLarge() : undefined;
     const { requestBytesMax } = this.#setup;
+    const setup = {
+      requestBytesMax,
+      requests: place.requests,
+      isUnary: method?.unary !== undefined,
+    };
     const exchange = (listener: ExchangeListener): GrpcExchange =>
-      new GrpcExchange(stream, headers, requestBytesMax, listener);
+      new GrpcExchange(stream, headers, setup, listener);
     if (refusal === undefined && method?.unary !== undefined) {
       return new UnaryCall(exchange, method.unary, method.endOf, this.#setup, place).exchange;
     }
@@ -93,18 +100,12 @@ const nobody: ExchangeListener = {
   received: () => undefined,
   inputEnded: () => undefined,
   garbled: () => undefined,
+  evicted: () => undefined,
   broken: () => undefined,
 };
 
-function refusalOf({ isTooLarge, method, contentType }: RequestHeaders): StatusError | undefined {
-  if (isTooLarge) {
-    return new StatusError("RESOURCE_EXHAUSTED", "the call has more headers than headerBytesMax");
-  }
-  if (method !== "POST" || !contentType.startsWith("application/grpc")) {
-    const message = `a call is a POST of application/grpc, got ${method} of ${contentType || "nothing"}`;
-    return new StatusError("INTERNAL", message);
-  }
-  return undefined;
+function headersTooLarge(): StatusError {
+  return new StatusError("RESOURCE_EXHAUSTED", "the call has more headers than headerBytesMax");
 }
 
 type Open = (listener: ExchangeListener) => GrpcExchange;
@@ -116,11 +117,12 @@ class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
   readonly #serve: ServeUnary;
   readonly #endOf: Method["endOf"];
   readonly #setup: CallSetup;
-  readonly #place: CallPlace;
+  readonly #place: CallConnection;
   #request: Buffer | undefined;
   #abort: AbortController | undefined;
   #cancellation: Cancellation | undefined;
   #isBroken = false;
+  #hasStarted = false;
   #isAtWork = false;
   #onOver: (() => void) | undefined;
 
@@ -129,7 +131,7 @@ class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
     serve: ServeUnary,
     end: Method["endOf"],
     setup: CallSetup,
-    place: CallPlace,
+    place: CallConnection,
   ) {
     this.exchange = open(this);
     this.#serve = serve;
@@ -200,6 +202,11 @@ class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
     this.exchange.fail(this.#endOf(error, this.path));
   }
 
+  evicted(refusal: EngineError): void {
+    if (this.#hasStarted) this.exchange.cutOff();
+    else this.exchange.fail(this.#endOf(refusal, this.path));
+  }
+
   broken(): void {
     this.#isBroken = true;
     if (this.#isAtWork) this.#place.lingering += 1;
@@ -209,6 +216,7 @@ class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
   }
 
   async #answer(request: Buffer): Promise<void> {
+    this.#hasStarted = true;
     this.#isAtWork = true;
     try {
       const { body, leader } = await this.#serve(request, this);
@@ -217,8 +225,9 @@ class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
       this.exchange.send([body], this.#onOver);
       this.exchange.end(leader === undefined ? undefined : leaderTrailers(leader));
     } catch (error) {
-      this.exchange.fail(this.#endOf(error, this.path));
+      this.exchange.guard(() => this.exchange.fail(this.#endOf(error, this.path)));
     } finally {
+      this.#request = undefined;
       this.#isAtWork = false;
       if (this.#isBroken) this.#place.lingering -= 1;
     }
@@ -232,7 +241,7 @@ class StreamCall extends CarriedCall implements ExchangeListener {
   readonly connection: string;
   readonly #endOf: Method["endOf"];
 
-  constructor(open: Open, setup: CallSetup, end: Method["endOf"], place: CallPlace) {
+  constructor(open: Open, setup: CallSetup, end: Method["endOf"], place: CallConnection) {
     super();
     this.exchange = open(this);
     this.#endOf = end;
@@ -274,6 +283,11 @@ class StreamCall extends CarriedCall implements ExchangeListener {
     this.end(error);
   }
 
+  /** Earlier messages may have taken effect, so the call cannot be refused. */
+  evicted(): void {
+    this.drop();
+  }
+
   broken(): void {
     this.over();
   }
@@ -294,8 +308,4 @@ class StreamCall extends CarriedCall implements ExchangeListener {
 
 function notOne(got: string): StatusError {
   return new StatusError("UNIMPLEMENTED", `this method takes one message, and got ${got}`);
-}
-
-function callerGone(): EngineError {
-  return new EngineError("OUTCOME_UNKNOWN", "the caller canceled, or its deadline passed");
 }

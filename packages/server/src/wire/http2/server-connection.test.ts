@@ -4,7 +4,14 @@ import { setImmediate as turn } from "node:timers/promises";
 import { FrameReader, type Http2Stream } from "@d-engine/client";
 import fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { callHeaders, FRAME, frame, PREFACE, RawSocket } from "../../../test/raw-socket.js";
+import {
+  callHeaders,
+  FRAME,
+  frame,
+  headerBlock,
+  PREFACE,
+  RawSocket,
+} from "../../../test/raw-socket.js";
 import { ServerConnection } from "./server-connection.js";
 
 const endHeaders = 4;
@@ -36,6 +43,8 @@ beforeEach(async () => {
       receivesMuch: () => undefined,
       lingering: () => 0,
       closed: () => undefined,
+      onError: (error) => expect.unreachable(String(error)),
+      onFlood: () => undefined,
       opened: (stream, headers) => {
         streams.push(stream);
         // Connections of earlier tests may end later.
@@ -115,7 +124,7 @@ describe("requests", () => {
       frame(FRAME.DATA, padded, 1, Buffer.from("\u0003cd000")),
       frame(FRAME.DATA, endStream, 3, Buffer.from("x")),
       // Headers behind a request end it.
-      frame(FRAME.HEADERS, endHeaders | endStream, 1, block),
+      frame(FRAME.HEADERS, endHeaders | endStream, 1, headerBlock({ trailer: "1" })),
     ]);
     const cuts = fc.uniqueArray(fc.integer({ min: 1, max: conversation.length - 1 }), {
       maxLength: 12,
@@ -166,7 +175,7 @@ it("who breaks off calls by the thousand loses the connection (scenario 78)", as
   }
   await socket.closed;
   const goodbye = frames.find(({ type }) => type === FRAME.GOAWAY);
-  expect(goodbye?.payload.subarray(8).toString()).toBe("too many calls are broken off");
+  expect(goodbye?.payload.subarray(8).toString()).toBe("too many streams were reset at once");
   expect(received.size).toBeGreaterThan(1_000);
   expect(received.size).toBeLessThan(1_100);
 });

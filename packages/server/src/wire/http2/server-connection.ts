@@ -3,16 +3,19 @@ import {
   ConnectionFault,
   FRAME,
   H2_CODE,
+  type H2Code,
   Http2Connection,
   Http2Stream,
   SETTING,
   type StreamListener,
   WINDOW_BYTES,
 } from "@d-engine/client";
-import { Preface } from "./preface.js";
+import { startsHttp1 } from "../detect-protocol.js";
+import type { RequestTurns } from "../request-turns.js";
+import { AbandonedStreams } from "./abandoned-streams.js";
+import { HTTP1_REFUSAL, Preface } from "./preface.js";
+import { RapidResets } from "./rapid-resets.js";
 import { RequestHeaders } from "./request-headers.js";
-import type { RequestTurns } from "./request-turns.js";
-import { Resets } from "./resets.js";
 
 export interface ServerConnectionOptions {
   /** Requests that may be open at a time. */
@@ -22,7 +25,7 @@ export interface ServerConnectionOptions {
   readonly isOpenEnded: (path: string) => boolean;
   /** Says when requests may be read. Without it they are read as they come. */
   readonly turns?: RequestTurns;
-  /** Whether a request to this path is one between members. Their connections never wait for a turn. */
+  /** Whether a request to this path is one between members. A connection with only those has priority. */
   readonly isOfMember?: (path: string) => boolean;
   /** Takes up a request. */
   readonly opened: (stream: Http2Stream, headers: RequestHeaders) => StreamListener | undefined;
@@ -31,6 +34,10 @@ export interface ServerConnectionOptions {
   /** Requests whose streams are gone and which are still worked on. */
   readonly lingering: () => number;
   readonly closed: () => void;
+  /** An unexpected exception has closed the connection. */
+  readonly onError: (error: unknown) => void;
+  /** The connection is being closed for sending too much of something. */
+  readonly onFlood: (reason: string) => void;
 }
 
 /** Fields that nearly every answer has. */
@@ -42,26 +49,36 @@ const repeated: ReadonlySet<string> = new Set([
 const empty = Buffer.alloc(0);
 /** Less at a time is no part of a large message. */
 const muchBytes = 1_024;
+/** Frames of one read that a member may have handled out of turn. Anyone can claim to be a member. */
+const priorityFramesMax = 256;
 
 /** The end of a connection that is called. */
 export class ServerConnection extends Http2Connection<RequestHeaders> {
   readonly #options: ServerConnectionOptions;
   readonly #preface = new Preface();
-  readonly #resets = new Resets();
+  readonly #resets = new RapidResets();
+  readonly #abandoned = new AbandonedStreams();
   /** The newest request that was taken up, and the newest that has come. */
   #lastStream = 0;
   #newestStream = 0;
   #isDraining = false;
-  #turns: RequestTurns | undefined;
+  /** The newest stream of all earlier reads from the socket. */
+  #newestOfEarlierReads = 0;
+  #caller: "unknown" | "member" | "client" = "unknown";
+  #priorityFrames = 0;
+  readonly #mustWait = (): boolean => {
+    if (this.#caller === "member" && ++this.#priorityFrames < priorityFramesMax) return false;
+    return this.#options.turns?.isSpent() === true;
+  };
 
   constructor(socket: Socket, options: ServerConnectionOptions) {
     super(socket, {
       headerBytesMax: options.headerBytesMax,
       listOf: (fields, isTooLarge) => new RequestHeaders(fields, isTooLarge),
       isRepeated: (name, value) => repeated.has(`${name}: ${value}`),
+      onError: options.onError,
     });
     this.#options = options;
-    this.#turns = options.turns;
     // What is wrong with a connection shows in its end.
     socket.on("error", () => undefined);
   }
@@ -89,14 +106,21 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
     this.#endIfDrained();
   }
 
+  override end(code: H2Code, reason: string): void {
+    if (code === H2_CODE.enhanceYourCalm && !this.isEnding) this.#options.onFlood(reason);
+    super.end(code, reason);
+  }
+
   sentAll(stream: Http2Stream): void {
     // The rest of the request is of no use to anybody.
     if (!stream.isReceived) this.writer.reset(stream.id, H2_CODE.noError);
+    this.#resets.credit();
     stream.complete();
   }
 
   override over(stream: Http2Stream): void {
     super.over(stream);
+    if (!stream.isReceived && !stream.isResetByPeer) this.#abandoned.add(stream.id);
     this.#endIfDrained();
   }
 
@@ -104,27 +128,31 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
     if (chunk.length > muchBytes) this.#options.receivesMuch();
     const frames = this.#preface.isComplete ? chunk : this.#behindPreface(chunk);
     if (frames === undefined) return;
-    const turns = this.#turns;
-    const rest = turns?.isBusy === true ? frames : this.readFrames(frames, turns?.isSpent);
+    this.#newestOfEarlierReads = this.#newestStream;
+    this.#priorityFrames = 0;
+    const { turns } = this.#options;
+    const mustQueue = this.#caller !== "member" && turns?.isBusy === true;
+    const rest = mustQueue ? frames : this.readFrames(frames, this.#mustWait);
     if (rest === undefined) return;
     this.socket.pause();
     this.#readLater(rest, turns!);
   }
 
   #readLater(frames: Buffer, turns: RequestTurns): void {
-    turns.wait(() => {
+    const read = (): void => {
       // The other end is not silent while it waits for this one.
       this.heardMs = performance.now();
-      const rest = this.readFrames(frames, turns.isSpent);
+      const rest = this.readFrames(frames, this.#mustWait);
       if (rest === undefined) this.socket.resume();
       else this.#readLater(rest, turns);
-    });
+    };
+    turns.wait(() => this.guard(read));
   }
 
   #behindPreface(chunk: Buffer): Buffer | undefined {
     const rest = this.#preface.take(chunk);
     if (rest === "other") {
-      this.socket.write(Preface.answerToOthers);
+      if (startsHttp1(chunk) === true) this.socket.write(HTTP1_REFUSAL);
       this.hangUp();
       return undefined;
     }
@@ -143,22 +171,30 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
 
   protected opened(id: number, headers: RequestHeaders, isLast: boolean): void {
     this.#newestStream = id;
-    // The other end was told that nothing is done with it.
-    if (this.#isDraining) return;
+    if (this.#isDraining) {
+      // The GOAWAY has said that this stream is not served.
+      return this.#abandoned.add(id);
+    }
     this.#lastStream = id;
+    if (headers.isMalformed || (isLast && headers.contentLength > 0)) {
+      this.#refuse(id, H2_CODE.protocolError);
+      return this.#countRapidReset();
+    }
     const { streamsMax, isOpenEnded, isOfMember, opened, lingering } = this.#options;
-    if (isOfMember?.(headers.path) === true) this.#turns = undefined;
+    if (this.#caller !== "client") this.#caller = isOfMember?.(headers.path) ? "member" : "client";
     if (this.streams.size >= streamsMax && this.hasAgreed) {
       throw new ConnectionFault(H2_CODE.enhanceYourCalm, `more than ${streamsMax} calls at a time`);
     }
     // Nothing was done, so that the caller may try again.
     if (this.streams.size + lingering() >= streamsMax) {
-      return this.writer.reset(id, H2_CODE.refusedStream);
+      return this.#refuse(id, H2_CODE.refusedStream);
     }
     const windows = { send: this.sending.streamWindow, receive: WINDOW_BYTES };
-    const begun = { nowMs: this.heardMs, mustComplete: !isOpenEnded(headers.path) };
+    const mustComplete = !headers.isGrpc || !isOpenEnded(headers.path);
+    const begun = { nowMs: this.heardMs, mustComplete };
     const stream = new Http2Stream(this, id, windows, begun);
     stream.isReceived = isLast;
+    stream.expectedBytes = headers.contentLength;
     this.streams.set(id, stream);
     stream.listener = opened(stream, headers);
     if (isLast) stream.listener?.received(empty, true);
@@ -166,12 +202,36 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
 
   protected broken(stream: Http2Stream, code: number): void {
     stream.break({ code, isUntouched: false });
-    if (this.#resets.allow(this.heardMs)) return;
-    throw new ConnectionFault(H2_CODE.enhanceYourCalm, "too many calls are broken off");
+    // A reset is rapid if it arrives together with its request: the client cannot have waited for anything.
+    if (stream.id > this.#newestOfEarlierReads) this.#countRapidReset();
+    else this.#resets.credit();
+  }
+
+  /** Provoking our resets would be as cheap as sending them (CVE-2025-8671). */
+  protected override streamError(stream: Http2Stream, code: H2Code): void {
+    this.#abandoned.add(stream.id);
+    stream.reset(code);
+    this.#countRapidReset();
+  }
+
+  protected override lateFrame(id: number, type: number): void {
+    if (this.#abandoned.has(id)) return;
+    if (type === FRAME.data) return this.#refuse(id, H2_CODE.streamClosed);
+    throw new ConnectionFault(H2_CODE.streamClosed, `HEADERS on stream ${id}, which is closed`);
   }
 
   protected closed(): void {
     this.#options.closed();
+  }
+
+  #refuse(id: number, code: H2Code): void {
+    this.#abandoned.add(id);
+    this.writer.reset(id, code);
+  }
+
+  #countRapidReset(): void {
+    if (this.#resets.allow(this.heardMs)) return;
+    throw new ConnectionFault(H2_CODE.enhanceYourCalm, "too many streams were reset at once");
   }
 
   #endIfDrained(): void {

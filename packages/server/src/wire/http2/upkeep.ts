@@ -54,14 +54,22 @@ export class Upkeep {
     const nowMs = performance.now();
     let isUrgent = false;
     for (const connection of [...connections]) {
-      const seen = this.#seenOf(connection, nowMs);
-      if (connection.tellReceipt(receiptBytesMin)) isUrgent = true;
-      for (const stream of [...connection.streams.values()]) {
-        if (nowMs >= stream.deadlineMs) stream.listener?.expired();
-        else if (stream.deadlineMs !== Number.POSITIVE_INFINITY) isUrgent = true;
-      }
-      this.#keepAlive(connection, seen, nowMs);
-      if (nowMs - seen.lookedMs < this.#lookEveryMs) continue;
+      connection.guard(() => {
+        if (this.#tendOne(connection, nowMs)) isUrgent = true;
+      });
+    }
+    return isUrgent;
+  }
+
+  #tendOne(connection: ServerConnection, nowMs: number): boolean {
+    const seen = this.#seenOf(connection, nowMs);
+    let isUrgent = connection.tellReceipt(receiptBytesMin);
+    for (const stream of [...connection.streams.values()]) {
+      if (nowMs >= stream.deadlineMs) stream.listener?.expired();
+      else if (stream.deadlineMs !== Number.POSITIVE_INFINITY) isUrgent = true;
+    }
+    this.#keepAlive(connection, seen, nowMs);
+    if (nowMs - seen.lookedMs >= this.#lookEveryMs) {
       seen.lookedMs = nowMs;
       this.#look(connection, seen, nowMs);
     }

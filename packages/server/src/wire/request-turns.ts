@@ -1,6 +1,6 @@
 import type { Clock } from "@d-engine/core";
 import { Fifo, TurnBudget } from "@d-engine/node";
-import type { PortMetrics } from "../port-metrics.js";
+import type { PortMetrics } from "./port-metrics.js";
 
 /** What the requests of clients may take of one turn of the event loop. */
 const sliceMs = 10;

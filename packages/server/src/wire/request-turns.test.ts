@@ -1,10 +1,10 @@
 import { type AddressInfo, createServer } from "node:net";
 import { nodeClock } from "@d-engine/storage";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { callHeaders, FRAME, frame, RawSocket } from "../../../test/raw-socket.js";
-import { newPortMetrics } from "../port-metrics.js";
+import { callHeaders, FRAME, frame, RawSocket } from "../../test/raw-socket.js";
+import { ServerConnection } from "./http2/server-connection.js";
+import { newPortMetrics } from "./port-metrics.js";
 import { RequestTurns } from "./request-turns.js";
-import { ServerConnection } from "./server-connection.js";
 
 const wholeRequest = 5;
 
@@ -31,6 +31,8 @@ async function slowPort() {
       receivesMuch: () => undefined,
       lingering: () => 0,
       closed: () => undefined,
+      onError: (error) => expect.unreachable(String(error)),
+      onFlood: () => undefined,
       opened: (_stream, { path }) => {
         nowMs += 4;
         served.push(path);

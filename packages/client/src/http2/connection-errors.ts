@@ -1,0 +1,24 @@
+/** A server that keeps triggering the same bug must not flood stderr. */
+const warnEveryMs = 10_000;
+let count = 0;
+let warnedMs = Number.NEGATIVE_INFINITY;
+
+/** Counts an unexpected exception that has closed an outgoing connection, and emits a process warning. */
+export function reportConnectionError(error: unknown): void {
+  count += 1;
+  const nowMs = performance.now();
+  if (nowMs - warnedMs < warnEveryMs) return;
+  warnedMs = nowMs;
+  process.emitWarning(`closed a connection because of a bug in d-engine (${count} so far)`, {
+    code: "D_ENGINE_BUG",
+    detail: error instanceof Error ? (error.stack ?? error.message) : typeof error,
+  });
+}
+
+/**
+ * How many outgoing connections of this process were closed by an unexpected exception.
+ * @internal
+ */
+export function outgoingConnectionErrors(): number {
+  return count;
+}

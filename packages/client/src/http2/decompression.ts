@@ -1,0 +1,49 @@
+import { gunzip, inflate } from "node:zlib";
+
+type Decompress = typeof gunzip;
+
+/** The supported values of `grpc-encoding`, besides `identity`. A map, because the peer chooses the name. */
+export const DECOMPRESSORS: ReadonlyMap<string, Decompress> = new Map([
+  ["deflate", inflate],
+  ["gzip", gunzip],
+]);
+
+/**
+ * The value of the header `grpc-accept-encoding`.
+ * @internal
+ */
+export const ACCEPTED_ENCODINGS: readonly string[] = ["identity", ...DECOMPRESSORS.keys()];
+
+/** Starts one decompression, and calls `done` when it has finished or turned out to be unnecessary. */
+type Job = (done: () => void) => void;
+
+/** The thread pool has four threads. The log needs one of them, and password checks another. */
+const runningMax = 2;
+/** Each stream queues at most one job, so the limits on connections and calls bound this. */
+const queues = new Map<object, Job[]>();
+let running = 0;
+
+/** Runs `job` when the thread pool has capacity. Connections take turns, so one cannot starve the others. */
+export function queueDecompression(connection: object, job: Job): void {
+  const queue = queues.get(connection);
+  if (queue === undefined) queues.set(connection, [job]);
+  else queue.push(job);
+  startJobs();
+}
+
+function startJobs(): void {
+  for (const [connection, queue] of queues) {
+    if (running >= runningMax) return;
+    const job = queue.shift()!;
+    queues.delete(connection);
+    if (queue.length > 0) queues.set(connection, queue);
+    running += 1;
+    job(finished);
+  }
+}
+
+function finished(): void {
+  running -= 1;
+  // Not directly: a long queue of canceled jobs would overflow the stack.
+  queueMicrotask(startJobs);
+}

@@ -1,0 +1,150 @@
+import { randomBytes } from "node:crypto";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { freePort } from "../../server/test/free-port.js";
+import { RawSocket } from "../../server/test/raw-socket.js";
+import type { EngineConfig } from "../src/embedded-engine.js";
+import { engineIn, temporaryDirectory } from "../src/testing/engine-in.js";
+import { Caller, OPERATORS_PORT, TRANSPORTS } from "./transports.js";
+
+const KiB = 1024;
+const MiB = 1024 * KiB;
+const small = Buffer.from("v");
+const limit = (setting: string): string => `limits_reached_total{limit="${setting}"`;
+
+describe.each(TRANSPORTS)("limits on $name", (transport) => {
+  const isMultiplexed = transport.version === "HTTP/2";
+
+  async function start(limits: Partial<EngineConfig>) {
+    const dataDir = temporaryDirectory();
+    const ports = {
+      listen: `127.0.0.1:${await freePort()}`,
+      adminListen: `127.0.0.1:${await freePort()}`,
+    };
+    const engine = await engineIn(dataDir, { ...ports, etcd: true, console: "full", ...limits });
+    await engine.waitReady();
+    const address = transport.address(engine, dataDir);
+    const store = engine.client();
+    const open = (): Promise<Caller> => Caller.open(address, transport.version);
+    const isStored = async (key: string): Promise<boolean> => (await store.get(key)) !== undefined;
+    return {
+      ...{ address, store, open, isStored },
+      /** Checks that the node serves a put on a new connection, or on `caller`. */
+      servesPut: async (caller?: Caller): Promise<void> => {
+        const key = randomBytes(4).toString("hex");
+        (caller ?? (await open())).send(transport.put(key, small));
+        await expect.poll(() => isStored(key), { interval: 10 }).toBe(true);
+      },
+      metric: async (start: string): Promise<number> => {
+        const text = await (await fetch(`http://${engine.adminAddress}/metrics`)).text();
+        const line = text.split("\n").find((one) => one.startsWith(`d_engine_${start}`));
+        return Number(line?.split(" ").at(-1));
+      },
+    };
+  }
+
+  it("closes connections beyond the maximum", async () => {
+    const node = await start({
+      connectionsMax: 2,
+      connectionsPerAddressMax: 2,
+      adminConnectionsMax: 2,
+      adminConnectionsPerAddressMax: 2,
+    });
+    const callers = [await node.open(), await node.open()];
+    await (await node.open()).raw.closed;
+    for (const caller of callers) await node.servesPut(caller);
+  });
+
+  it("closes a silent connection after handshakeTimeoutMs", async () => {
+    const node = await start({ handshakeTimeoutMs: 300 });
+    const silent = await RawSocket.open(node.address);
+    onTestFinished(() => silent.close());
+    await silent.closed;
+    expect(await node.metric(limit("handshake_timeout_ms"))).toBeGreaterThan(0);
+  });
+
+  it("closes an idle connection after connectionIdleMs", async () => {
+    const node = await start({ connectionIdleMs: 200 });
+    const caller = await node.open();
+    await node.servesPut(caller);
+    await expect.poll(() => caller.raw.socket.destroyed, { timeout: 4_000 }).toBe(true);
+  });
+
+  it("refuses headers beyond headerBytesMax", async () => {
+    const node = await start({ headerBytesMax: 4 * KiB });
+    const caller = await node.open();
+    caller.send(transport.put("k", small), { padding: "x".repeat(5 * KiB) });
+    await expect.poll(() => caller.text).toMatch(/headerBytesMax|header_bytes_max|^HTTP\/1.1 431/);
+    await node.servesPut();
+    expect(await node.isStored("k")).toBe(false);
+  });
+
+  it("refuses a request beyond requestBytesMax", async () => {
+    const node = await start({ requestBytesMax: 128 * KiB, valueBytesMax: 16 * KiB });
+    const caller = await node.open();
+    caller.send(transport.put("k", Buffer.alloc(128 * KiB)));
+    await expect.poll(() => caller.text).toMatch(/larger than.* 131072/);
+    await node.servesPut(caller);
+  });
+
+  it("ends an unfinished request after slowRequestMs, without effect", async () => {
+    const node = await start({ slowRequestMs: 300 });
+    (await node.open()).begin(transport.put("k", small));
+    await expect.poll(() => node.metric(limit("slow_request_ms"))).toBe(1);
+    await node.servesPut();
+    expect(await node.isStored("k")).toBe(false);
+  });
+
+  it("keeps the open calls of a connection within callsPerConnectionMax", async () => {
+    const node = await start({ callsPerConnectionMax: 4 });
+    const caller = await node.open();
+    const keys = [..."abcdefghij"];
+    if (isMultiplexed) {
+      for (const key of keys) caller.begin(transport.put(key, small));
+      await caller.raw.closed;
+      expect(caller.text).toContain("more than 4 calls at a time");
+      return;
+    }
+    for (const key of keys) caller.send(transport.put(key, small));
+    await expect.poll(() => caller.text.match(/HTTP\/1.1 200/g)).toHaveLength(keys.length);
+    expect(await node.store.getMulti(keys)).not.toContain(undefined);
+  });
+
+  it("bounds unread responses, and drops them after slowReaderMs", async () => {
+    const node = await start({ unsentBytesMax: 16 * MiB, slowReaderMs: 300 });
+    await node.store.put("large", Buffer.alloc(MiB, 1));
+    const caller = await node.open();
+    caller.raw.socket.pause();
+    // Far more than the kernel buffers.
+    for (let count = 0; count < 50; count++) caller.send(transport.read("large"));
+    caller.send(transport.put("last", small));
+    await expect.poll(() => node.metric(limit("slow_reader_ms"))).toBeGreaterThan(0);
+    // HTTP/2 fails the calls whose responses do not fit. HTTP/1.1 does not start them.
+    if (isMultiplexed) expect(await node.metric(limit("unsent_bytes_max"))).toBeGreaterThan(0);
+    else expect(await node.isStored("last")).toBe(false);
+    await expect.poll(() => node.metric("answers_unread_bytes")).toBe(0);
+    await node.servesPut();
+  });
+
+  // The console has smaller limits of its own: 512 KiB for a request, and it shortens values.
+  describe.skipIf(transport === OPERATORS_PORT)("for large messages", () => {
+    it("refuses a response beyond answerBytesMax", async () => {
+      const node = await start({ answerBytesMax: 16 * KiB });
+      await node.store.put("large", Buffer.alloc(32 * KiB, 1));
+      const caller = await node.open();
+      caller.send(transport.read("large"));
+      await expect.poll(() => caller.text).toContain("16384");
+    });
+
+    it("bounds the memory of unfinished requests over all connections", async () => {
+      const node = await start({});
+      // Within one window of HTTP/2, and about the same size when compressed or in base64.
+      const request = transport.put("k", randomBytes(1.4 * MiB));
+      for (let bytes = 0; bytes < 132 * MiB; bytes += request.body.length) {
+        (await node.open()).begin(request);
+      }
+      await expect.poll(() => node.metric("requests_evicted_total")).toBeGreaterThan(0);
+      expect(await node.metric("requests_unfinished_bytes")).toBeLessThanOrEqual(128 * MiB);
+      await node.servesPut();
+    });
+  });
+});

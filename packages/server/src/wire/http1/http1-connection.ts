@@ -1,0 +1,231 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import { Duplex } from "node:stream";
+import type { PortEvents } from "../port-events.js";
+import type { PortMetrics } from "../port-metrics.js";
+import type { RequestTurns } from "../request-turns.js";
+
+export interface Http1Timeouts {
+  /** From connecting until the first byte. */
+  readonly handshakeTimeoutMs: number;
+  readonly slowRequestMs: number;
+  readonly slowReaderMs: number;
+  readonly connectionIdleMs: number;
+}
+
+export interface Http1ConnectionSetup extends Http1Timeouts {
+  readonly turns: RequestTurns;
+  readonly metrics: PortMetrics;
+  readonly events: PortEvents;
+  readonly handle: (
+    request: IncomingMessage,
+    response: ServerResponse,
+    connection: Http1Connection,
+  ) => void;
+}
+
+/** The parser gets this much at a time, which bounds the pipelined requests that it reads ahead. */
+const parseBytes = 8 * 1024;
+/** A response is written in pieces of this size, so that a slow reader can be told from a stalled one. */
+const writeBytes = 256 * 1024;
+/** How long a peer has to close its side after our last byte. */
+const lingerMs = 1_000;
+const requestTimeout = "HTTP/1.1 408 Request Timeout\r\nconnection: close\r\n\r\n";
+
+/**
+ * Stands between a socket and `node:http`, which by itself reads and serves any number of pipelined requests
+ * and never gives up on a reader. This serves one request at a time, and stops reading while others wait.
+ */
+export class Http1Connection extends Duplex {
+  /** `address:port`. */
+  readonly name: string;
+  readonly remoteAddress: string | undefined;
+  readonly #socket: Socket;
+  readonly #setup: Http1ConnectionSetup;
+  /** The request being served, and those behind it. */
+  readonly #requests: (readonly [IncomingMessage, ServerResponse])[] = [];
+  /** The request whose body may still be arriving. */
+  #newest: IncomingMessage | undefined;
+  #unparsed: Buffer | undefined;
+  #isParserReady = true;
+  #isWaitingForTurn = false;
+  #hasInputEnded = false;
+  #isClosing = false;
+  /** When the current request began to arrive; `undefined` between requests. */
+  #receivingSinceMs: number | undefined;
+  #isInHeaders = false;
+  /** When the connection last accepted a write, or became idle. */
+  #activeMs = performance.now();
+
+  constructor(socket: Socket, setup: Http1ConnectionSetup) {
+    super();
+    this.#socket = socket;
+    this.#setup = setup;
+    this.remoteAddress = socket.remoteAddress;
+    this.name = `${socket.remoteAddress}:${socket.remotePort}`;
+    socket.on("data", (chunk: Buffer) => {
+      this.#unparsed = this.#unparsed ? Buffer.concat([this.#unparsed, chunk]) : chunk;
+      this.#parse(setup.turns.isBusy);
+    });
+    socket.once("end", () => {
+      this.#hasInputEnded = true;
+      this.#parse();
+    });
+    // A failed socket also emits "close".
+    socket.on("error", () => undefined);
+    socket.once("close", () => this.destroy());
+  }
+
+  /** Runs `work`; an exception closes this connection and never reaches the process. */
+  guard(work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      this.#setup.events.bug(this.name, error);
+      this.destroy();
+    }
+  }
+
+  /** `node:http` has parsed the headers of a request. */
+  opened(request: IncomingMessage, response: ServerResponse): void {
+    this.#newest = request;
+    this.#isInHeaders = false;
+    this.#receivingSinceMs ??= performance.now();
+    this.#requests.push([request, response]);
+    if (this.#requests.length === 1) this.#serveNext();
+  }
+
+  /** Closes the connection after the current response. */
+  drain(): void {
+    this.#isClosing = true;
+    if (this.#requests.length === 0) this.destroy();
+  }
+
+  /** Closes the connection if it has run into a timeout. */
+  sweep(nowMs: number): void {
+    const { metrics, slowReaderMs, slowRequestMs, connectionIdleMs } = this.#setup;
+    const quietMs = nowMs - this.#activeMs;
+    if (this.writableLength > 0) {
+      if (quietMs < slowReaderMs) return;
+      metrics.slowReaders += 1;
+      this.destroy();
+    } else if (this.writableEnded) {
+      if (quietMs >= lingerMs) this.destroy();
+    } else if (this.#receivingSinceMs !== undefined && this.#requests.length <= 1) {
+      if (nowMs - this.#receivingSinceMs < slowRequestMs) return;
+      metrics.slowRequests += 1;
+      // A 408 must not be mistaken for the response to an earlier request, which may have taken effect.
+      const [request, response] = this.#requests[0] ?? [];
+      const isUnanswered = this.#isInHeaders
+        ? request === undefined
+        : response?.headersSent === false;
+      if (isUnanswered) this.#socket.write(requestTimeout);
+      this.destroy();
+    } else if (this.#socket.bytesRead === 0) {
+      if (quietMs < this.#setup.handshakeTimeoutMs) return;
+      metrics.handshakes += 1;
+      this.destroy();
+    } else if (this.#requests.length === 0 && quietMs >= connectionIdleMs) this.destroy();
+  }
+
+  override _read(): void {
+    if (this.#isParserReady) return;
+    this.#isParserReady = true;
+    this.#parse();
+  }
+
+  override _writev(chunks: { readonly chunk: Buffer }[], done: () => void): void {
+    const pieces: Buffer[] = [];
+    for (const { chunk } of chunks) {
+      for (let at = 0; at < chunk.length; at += writeBytes) {
+        pieces.push(chunk.subarray(at, at + writeBytes));
+      }
+    }
+    this.#writeFrom(pieces, 0, done);
+  }
+
+  override _final(done: () => void): void {
+    // Closing while a request is still arriving would reset the connection, and could lose the response.
+    if (this.#receivingSinceMs === undefined) this.#socket.destroySoon();
+    else this.#socket.end();
+    done();
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    this.#unparsed = undefined;
+    this.#socket.destroy();
+    done(error);
+  }
+
+  #writeFrom(pieces: readonly Buffer[], from: number, done: () => void): void {
+    this.#activeMs = performance.now();
+    if (from === pieces.length) return this.guard(done);
+    let next = from;
+    this.#socket.cork();
+    for (let bytes = 0; next < pieces.length - 1 && bytes + pieces[next]!.length < writeBytes; ) {
+      bytes += pieces[next]!.length;
+      this.#socket.write(pieces[next++]!);
+    }
+    this.#socket.write(pieces[next]!, (error) => {
+      if (error) this.destroy();
+      else this.#writeFrom(pieces, next + 1, done);
+    });
+    this.#socket.uncork();
+  }
+
+  /** Feeds the parser for as long as it is ready, no request waits, and this time slice lasts. */
+  #parse(mustWait = false): void {
+    let isSpent = mustWait;
+    while (this.#unparsed !== undefined && this.#isParserReady && this.#requests.length <= 1) {
+      if (this.#isWaitingForTurn) break;
+      if (isSpent) this.#waitForTurn();
+      else this.#feed(this.#unparsed);
+      isSpent = this.#unparsed !== undefined && this.#setup.turns.isSpent();
+    }
+    if (this.#unparsed !== undefined) this.#socket.pause();
+    else if (this.#hasInputEnded) this.push(null);
+    else this.#socket.resume();
+  }
+
+  #feed(unparsed: Buffer): void {
+    this.#unparsed = unparsed.length > parseBytes ? unparsed.subarray(parseBytes) : undefined;
+    if (this.#receivingSinceMs === undefined) {
+      this.#receivingSinceMs = performance.now();
+      this.#isInHeaders = true;
+    }
+    this.guard(() => {
+      this.#isParserReady = this.push(unparsed.subarray(0, parseBytes));
+    });
+  }
+
+  /** To be called after `node:http` has parsed a chunk. */
+  parsed(): void {
+    if (!this.#isInHeaders && this.#newest?.complete === true) this.#receivingSinceMs = undefined;
+  }
+
+  #waitForTurn(): void {
+    this.#isWaitingForTurn = true;
+    this.#setup.turns.wait(() => {
+      this.#isWaitingForTurn = false;
+      this.#parse();
+    });
+  }
+
+  #serveNext(): void {
+    const [request, response] = this.#requests[0]!;
+    response.once("close", () => this.#served());
+    this.guard(() => this.#setup.handle(request, response, this));
+  }
+
+  #served(): void {
+    this.#requests.shift();
+    this.#activeMs = performance.now();
+    if (this.#isClosing) this.end();
+    // The responses to these requests could not be sent, so they must not take effect.
+    if (this.destroyed || this.writableEnded) return;
+    // The time that a request spent waiting for earlier ones does not count against its sender.
+    if (this.#receivingSinceMs !== undefined) this.#receivingSinceMs = this.#activeMs;
+    if (this.#requests.length > 0) this.#serveNext();
+    this.#parse();
+  }
+}

@@ -1,0 +1,82 @@
+import { createServer, type Server } from "node:http";
+import type { Socket } from "node:net";
+import type { Timer } from "@d-engine/core";
+import { nodeClock } from "@d-engine/storage";
+import { PLAIN_TEXT, tooLarge } from "../http-exchange.js";
+import { Http1Connection, type Http1ConnectionSetup } from "./http1-connection.js";
+
+export interface Http1ServerSetup extends Http1ConnectionSetup {
+  readonly requestBytesMax: number;
+  readonly headerBytesMax: number;
+  readonly keepaliveIntervalMs: number;
+}
+
+const sweepEveryMs = 1_000;
+
+/** Serves HTTP/1.1 within the node's limits, on connections that a port has accepted. */
+export class Http1Server {
+  readonly #setup: Http1ServerSetup;
+  readonly #parser: Server;
+  readonly #connections = new Map<string, Http1Connection>();
+  #timer: Timer | undefined;
+
+  constructor(setup: Http1ServerSetup) {
+    const { handle, requestBytesMax, headerBytesMax } = setup;
+    this.#setup = {
+      ...setup,
+      handle: (request, response, connection) => {
+        const length = Number(request.headers["content-length"] ?? 0);
+        if (length <= requestBytesMax) return handle(request, response, connection);
+        response.writeHead(413, { "content-type": PLAIN_TEXT });
+        response.end(`${tooLarge(requestBytesMax)}\n`);
+      },
+    };
+    // It never listens, so its own timeouts do not run. The keep-alive timeout is only announced to clients.
+    const options = { maxHeaderSize: headerBytesMax, keepAliveTimeout: setup.connectionIdleMs };
+    this.#parser = createServer(options, (request, response) => {
+      (request.socket as unknown as Http1Connection).opened(request, response);
+    });
+  }
+
+  serve(socket: Socket): void {
+    // HTTP/1.1 has no ping. Without this, a watch would outlive a client whose machine is gone.
+    socket.setKeepAlive(true, this.#setup.keepaliveIntervalMs);
+    const connection = new Http1Connection(socket, this.#setup);
+    this.#connections.set(connection.name, connection);
+    connection.once("close", () => {
+      if (this.#connections.get(connection.name) !== connection) return;
+      this.#connections.delete(connection.name);
+    });
+    this.#parser.emit("connection", connection);
+    connection.on("data", () => connection.parsed());
+    this.#sweepLater();
+  }
+
+  has(connection: string): boolean {
+    return this.#connections.has(connection);
+  }
+
+  unsentBytes(connection: string): number {
+    return this.#connections.get(connection)?.writableLength ?? 0;
+  }
+
+  /** Closes each connection after its current response. */
+  drain(): void {
+    for (const connection of this.#connections.values()) connection.drain();
+  }
+
+  destroy(): void {
+    for (const connection of this.#connections.values()) connection.destroy();
+  }
+
+  #sweepLater(): void {
+    const { handshakeTimeoutMs, slowReaderMs, slowRequestMs, connectionIdleMs } = this.#setup;
+    const limitsMs = [handshakeTimeoutMs, slowReaderMs, slowRequestMs, connectionIdleMs];
+    this.#timer ??= nodeClock.setTimer(Math.min(sweepEveryMs, ...limitsMs), () => {
+      this.#timer = undefined;
+      const nowMs = performance.now();
+      for (const connection of this.#connections.values()) connection.sweep(nowMs);
+      if (this.#connections.size > 0) this.#sweepLater();
+    });
+  }
+}

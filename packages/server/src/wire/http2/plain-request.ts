@@ -1,0 +1,54 @@
+import { H2_CODE, type Http2Stream, type StreamListener } from "@d-engine/client";
+import type { ServeHttp } from "@d-engine/node";
+import { type CallConnection, HttpExchange, type HttpSetup, PLAIN_TEXT } from "../http-exchange.js";
+import { GRPC_ONLY } from "./preface.js";
+import type { RequestHeaders } from "./request-headers.js";
+
+/** Answers plain HTTP on a port that has no JSON gateway. */
+export const serveNoPages: ServeHttp = (call) => call.answer(404, PLAIN_TEXT, GRPC_ONLY);
+
+/** Answers plain HTTP that is addressed to a gRPC method. */
+export const serveNotGrpc: ServeHttp = (call) => {
+  const status = call.method === "POST" ? 415 : 405;
+  call.answer(status, PLAIN_TEXT, "A gRPC call is a POST with content-type application/grpc.\n");
+};
+
+/** Serves a request that is not gRPC on an HTTP/2 stream. */
+export function openPlainRequest(
+  stream: Http2Stream,
+  headers: RequestHeaders,
+  setup: HttpSetup,
+  connection: CallConnection,
+): StreamListener {
+  const { method, path: target, authority } = headers;
+  const exchange = new HttpExchange(
+    setup,
+    connection,
+    { method, target, authority, headers },
+    {
+      head: (status, contentType, contentLength) =>
+        stream.sendHeaders([
+          [":status", String(status)],
+          ["content-type", contentType],
+          ...(contentLength === undefined ? [] : [["content-length", `${contentLength}`] as const]),
+        ]),
+      body: (part, taken, isLast) => {
+        // An empty part must not wait for flow-control credit.
+        if (isLast && part.length === 0) stream.end();
+        else stream.sendBody(part, taken, isLast);
+      },
+      drop: () => stream.reset(H2_CODE.cancel),
+    },
+  );
+  stream.onOver = () => exchange.closed();
+  if (headers.isTooLarge) exchange.refuse(431, "the headers are larger than header_bytes_max");
+  return {
+    received: (part, isLast) => {
+      stream.read(part.length);
+      exchange.received(part, isLast);
+    },
+    // Plain requests have no deadline, and `onOver` handles their end.
+    expired: () => undefined,
+    broken: () => undefined,
+  };
+}
