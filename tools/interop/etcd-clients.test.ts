@@ -53,7 +53,7 @@ describe("programs written for etcd", () => {
       });
       expect(`${built.stderr}`).toBe("");
       const endpoints = (await cluster.followersFirst()).join(",");
-      expect(runClient(program, [endpoints], { timeoutMs: 90_000 })).toHaveLength(6);
+      expect(runClient(program, [endpoints], { timeoutMs: 90_000 })).toHaveLength(7);
     },
   );
 

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
@@ -35,6 +36,7 @@ func main() {
 	check("a transaction in memory is applied as a whole", transaction)
 	check("objects are created, listed and deleted as Kubernetes does it", objects)
 	check("a watch sees each change once, in order, and its progress", watch)
+	check("thousands of short watches leave the connection alone", shortWatches)
 	check("users do what their roles allow", users)
 }
 
@@ -53,6 +55,28 @@ func check(name string, rule func(context.Context, *clientv3.Client) error) {
 	}
 	line, _ := json.Marshal(map[string]*string{"name": &name, "problem": problem})
 	fmt.Println(string(line))
+}
+
+// shortWatches ends each watch at once, for which the client resets a stream. A call that waits on the
+// same connection fails if the node takes that for a flood.
+func shortWatches(ctx context.Context, client *clientv3.Client) error {
+	waiting, err := etcdserverpb.NewLeaseClient(client.ActiveConnection()).LeaseKeepAlive(ctx)
+	if err != nil {
+		return err
+	}
+	for range 4500 {
+		watcher := clientv3.NewWatcher(client)
+		created := <-watcher.Watch(ctx, "short", clientv3.WithCreatedNotify())
+		watcher.Close()
+		if !created.Created {
+			return fmt.Errorf("a watch was not created: %v", created.Err())
+		}
+	}
+	if err := waiting.Send(&etcdserverpb.LeaseKeepAliveRequest{}); err != nil {
+		return err
+	}
+	_, err = waiting.Recv()
+	return err
 }
 
 // mutex has several clients read a counter, and write it anew, each under the lock.
