@@ -37,7 +37,7 @@ const oneByOne = {
   ],
   /** Those that break, measure or load nodes, or wait for the absence of elections. */
   faults: [
-    "tools/{fuzz/hostile,chaos/directories,chaos/disks,chaos/ownership,chaos/pods,chaos/scenarios,chaos/versions}/**/*.test.ts",
+    "tools/{fuzz/hostile,fuzz/live,chaos/directories,chaos/disks,chaos/ownership,chaos/pods,chaos/scenarios,chaos/versions}/**/*.test.ts",
     "tools/{chaos,chaos/failover,chaos/soak,crash-test}/{chaos,failover,soak,crash-test}.test.ts",
     "tools/compatibility/stored-data/later-releases.test.ts",
     "tools/compatibility/shared-directory/*.test.ts",

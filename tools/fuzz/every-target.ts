@@ -1,4 +1,5 @@
 import type { FuzzTarget } from "./target.js";
+import { clientTarget } from "./targets/client.js";
 import { codecTargets, configurationTarget } from "./targets/codec.js";
 import { configTargets } from "./targets/config.js";
 import { framingTargets } from "./targets/framing.js";
@@ -25,4 +26,5 @@ export const EVERY_TARGET: readonly FuzzTarget[] = [
   ...identityTargets,
   ...framingTargets,
   ...portTargets,
+  clientTarget,
 ];

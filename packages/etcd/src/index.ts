@@ -10,6 +10,7 @@ export type { Copy, FollowerSetup, Progress, Switched } from "./import/follower.
 export { Follower } from "./import/follower.js";
 export { RevisionFeed } from "./import/revision-feed.js";
 export { snapshotPieces } from "./import/snapshot-pieces.js";
+export { ROUTES } from "./json/routes.js";
 export type { EtcdApi } from "./services.js";
 export { etcdApi } from "./services.js";
 export { etcdSnapshotPieces } from "./snapshot/snapshot-pieces.js";

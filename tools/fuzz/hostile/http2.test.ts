@@ -171,7 +171,7 @@ describe("frames of gRPC that are none (scenario 78)", () => {
   const bomb = gzipSync(Buffer.alloc(64 * MiB));
   it.each([
     { name: "a length far beyond the bound", body: grpcFrame(putKV, 0, 0xffffffff), status: "8" },
-    { name: "a flag without an encoding", body: grpcFrame(Buffer.from("rubbish"), 1), status: "0" },
+    { name: "a flag without an encoding", body: grpcFrame(putKV, 1), status: "13" },
     {
       name: "rubbish that says it is compressed",
       body: grpcFrame(Buffer.from("rubbish"), 1),
