@@ -33,7 +33,10 @@ export interface EtcdSetup {
 }
 
 /** Of a call, what reads and writes are bounded by. */
-export type Bounds = Pick<UnaryRequest, "caller" | "timeoutMs">;
+export type Bounds = Pick<UnaryRequest, "timeoutMs"> & Requester;
+
+/** The caller, and the headers that identify it to the leader. */
+type Requester = Pick<UnaryRequest, "caller"> & Partial<Pick<UnaryRequest, "headers">>;
 
 /** An answer, or what makes it in later turns, as it takes long. */
 export type Answering = Uint8Array | (() => Promise<Uint8Array>);
@@ -86,16 +89,28 @@ export class EtcdNode {
    * Resolves when the store has a revision, as in etcd it always has; `undefined`: at once. The first
    * caller has it begin, on whichever member.
    */
-  begun(): Promise<unknown> | undefined {
-    if (this.node.store.revision > 0) return undefined;
+  begun({ caller, headers = ownCall.headers }: Requester): Promise<unknown> | undefined {
+    if (!this.#mustBeginFor(caller)) return undefined;
     const begin = atLeader(this, async () => {
       await this.#beginHere();
       return { body: new Uint8Array(0) };
     });
-    this.#beginning ??= begin(emptyTxn, ownCall).finally(() => {
+    this.#beginning ??= begin(emptyTxn, { ...ownCall, headers }).finally(() => {
       this.#beginning = undefined;
     });
     return this.#beginning;
+  }
+
+  /** Beginning is a write, so a caller that is about to be refused as unauthenticated must not cause it. */
+  #mustBeginFor(caller: Requester["caller"]): boolean {
+    if (this.node.store.revision > 0) return false;
+    try {
+      this.node.auth.checkUser(caller);
+      return true;
+    } catch (error) {
+      if (!isEngineError(error)) throw error;
+      return error.code !== "UNAUTHENTICATED";
+    }
   }
 
   async #beginHere(): Promise<void> {
@@ -117,7 +132,7 @@ export class EtcdNode {
     const { node } = this;
     const options = { caller: bounds.caller, timeoutMs: bounds.timeoutMs };
     const applied = (outcome: WriteOutcome): T => finish(outcome, node.store.readSource);
-    if (node.store.revision > 0) return node.writeWith(command, applied, options);
+    if (!this.#mustBeginFor(bounds.caller)) return node.writeWith(command, applied, options);
     return this.#beginHere().then(() => node.writeWith(command, applied, options));
   }
 
@@ -134,10 +149,10 @@ export class EtcdNode {
   /** Calls `serve` when the state is as fresh as asked. */
   async read<T>(
     isSerializable: boolean,
-    bounds: Pick<Bounds, "timeoutMs">,
+    bounds: Bounds,
     serve: (store: ReadSource) => T,
   ): Promise<T> {
-    const begun = this.begun();
+    const begun = this.begun(bounds);
     if (begun !== undefined) await begun;
     const consistency = isSerializable ? "eventual" : "linearizable";
     const { timeoutMs } = bounds;

@@ -7,10 +7,10 @@ import type { EtcdNode } from "../etcd-node.js";
 
 /** Gives a token for a password. It is the same that clients of d-engine get. */
 export function serveAuthenticate(etcd: EtcdNode): ServeUnary {
-  return async (bytes, { signal, timeoutMs }) => {
+  return async (bytes, { caller, signal, timeoutMs }) => {
     const { name: user, password } = decodeRequest(AuthenticateRequestSchema, bytes);
     // Whoever is told that authentication is off goes on without a token: this node must know.
-    await etcd.read(false, { timeoutMs }, () => undefined);
+    await etcd.read(false, { caller, timeoutMs }, () => undefined);
     const { users } = etcd.setup;
     const token = await users.logIn({ user, password }, { signal, timeoutMs }).catch((error) => {
       const isWrong =

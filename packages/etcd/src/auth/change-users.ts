@@ -110,9 +110,9 @@ export function serveUserChanges(etcd: EtcdNode): Readonly<Record<string, ServeU
 }
 
 function serveChange(etcd: EtcdNode, kind: UsersChange["change"], read: Read): ServeUnary {
-  return async (bytes, { caller, signal, timeoutMs }) => {
+  return async (bytes, { caller, headers, signal, timeoutMs }) => {
     const { node, setup } = etcd;
-    await etcd.begun();
+    await etcd.begun({ caller, headers });
     node.auth.checkRoot(caller, "change users and roles");
     const { password = "", ...wanted } = read(bytes);
     const change: UsersChange = { ...nothing, ...wanted, change: kind };

@@ -12,9 +12,9 @@ import { type RangeFound, type RangeReading, readingOf } from "./read-range.js";
 /** Reads keys. What takes long goes on in later turns, over the state as it was. */
 export function serveRange(etcd: EtcdNode): ServeUnary {
   const { node } = etcd;
-  return async (bytes, { caller, timeoutMs }) => {
+  return async (bytes, { caller, headers, timeoutMs }) => {
     const { query, serializable, answer }: AskedRange = plainRangeOf(bytes) ?? decoded(bytes);
-    const begun = etcd.begun();
+    const begun = etcd.begun({ caller, headers });
     if (begun !== undefined) await begun;
     const consistency = serializable ? "eventual" : "linearizable";
     let result: KvQueryResult;

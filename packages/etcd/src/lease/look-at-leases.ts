@@ -18,9 +18,9 @@ import { leaseNamed } from "./lease-ids.js";
 
 /** What is left of a lease, in whole seconds; -1 if there is none. */
 export function serveTimeToLive(etcd: EtcdNode): ServeUnary {
-  return async (bytes, { caller, timeoutMs }) => {
+  return async (bytes, { caller, headers, timeoutMs }) => {
     const { ID: id, keys } = decodeRequest(LeaseTimeToLiveRequestSchema, bytes);
-    await etcd.begun();
+    await etcd.begun({ caller, headers });
     const named = leaseNamed(id);
     const options = { caller, timeoutMs, consistency: "linearizable" } as const;
     const idOf = ({ leaseNames }: KvStateMachine) => leaseNames.idOf(0, named.alias);
@@ -40,8 +40,8 @@ export function serveTimeToLive(etcd: EtcdNode): ServeUnary {
 
 /** The ids of all leases. */
 export function serveLeases(etcd: EtcdNode): ServeUnary {
-  return async (_request, { caller, timeoutMs }) => {
-    await etcd.begun();
+  return async (_request, { caller, headers, timeoutMs }) => {
+    await etcd.begun({ caller, headers });
     const options = { caller, timeoutMs, consistency: "linearizable" } as const;
     const found = await etcd.node.query({ kind: "leaseList" }, options);
     const ids = found.kind === "leases" ? found.ids : [];

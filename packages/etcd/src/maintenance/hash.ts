@@ -18,7 +18,7 @@ const pageKeys = 1_000;
 export function serveHash(etcd: EtcdNode): ServeUnary {
   return async (_request, call) => {
     etcd.node.auth.checkRoot(call.caller, "hash all keys");
-    await etcd.begun();
+    await etcd.begun(call);
     const { hash } = await hashAt(etcd, 0, call);
     const answer = create(HashResponseSchema, { header: etcd.headerMessage(), hash });
     return { body: toBinary(HashResponseSchema, answer) };
@@ -30,7 +30,7 @@ export function serveHashKv(etcd: EtcdNode): ServeUnary {
   return async (bytes, call) => {
     etcd.node.auth.checkRoot(call.caller, "hash all keys");
     const { revision: asked } = decodeRequest(HashKVRequestSchema, bytes);
-    await etcd.begun();
+    await etcd.begun(call);
     const { store } = etcd.node;
     if (asked > BigInt(store.revision)) throw refusal("futureRevision");
     const { hash, revision } = await hashAt(etcd, asked < 0n ? 0 : Number(asked), call);

@@ -28,7 +28,7 @@ export function serveSnapshot(etcd: EtcdNode): ServeStream {
       if (open >= snapshotsMax) throw refusal("tooManyRequests");
       open += 1;
       try {
-        await etcd.begun();
+        await etcd.begun(call);
         await new SnapshotSending(etcd, call, gone.signal).run();
       } finally {
         open -= 1;

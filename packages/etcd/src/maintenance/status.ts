@@ -6,9 +6,9 @@ import { ETCD_VERSION, STORAGE_VERSION } from "../version.js";
 
 /** How this node is. Sizes are those of keys, values and history in memory. */
 export function serveStatus(etcd: EtcdNode): ServeUnary {
-  return async (_request, { caller }) => {
+  return async (_request, { caller, headers }) => {
     etcd.node.auth.checkUser(caller);
-    await etcd.begun();
+    await etcd.begun({ caller, headers });
     const { store, driver, identity } = etcd.node;
     const { term, leaderId, commitIndex, configuration } = driver.status();
     const size = BigInt(store.bytes + store.readSource.history.size.bytes);

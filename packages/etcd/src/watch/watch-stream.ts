@@ -67,7 +67,7 @@ class EtcdWatches implements ServedStream, WatchHost {
   }
 
   received(bytes: Uint8Array): void {
-    this.#begun ??= this.#etcd.begun();
+    this.#begun ??= this.#etcd.begun(this.#call);
     if (this.#begun === undefined) return this.#serve(bytes);
     this.#begun = this.#begun.then(
       () => this.#call.during(() => this.#serve(bytes)),

@@ -3,6 +3,7 @@ import { LOG_ORIGIN, type LogIndex, type NodeId, type Term } from "@d-engine/cor
 import { cluster, create, fromBinary, toBinary } from "@d-engine/proto";
 import { describe, expect, it } from "vitest";
 import { VirtualClock } from "../driver/testing/virtual-clock.js";
+import { maskedInstanceId } from "../members/instance-mask.js";
 import { encodeGreeting, type Greet, type Greeting } from "../members/introduction.js";
 import { findPlace, type PlaceSetup } from "./find-place.js";
 
@@ -186,6 +187,17 @@ describe("findPlace", () => {
     outside.refusedWith = CALL_STATUS.INVALID_ARGUMENT;
     await clock.advance(10_000);
     await ended;
+  });
+
+  it("recognizes its own masked instance id after a crash during the join", async () => {
+    const pending = {
+      known: async () => drawn,
+      draw: async () => drawn,
+      forget: async () => undefined,
+    };
+    const replaced = { standing: "replaced", knownAs: maskedInstanceId(drawn) } as const;
+    const { place } = newcomer({ 3: replaced }, { pending, mayReplace: false });
+    expect((await place)?.identity.instanceId).toBe(drawn);
   });
 
   it("goes on after a crash when its place was made free already", async () => {

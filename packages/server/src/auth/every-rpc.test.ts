@@ -220,6 +220,14 @@ describe("the table of methods", () => {
   });
 });
 
+it("does not start the revisions of an empty store for a caller without a user", async () => {
+  await using node = await leaderOf([await startFullNode()]);
+  await enableAuth(node);
+  const before = stateOf(node);
+  for (const at of rows.keys()) await callGrpc(node, at, undefined);
+  expect(stateOf(node)).toEqual(before);
+});
+
 describe.each(callers)("a node with users, called with $name", ({ level, token }) => {
   const indexed = rows.map((row, at) => ({ ...row, at }));
   const refused = indexed.filter(({ right }) => !allows(right, level));

@@ -1,14 +1,14 @@
 import { nodeId } from "@d-engine/core";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { type MethodRow, memberRows, PUT_COMMAND } from "../../test/access/method-table.js";
 import {
   enableAuth,
   type FullNode,
   freeAddress,
   leaderOf,
-  type NodeOptions,
   startFullNode,
   stateOf,
+  tokenOf,
 } from "../../test/access/node-with-users.js";
 import { disclosedBy, type Outcome, rawCall } from "../../test/access/raw-call.js";
 import { authChange } from "../../test/auth-changes.js";
@@ -78,16 +78,16 @@ function owned(node: FullNode): FullNode {
   return node;
 }
 
-async function startCluster(size: number, options: NodeOptions = {}): Promise<FullNode[]> {
+async function startCluster(size: number, { isEmpty = false } = {}): Promise<FullNode[]> {
   const addresses: string[] = [];
   while (addresses.length < size) addresses.push(await freeAddress());
   const initialCluster = addresses.map((address, at) => `${at + 1}=${address}`).join();
   const starts = addresses.map((address, at) =>
-    startFullNode({ ...timing, ...options, nodeId: at + 1, address, initialCluster }),
+    startFullNode({ ...timing, nodeId: at + 1, address, initialCluster }),
   );
   const nodes = (await Promise.all(starts)).map(owned);
   const leader = await leaderOf(nodes);
-  await leader.node.write(PUT_COMMAND);
+  if (!isEmpty) await leader.node.write(PUT_COMMAND);
   await enableAuth(leader);
   await expect.poll(() => nodes.every(({ node }) => node.auth.state.enabled)).toBe(true);
   return nodes;
@@ -160,9 +160,12 @@ describe("a single node with users and no cluster secret", () => {
     await addMember(node, 2);
     await expect.poll(() => warningsOf(node)).toEqual(warned);
     const claim = { nodeId: 2, instanceId: guess };
-    const { name, request } = rowsFor(node, claim).find((row) =>
-      row.name.endsWith("/StreamSnapshot"),
-    )!;
+    const rowOf = (method: string) =>
+      rowsFor(node, claim).find(({ name }) => name.endsWith(method))!;
+    const relocate = vi.spyOn(node.started.peers, "relocate");
+    await rawCall(node.address, rowOf("/Greet").name, rowOf("/Greet").request);
+    expect(relocate).not.toHaveBeenCalled();
+    const { name, request } = rowOf("/StreamSnapshot");
     const options = { headers: headersOf(node, claim), until: () => true };
     expect(await rawCall(node.address, name, request, options)).toMatchObject({
       status: "PERMISSION_DENIED",
@@ -211,6 +214,18 @@ describe("a cluster with users and no cluster secret", () => {
     const returned = owned(await absent.restart());
     await expect.poll(() => returned.started.instances.instanceOf(nodeId(4))).toBeDefined();
     expect(returned.node.status().leaderId).toBe(4);
+  });
+
+  it("serves a user's first call of etcd's API at a follower", async () => {
+    const nodes = await startCluster(2, { isEmpty: true });
+    const leader = await leaderOf(nodes);
+    const { address } = nodes.find((node) => node !== leader)!;
+    const headers = { token: tokenOf(leader, "bob") };
+    const listing = rawCall(address, "etcdserverpb.Cluster/MemberList", new Uint8Array(0), {
+      headers,
+    });
+    expect(await listing).toMatchObject({ status: "OK" });
+    expect(leader.node.store.revision).toBe(1);
   });
 
   it("adopts a secret when all members restart with it, and then discloses no proof", async () => {
