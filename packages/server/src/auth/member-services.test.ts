@@ -20,7 +20,7 @@ interface Claim {
 }
 
 const guess = "9".repeat(32);
-const timing = { electionTimeoutMs: 600, heartbeatIntervalMs: 50 };
+const timing = { electionTimeoutMs: 1_200, heartbeatIntervalMs: 50 };
 
 /** The handshake, with a claim to a newer log. */
 function headersOf({ node }: FullNode, claim: Claim): Record<string, string> {
@@ -153,6 +153,14 @@ describe("a single node with users and no cluster secret", () => {
     await Promise.all(streams);
     await expectRefusals(leader, identity);
     expect(await warningsOf(leader)).toEqual({ lines: 1, metric: "0" });
+  });
+
+  it("takes over from a leader that removes itself, and then shuts it out", async () => {
+    const nodes = await startCluster(2);
+    const leader = await leaderOf(nodes);
+    const { identity, membership } = leader.node;
+    await membership.change({ kind: "removeNode", nodeId: identity.nodeId });
+    await expectRefusals(await leaderOf(nodes.filter((node) => node !== leader)), identity);
   });
 
   it("warns when a member is added, and sends nothing to it before it has joined", async () => {
