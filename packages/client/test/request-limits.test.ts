@@ -1,0 +1,28 @@
+import { session } from "@d-engine/proto";
+import { expect, it, onTestFinished } from "vitest";
+import { startGrpcServer } from "../../server/src/wire/grpc-server.js";
+import { freePort } from "../../server/test/free-port.js";
+import { MapNode, sharedState } from "../../server/test/map-node.js";
+import type { ReceivedHeaders } from "../src/calls/call-types.js";
+import { nodeChannel, socketPorts } from "../src/calls/grpc-ports.js";
+import { pathOf } from "../src/calls/method-path.js";
+import { isProxied, NO_LIMITS } from "../src/calls/request-limits.js";
+
+const options = { answerBytesMax: 1_000 };
+
+it("a node does not look like a proxy, which would slow down large writes", async () => {
+  const listen = `127.0.0.1:${await freePort()}`;
+  const node = new MapNode(1, sharedState([listen]));
+  await using server = await startGrpcServer({ node, listen, drainTimeoutMs: 0 });
+  const channel = nodeChannel(server.address, options);
+  onTestFinished(() => channel.close());
+  const headers = await new Promise<ReceivedHeaders>((greeted, ended) => {
+    const path = pathOf(session.SessionService.method.session);
+    channel.open({ path, greeted }, { received: () => undefined, ended });
+  });
+  expect(isProxied(headers)).toBe(false);
+});
+
+it("requests on the local socket have no limits", () => {
+  expect(socketPorts("unix:socket", options).requestLimits).toBe(NO_LIMITS);
+});
