@@ -50,7 +50,7 @@ function* requests() {
 /** Resolves to the response. @param {string} path @param {Buffer | string} body */
 async function post(path, body, authorization = "") {
   const headers = authorization === "" ? {} : { authorization };
-  const signal = AbortSignal.timeout(path === "/v3/watch" ? 3_000 : 120_000);
+  const signal = AbortSignal.timeout(/watch|observe/.test(path) ? 3_000 : 120_000);
   try {
     const request = { method: "POST", body: new Uint8Array(Buffer.from(body)), headers, signal };
     return await (await fetch(`http://${address}${path}`, request)).text();

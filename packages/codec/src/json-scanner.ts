@@ -2,6 +2,8 @@ import { LimitError } from "./request-limits.js";
 
 /** Objects and arrays inside one another. */
 const JSON_DEPTH_MAX = 100;
+/** `JSON.parse` takes ten times as long for a digit as for a character of a string. */
+const numberLengthMax = 128;
 
 const [quote, backslash, comma, colon] = [0x22, 0x5c, 0x2c, 0x3a];
 const [openArray, closeArray, openObject, closeObject] = [0x5b, 0x5d, 0x7b, 0x7d];
@@ -44,17 +46,15 @@ export class JsonScanner {
    * Skips the next value, and returns the number of values in it, including itself. An empty object or
    * array counts twice. Stops within the value as soon as the count exceeds `valuesMax`.
    *
-   * @throws LimitError for nesting deeper than `JSON_DEPTH_MAX`
+   * @throws LimitError for nesting deeper than `JSON_DEPTH_MAX`, and for an absurdly long number
    */
   skipValue(valuesMax: number): number {
     const first = this.peek();
     if (first === openObject || first === openArray) return this.#skipContainer(valuesMax);
     const bytes = this.#bytes;
     // Even a stray bracket is consumed, so that callers always advance.
-    let at = this.position + 1;
-    if (first === quote) at = stringEnd(bytes, at);
-    else while (at < bytes.length && !endsLiteral(bytes[at]!)) at++;
-    this.position = at;
+    const from = this.position + 1;
+    this.position = first === quote ? stringEnd(bytes, from) : literalEnd(bytes, from);
     return 1;
   }
 
@@ -64,7 +64,7 @@ export class JsonScanner {
     let depth = 0;
     let values = 1;
     do {
-      const byte = bytes[at++];
+      const byte = bytes[at++]!;
       if (byte === quote) at = stringEnd(bytes, at);
       else if (byte === closeObject || byte === closeArray) depth--;
       else if (byte === comma || byte === openObject || byte === openArray) {
@@ -73,7 +73,7 @@ export class JsonScanner {
         if (byte !== comma && ++depth > JSON_DEPTH_MAX) {
           throw new LimitError("JSON", "levels of nesting", JSON_DEPTH_MAX);
         }
-      }
+      } else if (byte > 0x20 && byte !== colon) at = literalEnd(bytes, at);
     } while (depth > 0 && at < bytes.length);
     this.position = at;
     return values;
@@ -88,6 +88,16 @@ function stringEnd(bytes: Uint8Array, from: number): number {
     if (byte === backslash) at++;
   }
   return bytes.length;
+}
+
+/** The position after a number, `true`, `false` or `null` whose second character is at `from`. */
+function literalEnd(bytes: Uint8Array, from: number): number {
+  let at = from;
+  while (at < bytes.length && !endsLiteral(bytes[at]!)) {
+    if (++at - from >= numberLengthMax)
+      throw new LimitError("JSON", "digits in a number", numberLengthMax);
+  }
+  return at;
 }
 
 function isSpace(byte: number): boolean {

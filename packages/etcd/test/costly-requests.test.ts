@@ -115,6 +115,7 @@ describe("a JSON body", () => {
     ["/kv/put", "{}\n".repeat(10_001), "more than 10000 messages"],
     ["/kv/put", `{"a":[${Array(200_000).fill("[]")}]}`, "more than 300000 values"],
     ["/kv/put", `{"a":${"[".repeat(200)}`, "more than 100 levels of nesting"],
+    ["/kv/put", `{"a":[1,${"9".repeat(129)}]}`, "more than 128 digits in a number"],
   ])("of %s is refused by its counts, without being parsed (%#)", (route, body, message) => {
     using parse = vi.spyOn(JSON, "parse");
     expect(refusalOf(route, body)).toThrow(message);

@@ -6,11 +6,12 @@ import { readJson } from "./read-json.js";
 const requestOf = (body: string) => Readable.from([Buffer.from(body)]) as IncomingMessage;
 
 it.each([
-  ["many values", `{"a":[${Array(100_000).fill("{}")}]}`],
-  ["deep nesting", "[".repeat(100_000)],
-])("refuses a body with %s without parsing it", async (_, body) => {
+  ["many values", `{"a":[${Array(100_000).fill("{}")}]}`, "64 JSON values"],
+  ["deep nesting", "[".repeat(100_000), "64 JSON values"],
+  ["a long number", "9".repeat(100_000), "128 digits"],
+])("refuses a body with %s without parsing it", async (_, body, message) => {
   using parse = vi.spyOn(JSON, "parse");
-  await expect(readJson(requestOf(body))).rejects.toThrow("more than 64 JSON values");
+  await expect(readJson(requestOf(body))).rejects.toThrow(message);
   expect(parse).not.toHaveBeenCalledWith(body);
 });
 

@@ -1,11 +1,11 @@
 import type { IncomingMessage } from "node:http";
-import { JsonScanner } from "@d-engine/codec";
+import { JsonScanner, LimitError } from "@d-engine/codec";
 import { HttpRefusal } from "./refusal.js";
 
 /** A value of this size, in base64, and what is said of it. */
 const bodyBytesMax = 512 * 1024;
 
-/** Bodies are flat objects with a few fields. Also keeps them less deep than the scanner allows. */
+/** Bodies are flat objects with a few fields. */
 const valuesMax = 64;
 
 /** The fields of a body, which is an object. */
@@ -14,9 +14,7 @@ export type Fields = Readonly<Record<string, unknown>>;
 /** Reads the body of a call, as far as it may go. */
 export async function readJson(request: IncomingMessage): Promise<Fields> {
   const body = await readBody(request);
-  if (new JsonScanner(body).skipValue(valuesMax) > valuesMax) {
-    throw new HttpRefusal(400, `the body of the call has more than ${valuesMax} JSON values`);
-  }
+  checkCounts(body);
   let value: unknown;
   try {
     value = JSON.parse(body.toString("utf8"));
@@ -26,6 +24,17 @@ export async function readJson(request: IncomingMessage): Promise<Fields> {
   }
   if (typeof value === "object" && value !== null && !Array.isArray(value)) return value as Fields;
   throw new HttpRefusal(400, "the body of the call is not a JSON object");
+}
+
+function checkCounts(body: Buffer): void {
+  const tooMany = (max: number, what: string): HttpRefusal =>
+    new HttpRefusal(400, `the body of the call has more than ${max} ${what}`);
+  try {
+    if (new JsonScanner(body).skipValue(valuesMax) > valuesMax)
+      throw tooMany(valuesMax, "JSON values");
+  } catch (error) {
+    throw error instanceof LimitError ? tooMany(error.max, error.what) : error;
+  }
 }
 
 async function readBody(request: IncomingMessage): Promise<Buffer> {

@@ -21,6 +21,7 @@ const pieceValuesMax = REQUEST_FIELDS_MAX;
 
 /** Values converted between two yields, a few milliseconds of work. 256 bytes count as one. */
 const partValues = 2_000;
+const partBytes = 256 * partValues;
 
 /**
  * Converts the JSON messages of a body to protobuf. Counts the whole body before it parses any of it,
@@ -33,6 +34,7 @@ export function* readJsonRequests(schema: DescMessage, body: Uint8Array): InPart
   const json = hasBom ? body.subarray(3) : body;
   try {
     checkCounts(schema, json);
+    if (json.length > partBytes) yield;
     return yield* new JsonConversion(json).messages(schema);
   } catch (cause) {
     if (cause instanceof StatusError) throw cause;
@@ -144,7 +146,7 @@ const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 function* convert(schema: DescMessage, text: string): InParts<Uint8Array> {
   const json = JSON.parse(text) as Json;
   if (text.length > REQUEST_STRING_BYTES_MAX) checkStrings(schema, json);
-  if (text.length > partValues * 256) yield;
+  if (text.length > partBytes) yield;
   return toBinary(schema, fromJson(schema, json, { ignoreUnknownFields: true }));
 }
 

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { expect, it } from "vitest";
 import { spanRange } from "../prefix-range.js";
 import { checkChanges } from "./check-changes.js";
-import { sortKeys } from "./sort-keys.js";
+import { rankKeys } from "./rank-keys.js";
 
 const key = fc.constantFrom(..."abcdefghijklmnop", "a\0", "ab").map(stringToKey);
 const { txn } = fc.letrec<{ txn: TxnCommand; operation: TxnOperation }>((tie) => ({
@@ -58,12 +58,15 @@ it("refuses exactly the transactions in which two changes can meet", () => {
   );
 });
 
-it("sorts keys with long common prefixes in byte order", () => {
+it("ranks keys with long common prefixes in byte order", () => {
   const part = fc.constantFrom("", "\0", "\u00ff", "a".repeat(47), "a".repeat(48), "b".repeat(30));
   const long = fc.array(part, { maxLength: 6 }).map((parts) => parts.join(""));
   fc.assert(
-    fc.property(fc.uniqueArray(long, { minLength: 40, maxLength: 200 }), (keys) => {
-      expect(sortKeys([...keys])).toEqual([...keys].sort());
+    fc.property(fc.array(long, { maxLength: 60 }), (keys) => {
+      const ranked = keys.map((key) => ({ bytes: stringToKey(key), rank: -1 }));
+      rankKeys(ranked);
+      const sorted = [...new Set(keys)].sort();
+      expect(ranked.map(({ rank }) => rank)).toEqual(keys.map((key) => sorted.indexOf(key)));
     }),
   );
 });

@@ -1,18 +1,13 @@
 import { keyToString, type TxnCommand, type TxnOperation } from "@d-engine/codec";
-import { spanRange } from "../prefix-range.js";
 import { shownKey } from "../shown-key.js";
 import { refuse } from "./check-sizes.js";
-import { sortKeys } from "./sort-keys.js";
+import { type RankedKey, rankKeys } from "./rank-keys.js";
 
 /** A put or a delete. */
-interface Change {
+interface Change extends RankedKey {
   readonly isPut: boolean;
-  readonly key: string;
   /** `undefined` for a single key. */
-  readonly end: string | undefined;
-  /** The same keys as indexes [`from`, `to`) into the sorted keys and ends of all changes. */
-  from: number;
-  to: number;
+  readonly end: RankedKey | undefined;
   /** In the branch being checked, the first change of the operation that contains this one. */
   owner: number;
 }
@@ -31,7 +26,8 @@ export function checkChanges(txn: TxnCommand): void {
   const branches: Branch[] = [];
   collect(txn, changes, branches);
   if (branches.length === 0 || !changes.some(({ isPut }) => isPut)) return;
-  rank(changes);
+  const ends = changes.map(({ end }) => end).filter((end) => end !== undefined);
+  rankKeys([...changes, ...ends]);
   for (const branch of branches) checkBranch(branch, changes);
 }
 
@@ -50,23 +46,9 @@ function collect({ success, failure }: TxnCommand, changes: Change[], branches: 
 
 function changeOf(operation: Extract<TxnOperation, { kind: "put" | "deleteRange" }>): Change {
   const isPut = operation.kind === "put";
-  const range = isPut || operation.rangeEnd === undefined ? undefined : spanRange(operation);
-  const key = range?.from ?? keyToString(operation.key);
-  return { isPut, key, end: range?.to, from: 0, to: 0, owner: 0 };
-}
-
-function rank(changes: readonly Change[]): void {
-  const indexes = new Map<string, number>();
-  for (const { key, end } of changes) {
-    indexes.set(key, 0);
-    if (end !== undefined) indexes.set(end, 0);
-  }
-  let next = 0;
-  for (const key of sortKeys([...indexes.keys()])) indexes.set(key, next++);
-  for (const change of changes) {
-    change.from = indexes.get(change.key)!;
-    change.to = change.end === undefined ? change.from + 1 : indexes.get(change.end)!;
-  }
+  const rangeEnd = isPut ? undefined : operation.rangeEnd;
+  const end = rangeEnd && { bytes: rangeEnd, rank: 0 };
+  return { bytes: operation.key, rank: 0, isPut, end, owner: 0 };
 }
 
 /** Changes with the same owner belong to one inner transaction, whose branches are checked by themselves. */
@@ -78,13 +60,15 @@ function checkBranch(branch: Branch, all: readonly Change[]): void {
   // A delete comes before the first put that it covers.
   const changes = all
     .slice(branch[0], branch.at(-1))
-    .sort((a, b) => a.from - b.from || Number(a.isPut) - Number(b.isPut));
+    .sort((a, b) => a.rank - b.rank || Number(a.isPut) - Number(b.isPut));
   // How far the changes so far reach, whose reach that is, and how far those of all other owners reach.
   let reach = 0;
   let reachOwner = -1;
   let othersReach = 0;
-  for (const { isPut, key, from, to, owner } of changes) {
-    if (isPut && from < (owner === reachOwner ? othersReach : reach)) refuseTwice(key);
+  for (const change of changes) {
+    const { isPut, rank, owner } = change;
+    if (isPut && rank < (owner === reachOwner ? othersReach : reach)) refuseTwice(change.bytes);
+    const to = endRankOf(change);
     if (owner !== reachOwner) othersReach = Math.max(othersReach, Math.min(reach, to));
     if (to <= reach) continue;
     reach = to;
@@ -92,9 +76,15 @@ function checkBranch(branch: Branch, all: readonly Change[]): void {
   }
 }
 
-function refuseTwice(key: string): never {
+/** The rank after the last key that a change covers. An empty end means all keys from its first on. */
+function endRankOf({ rank, end }: Change): number {
+  if (end === undefined) return rank + 1;
+  return end.bytes.length === 0 ? Number.POSITIVE_INFINITY : end.rank;
+}
+
+function refuseTwice(key: Uint8Array): never {
   refuse(
-    `the transaction would change the key ${shownKey(key)} twice; ` +
+    `the transaction would change the key ${shownKey(keyToString(key))} twice; ` +
       "put each key only once, and don't delete a key that is put",
   );
 }

@@ -1,7 +1,7 @@
 import { isEngineError } from "@d-engine/core";
 import type { Caller } from "../kv-node/caller.js";
-import type { LocalNode } from "../kv-node/local-node.js";
-import type { ServeUnary, UnaryRequest } from "./served-call.js";
+import type { DeadlineOptions, LocalNode } from "../kv-node/local-node.js";
+import type { ServeUnary } from "./served-call.js";
 
 type Node = Pick<LocalNode, "auth" | "read" | "status">;
 
@@ -32,7 +32,7 @@ export function callerFirst(node: Node, serve: ServeUnary): ServeUnary {
  */
 export function checkCaller(
   node: Node,
-  call: Pick<UnaryRequest, "caller" | "signal" | "timeoutMs">,
+  call: DeadlineOptions & { readonly caller: Caller },
 ): Promise<void> | undefined {
   const { caller } = call;
   if (isUser(node, caller) || node.status().leaderId === undefined) return undefined;

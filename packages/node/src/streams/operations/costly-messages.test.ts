@@ -5,6 +5,7 @@ import {
   type SessionOperation,
   Slab,
 } from "@d-engine/codec";
+import { EngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { field, filled } from "../../../../../tools/costly-requests/shapes.mjs";
 import { MapNode, sharedState } from "../../../../server/test/map-node.js";
@@ -71,9 +72,20 @@ describe("one message of an operation stream", () => {
     ]);
   });
 
+  it("checks the caller of a long read before its keys reach the node", async () => {
+    vi.spyOn(node.auth, "checkUser").mockImplementation(() => {
+      throw new EngineError("UNAUTHENTICATED", "no such user");
+    });
+    const reading = vi.spyOn(node, "read");
+    send(1, (id) => read(id, 1_000));
+    await clock.advance(10);
+    expect(call.results).toMatchObject([{ id: 1, message: "no such user" }]);
+    expect(reading.mock.calls.map(([keys]) => keys)).toEqual([[]]);
+  });
+
   it("has only a few long reads decoded at a time, and all in the end", async () => {
     node.hangs = true;
-    send(12, (id) => read(id, 10_000));
+    send(12, (id) => read(id, 2_500));
     await clock.advance(10);
     expect(node.seen).toHaveLength(4);
     node.hangs = false;

@@ -1,8 +1,8 @@
 import type { Clock } from "@d-engine/core";
 import { Fifo } from "../../driver/fifo.js";
 
-/** About 3 MB of views, decoded in a few milliseconds. */
-const decodedKeysMax = 32_768;
+/** About 1 MB of views, which are garbage before the collector would promote them. */
+const decodedKeysMax = 8_192;
 
 /**
  * Bounds the keys that the long reads of one stream hold in decoded form. One message can carry a

@@ -13,6 +13,7 @@ import { Fifo } from "../../driver/fifo.js";
 import type { Caller } from "../../kv-node/caller.js";
 import type { LocalNode, ReadRequestOptions } from "../../kv-node/local-node.js";
 import { AnswerBytes, queryAnswerBytes } from "../answer-bytes.js";
+import { checkCaller, UNCHECKED_BYTES_MAX } from "../caller-first.js";
 import { consistencyOf, queryOf, tooManyKeys } from "../decode-request.js";
 import type { StreamLimits } from "../limits.js";
 import type { UnreadAnswers } from "../unread-answers.js";
@@ -180,9 +181,12 @@ export class NodeOperations {
   }
 
   async #readLong(read: AskedRead, operation: SessionLongRead): Promise<void> {
-    const { readKeysMax } = this.#setup.limits;
-    const { keyCount } = operation;
+    const { node, caller, limits } = this.#setup;
+    const { readKeysMax } = limits;
+    const { keyCount, encoded, policy } = operation;
     try {
+      if (encoded.length > UNCHECKED_BYTES_MAX)
+        await checkCaller(node, { ...this.#optionsOf(read, policy), caller });
       if (keyCount > readKeysMax) throw tooManyKeys(readKeysMax, keyCount);
       await this.#longReads.run(keyCount, () => {
         read.signal.throwIfAborted();
