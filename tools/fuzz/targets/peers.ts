@@ -1,4 +1,4 @@
-import type { NodeId } from "@d-engine/core";
+import { isEngineError, type NodeId } from "@d-engine/core";
 import { type DescMessage, election, peer, storage, toBinary } from "@d-engine/proto";
 import {
   decodeChunk,
@@ -25,6 +25,7 @@ import { isCodecRefusal } from "./codec.js";
 /** What the services of peers answer INVALID_ARGUMENT to: malformed bytes, numbers out of range. */
 export function isPeerRefusal(error: unknown): boolean {
   if (isCodecRefusal(error) || error instanceof RangeError) return true;
+  if (isEngineError(error, "INVALID_REQUEST")) return true;
   // The runtime of the generated code throws no class of its own.
   return error instanceof Error && error.constructor === Error;
 }
