@@ -59,6 +59,7 @@ export class Bed implements EtcdLike {
     ...{ caller: PROGRAM, authority: "10.0.0.1:2379", connection: "1", query: "" },
     headers: { get: () => [] },
     signal: new AbortController().signal,
+    reserve: () => undefined,
     drop: () => undefined,
   };
   /** Set while clients do not read: what then tells that they have. */

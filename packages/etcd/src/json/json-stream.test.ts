@@ -29,6 +29,7 @@ it("tells messages in their order, also behind one that takes long, and then end
       ...{ method: "POST", path: "/", query: "", body: new Uint8Array(0), connection: "1" },
       ...{ caller: PROGRAM, authority: "", headers: { get: () => [] } },
       signal: new AbortController().signal,
+      reserve: () => undefined,
       answer: () => undefined,
       write: (_, part) => told.push(JSON.parse(part).result.watch_id),
       end: resolve,
@@ -49,7 +50,7 @@ describe("a JSON stream", () => {
     const http = {
       ...{ method: "POST", path: "/", query: "", body: new Uint8Array(0), connection: "1" },
       ...{ caller: PROGRAM, authority: "", headers: { get: () => [] }, signal: gone.signal },
-      ...{ answer: vi.fn(), write: vi.fn(), end: vi.fn(), drop: vi.fn() },
+      ...{ reserve: vi.fn(), answer: vi.fn(), write: vi.fn(), end: vi.fn(), drop: vi.fn() },
     };
     const service = { received: vi.fn(), inputEnded: vi.fn(), closed: vi.fn() };
     const setup = { inTurns: vi.fn(inTurns) as InTurns, onBug: vi.fn() };

@@ -67,9 +67,18 @@ export function encodeChunk(
   return toBinary(storage.SnapshotChunkSchema, frame);
 }
 
-/** @throws RangeError or the decoder's error for bytes that are no chunk */
+/** Not an `EngineError`, which would end a pull for good instead of having it retried. */
+function readChunk(bytes: Uint8Array): storage.SnapshotChunk {
+  try {
+    return decodeRequest(storage.SnapshotChunkSchema, bytes);
+  } catch (cause) {
+    throw new RangeError((cause as Error).message, { cause });
+  }
+}
+
+/** @throws RangeError for bytes that are not a chunk */
 export function decodeChunk(bytes: Uint8Array): ChunkFrame {
-  const frame = decodeRequest(storage.SnapshotChunkSchema, bytes);
+  const frame = readChunk(bytes);
   const { metadata, chunkChecksum: sum } = frame;
   if (sum.length !== 4) throw new RangeError(`chunk_checksum has ${sum.length} bytes, not 4`);
   const crc32 = new DataView(sum.buffer, sum.byteOffset, sum.byteLength).getUint32(0);
