@@ -59,7 +59,7 @@ export const authMutations: readonly Mutation[] = [
     name: "watch-outlives-its-right",
     breaks: "events behind a revocation are told",
     file: `${node}/kv-node/kv-node.ts`,
-    find: "store.onAuthChanged = () => this.#watches.reviewReaders();",
+    find: "this.#watches.reviewReaders();",
     replace: "",
     tests: [`${client}/test/auth.test.ts`],
   },

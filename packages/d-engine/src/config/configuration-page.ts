@@ -60,9 +60,10 @@ Some settings depend on each other:
 const NOTES: Readonly<Record<string, string>> = {
   "raft.backpressure": `A node that has reached one of these limits refuses further requests with \`RATE_LIMITED\`.
 `,
-  limits: `These limits hold for every client, even before it signs in. Requests and answers that are too large fail with
-\`INVALID_REQUEST\`. The log names a limit that is reached, at most once in ten seconds. To a client, a refused connection
-looks like a node that is down, so \`connections_max\` must leave room for all clients and members, including idle ones.
+  limits: `These limits hold for every client and [transport](security.md#limits), even before the client signs in. Requests and
+answers that are too large fail with \`INVALID_REQUEST\`. The log names a limit that is reached, at most once in ten
+seconds. To a client, a refused connection looks like a node that is down, so \`connections_max\` must leave room for all
+clients and members, including idle ones. Processes that share the data directory may open that many again.
 
 Some limits are fixed. A connection is closed if it sends 16 MiB more than the node can read, or 2 MiB more in one call.
 A client's reads wait while 8 MiB of its answers are unread. If all clients together leave twice \`unsent_bytes_max\`

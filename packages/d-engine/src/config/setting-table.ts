@@ -168,7 +168,7 @@ export const SECTIONS = {
     unsentBytesMax:
       "maximum bytes of unread answers on a connection; further calls fail with OUTCOME_UNKNOWN",
     headerBytesMax: "maximum bytes of headers, including tokens, in one call",
-    handshakeTimeoutMs: "how long a new connection may take to speak HTTP/2, including TLS",
+    handshakeTimeoutMs: "how long a new connection may take for TLS and the start of HTTP",
     connectionIdleMs: "how long a connection may stay open without calls",
     keepaliveIntervalMs: "how often the node checks that the other end of a connection is alive",
     keepaliveTimeoutMs: "how long the other end may take to answer; then the connection is closed",
