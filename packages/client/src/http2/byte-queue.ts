@@ -1,6 +1,6 @@
 /** Shorter parts are copied. A view would keep its whole socket read alive, which can be 64 KiB for one byte. */
 const viewBytesMin = 8 * 1024;
-const blockBytesMax = 2 * viewBytesMin;
+const copyBlockBytesMax = 2 * viewBytesMin;
 
 /**
  * Buffers the parts of a body. Its memory stays proportional to its length, however small the parts are.
@@ -69,7 +69,7 @@ export class ByteQueue {
       return;
     }
     // The block grows with the queue, so that neither wasted space nor the number of pieces gets large.
-    this.#block = Buffer.allocUnsafe(Math.min(this.#length, blockBytesMax));
+    this.#block = Buffer.allocUnsafe(Math.min(this.#length, copyBlockBytesMax));
     part.copy(this.#block);
     this.#pieces.push(this.#block.subarray(0, part.length));
   }

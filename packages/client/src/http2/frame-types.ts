@@ -35,6 +35,10 @@ export const H2_CODE = {
   enhanceYourCalm: 11,
 } as const;
 
+/**
+ * One of `H2_CODE`.
+ * @internal
+ */
 export type H2Code = (typeof H2_CODE)[keyof typeof H2_CODE];
 
 /**

@@ -2,7 +2,8 @@ import type { Socket } from "node:net";
 import type { Timer } from "@d-engine/core";
 import { WINDOW_BYTES } from "../calls/windows.js";
 import { quietTimer } from "../internal/quiet-timer.js";
-import { ConnectionFault, protocolFault, sizeFault, windowFault } from "./connection-fault.js";
+import { checkFrame } from "./check-frame.js";
+import { ConnectionFault, protocolFault, windowFault } from "./connection-fault.js";
 import { FrameReader } from "./frame-reader.js";
 import {
   FLAG,
@@ -21,6 +22,7 @@ import { HpackDecoder } from "./hpack-decoder.js";
 import type { BrokenStream, Http2Stream, StreamOwner } from "./http2-stream.js";
 import { OpenBlock, type WholeBlock } from "./open-block.js";
 import { withoutPadding } from "./padding.js";
+import { ReceiveWindow } from "./receive-window.js";
 import { Sending } from "./sending.js";
 import type { HeaderField } from "./static-table.js";
 
@@ -42,8 +44,6 @@ export interface ConnectionSides<Headers extends HeaderList> {
 const unreadSignsMax = 2 * 1024 * 1024;
 /** From the last that is sent until the other end must have closed the connection. */
 const hangUpMs = 1_000;
-/** Entries in one SETTINGS frame. Each may cost a pass over all streams, and only six are defined. */
-const settingsMax = 32;
 const empty = Buffer.alloc(0);
 
 /**
@@ -64,9 +64,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   readonly #decoder: HpackDecoder<Headers>;
   readonly #encoder: HeaderEncoder;
   readonly #onError: (error: unknown) => void;
-  #receiveWindow = WINDOW_BYTES;
-  /** Received since the other end was last told that it may send more. */
-  #credit = 0;
+  readonly #window: ReceiveWindow;
   /** Frames of data that had left when the other end pinged last. */
   #framesAtPing = 0;
   #hasTheirSettings = false;
@@ -88,6 +86,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     this.#encoder = new HeaderEncoder(isRepeated);
     this.writer = new FrameWriter(socket, (work) => this.guard(work));
     this.sending = new Sending(this.writer);
+    this.#window = new ReceiveWindow(this.writer);
     socket.setNoDelay(true);
     socket.on("data", (chunk: Buffer) => this.#received(chunk));
     socket.on("drain", () => this.guard(() => this.sending.goOn()));
@@ -138,9 +137,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
 
   /** Says that a message is arriving, where the other end would otherwise hear nothing for long, if one is. */
   tellReceipt(bytesMin: number): boolean {
-    if (this.#credit < bytesMin) return false;
-    this.#giveCredit();
-    return true;
+    return this.#window.flush(bytesMin);
   }
 
   sendHeaders(stream: Http2Stream, fields: HeaderFields, isLast: boolean): void {
@@ -156,12 +153,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   }
 
   hasRead(stream: Http2Stream, bytes: number): void {
-    stream.unreadBytes -= bytes;
-    if (stream.isOver || stream.isReceived) return;
-    const missing = WINDOW_BYTES - stream.receiveWindow - stream.unreadBytes;
-    if (missing < WINDOW_BYTES / 4) return;
-    stream.receiveWindow += missing;
-    this.writer.numbers(FRAME.windowUpdate, 0, stream.id, missing);
+    this.#window.read(stream, bytes);
   }
 
   abstract sentAll(stream: Http2Stream): void;
@@ -276,38 +268,31 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     if (!this.#hasTheirSettings && type !== FRAME.settings) {
       throw protocolFault("the first frame is not SETTINGS");
     }
+    checkFrame(type, flags, id, payload);
     switch (type) {
       case FRAME.data:
         return this.#data(id, payload, flags);
       case FRAME.headers:
-        return this.#beginHeaders(id, payload, flags);
-      case FRAME.priority:
-        if (payload.length !== 5) throw sizeFault("PRIORITY");
-        return checkPriority(id, payload, 0);
+        return this.#headers(this.#block.begin(id, withoutPadding(payload, flags, true), flags));
       case FRAME.continuation:
         return this.#headers(this.#block.goOn(id, payload, flags));
       case FRAME.rstStream:
         return this.#reset(id, payload);
       case FRAME.settings:
-        return this.#settings(payload, flags, id);
+        return this.#settings(payload, flags);
       case FRAME.ping:
-        return this.#ping(payload, flags, id);
+        return this.#ping(payload, flags);
       case FRAME.windowUpdate:
         return this.#windowUpdate(id, payload);
       case FRAME.goaway:
-        if (id !== 0) throw protocolFault("GOAWAY on a stream");
-        if (payload.length < 8) throw sizeFault("GOAWAY");
         return this.saidGoodbye(payload.readUInt32BE(0) & 0x7fff_ffff);
-      case FRAME.pushPromise:
-        throw protocolFault("nothing may be pushed");
       default:
-        // Unknown frame types must be ignored.
+        // Priorities and unknown frame types are ignored.
         return undefined;
     }
   }
 
   #reset(id: number, payload: Buffer): void {
-    if (payload.length !== 4) throw sizeFault("RST_STREAM");
     this.#expectKnown(id);
     const stream = this.streams.get(id);
     if (stream === undefined) return;
@@ -317,10 +302,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
 
   #data(id: number, payload: Buffer, flags: number): void {
     this.#expectKnown(id);
-    this.#receiveWindow -= payload.length;
-    this.#credit += payload.length;
-    if (this.#receiveWindow < 0) throw windowFault();
-    if (this.#credit >= WINDOW_BYTES / 4) this.#giveCredit();
+    this.#window.arrived(payload.length);
     const stream = this.streams.get(id);
     const part = withoutPadding(payload, flags, false);
     if (stream === undefined) return this.lateFrame(id, FRAME.data);
@@ -336,19 +318,6 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     stream.unreadBytes += payload.length;
     if (part.length < payload.length) stream.read(payload.length - part.length);
     stream.listener?.received(part, stream.isReceived);
-  }
-
-  #giveCredit(): void {
-    this.writer.numbers(FRAME.windowUpdate, 0, 0, this.#credit);
-    this.#receiveWindow += this.#credit;
-    this.#credit = 0;
-  }
-
-  #beginHeaders(id: number, payload: Buffer, flags: number): void {
-    if ((id & 1) === 0) throw protocolFault(`headers on stream ${id}`);
-    const fragment = withoutPadding(payload, flags, true);
-    if ((flags & FLAG.priority) !== 0) checkPriority(id, payload, flags & FLAG.padded ? 1 : 0);
-    this.#headers(this.#block.begin(id, fragment, flags));
   }
 
   /** Headers are always decoded, as later ones build on them. */
@@ -370,16 +339,10 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     else this.streamError(stream, H2_CODE.protocolError);
   }
 
-  #settings(payload: Buffer, flags: number, id: number): void {
-    if (id !== 0) throw protocolFault("SETTINGS on a stream");
+  #settings(payload: Buffer, flags: number): void {
     if ((flags & FLAG.ack) !== 0) {
-      if (payload.length > 0) throw sizeFault("SETTINGS");
       this.#hasAcknowledged = true;
       return;
-    }
-    if (payload.length % 6 !== 0) throw sizeFault("SETTINGS");
-    if (payload.length > 6 * settingsMax) {
-      throw new ConnectionFault(H2_CODE.enhanceYourCalm, `more than ${settingsMax} settings`);
     }
     for (let at = 0; at < payload.length; at += 6) {
       this.setting(payload.readUInt16BE(at), payload.readUInt32BE(at + 2));
@@ -397,9 +360,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     // Whoever is called waits for calls.
   }
 
-  #ping(payload: Buffer, flags: number, id: number): void {
-    if (id !== 0) throw protocolFault("PING on a stream");
-    if (payload.length !== 8) throw sizeFault("PING");
+  #ping(payload: Buffer, flags: number): void {
     if ((flags & FLAG.ack) !== 0) return;
     this.pings += 1;
     // Go's client pings after every answer to size its windows. Answering at once would cost a write for each call.
@@ -410,9 +371,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   }
 
   #windowUpdate(id: number, payload: Buffer): void {
-    if (payload.length !== 4) throw sizeFault("WINDOW_UPDATE");
     const more = payload.readUInt32BE(0) & WINDOW_BYTES_MAX;
-    if (more === 0) throw protocolFault("a window that grows by nothing");
     if (id === 0) {
       this.sending.widen(more);
     } else {
@@ -437,11 +396,4 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     this.breakStreams();
     this.closed();
   }
-}
-
-/** Priorities are ignored, but they must be well-formed. */
-function checkPriority(id: number, payload: Buffer, at: number): void {
-  if (id === 0) throw protocolFault("PRIORITY on stream 0");
-  const dependency = payload.readUInt32BE(at) & 0x7fff_ffff;
-  if (dependency === id) throw protocolFault(`stream ${id} depends on itself`);
 }

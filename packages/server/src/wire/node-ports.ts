@@ -53,14 +53,14 @@ export function nodePorts(
     });
   const metrics = newPortMetrics();
   // Two stalled connections together may hold twice what one may.
-  const unreadBytesMax = 2 * settings.unsentBytesMax;
+  const unsentOfAllBytesMax = 2 * settings.unsentBytesMax;
   const answers = new UnreadAnswers({
     clock: { nowMs },
-    bytesMax: unreadBytesMax,
+    bytesMax: unsentOfAllBytesMax,
     onEnded: (calls, stillMs) => {
       metrics.stillReaders = (metrics.stillReaders ?? 0) + calls;
       onNotice(
-        `more than ${unreadBytesMax} bytes of answers were unread (twice unsentBytesMax): ` +
+        `more than ${unsentOfAllBytesMax} bytes of answers were unread (twice unsentBytesMax): ` +
           `${calls} calls ended whose callers had read nothing for ${Math.round(stillMs)} ms or longer`,
       );
     },

@@ -92,6 +92,8 @@ it("headers of another implementation arrive as they were sent", async () => {
       receivesMuch: () => undefined,
       lingering: () => 0,
       closed: () => undefined,
+      onError: (error) => expect.unreachable(String(error)),
+      onFlood: () => undefined,
       opened: (stream, headers) => {
         received.push(headers);
         stream.sendHeaders([[":status", "200"]]);
