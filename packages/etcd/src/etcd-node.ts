@@ -56,6 +56,10 @@ export class EtcdNode {
     this.headers = new Headers(setup.node.identity);
   }
 
+  get answerBytesMax(): number {
+    return this.setup.streams.watch.limits.answerBytesMax;
+  }
+
   /** An encoded `ResponseHeader`. */
   header(revision: number = this.node.store.revision): Uint8Array {
     return this.headers.encode(revision, this.#term);

@@ -80,6 +80,11 @@ describe("etcd's API as JSON", () => {
     expect(drop).toHaveBeenCalledOnce();
   });
 
+  it("gives a stream that fails before its first message an error status", async () => {
+    const lines = [{ error: { code: 3, message: expect.any(String) } }];
+    expect(await ask("/v3/lease/keepalive", "{")).toEqual({ status: 400, lines });
+  });
+
   it("has one line for each message of a stream", async () => {
     await ask("/v3/kv/put", { key: a });
     const { lines } = await ask("/v3/watch", { create_request: { key: a, start_revision: 1 } });

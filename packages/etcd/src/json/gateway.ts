@@ -65,6 +65,7 @@ async function serve(setup: GatewaySetup, call: HttpCall): Promise<void> {
   await stream.feed(requestsOf(setup, call, method, uncheckedStreamBytesMax));
 }
 
+const base64Growth = 4 / 3;
 const notPost = new StatusError("UNIMPLEMENTED", "Method Not Allowed");
 
 /** etcd refuses a caller watch by watch, not the stream. This leaves room for a watch of long keys. */
@@ -88,6 +89,7 @@ async function answerOnce(
   const [request = new Uint8Array(0)] = await requestsOf(setup, call, method, UNCHECKED_BYTES_MAX);
   const asked = { path, caller, authority, headers, greet, signal, timeoutMs: undefined };
   const { body } = await serveUnary(request, asked);
+  call.reserve(Math.ceil(body.length * base64Growth));
   call.answer(200, "application/json", await setup.inTurns(jsonInParts(method.output, body)));
 }
 

@@ -1,7 +1,7 @@
 import { type InParts, wholeOf } from "@d-engine/kv";
 import { type BugListener, CarriedCall, type HttpCall, isAnswer } from "@d-engine/node";
 import type { DescMethod } from "@d-engine/proto";
-import { jsonError } from "./json-errors.js";
+import { httpStatusOf, jsonError } from "./json-errors.js";
 import { type InTurns, JSON_WHOLE_BYTES_MAX, jsonInParts } from "./json-parts.js";
 
 const contentType = "application/json";
@@ -26,6 +26,8 @@ export class JsonStream extends CarriedCall {
   readonly #setup: JsonStreamSetup;
   #isPaused = false;
   #isBroken = false;
+  /** With the first result, the response has the status 200. */
+  #hasResult = false;
   /** Wakes `feed` up. */
   #resume: (() => void) | undefined;
   /** What is being written, and what waits for it; `undefined`: nothing is. */
@@ -78,6 +80,7 @@ export class JsonStream extends CarriedCall {
   }
 
   protected write(message: Uint8Array, taken: (() => void) | undefined): void {
+    this.#hasResult = true;
     const json = jsonInParts(this.#method.output, message);
     const tell = (result: Buffer): void => {
       this.#http.write(contentType, `{"result":${result}}\n`, taken && (() => this.#guard(taken)));
@@ -91,7 +94,10 @@ export class JsonStream extends CarriedCall {
     if (error !== undefined && !isAnswer(error)) this.#setup.onBug(error, this.path);
     const finish = (): void => {
       if (error !== undefined) {
-        this.#http.write(contentType, `${JSON.stringify({ error: jsonError(error) })}\n`);
+        const failure = jsonError(error);
+        const line = `${JSON.stringify({ error: failure })}\n`;
+        if (!this.#hasResult) return this.#http.answer(httpStatusOf(failure), contentType, line);
+        this.#http.write(contentType, line);
       }
       this.#http.end();
     };

@@ -5,7 +5,6 @@ import { PROGRAM } from "@d-engine/node";
 import type { RangeRequest, TxnRequest } from "@d-engine/proto/etcd";
 import type { Answering, EtcdNode } from "../etcd-node.js";
 import { PART_PAIRS } from "../wire/encoded-pairs.js";
-import { answerBytesMax } from "./range.js";
 import { type RangeFound, readingOf } from "./read-range.js";
 import { isPast, OPERATION_PAIRS, TxnComposer, type TxnState } from "./txn-answer.js";
 
@@ -25,7 +24,11 @@ export function answerTxn(
   invariant((events?.length ?? 0) === changes, "a transaction has other events than changes");
   const state = { revision, leases, events };
   if (workOf(store, request, result, changes) <= PART_PAIRS) {
-    const composer = new TxnComposer({ ...state, records }, { kind: "atOnce", store });
+    const composer = new TxnComposer(
+      { ...state, records },
+      { kind: "atOnce", store },
+      etcd.answerBytesMax,
+    );
     return etcd.answer(wholeOf(composer.compose(request, result)));
   }
   const held = { ...state, records: etcd.node.store.view().state.records };
@@ -40,13 +43,13 @@ export async function answerInParts(
   result: TxnResult,
 ): Promise<Uint8Array> {
   const past = await readPast(etcd, rangesIn(request, result), state.revision);
-  const composer = new TxnComposer(state, { kind: "inParts", past });
+  const composer = new TxnComposer(state, { kind: "inParts", past }, etcd.answerBytesMax);
   return etcd.answer(await etcd.inTurns(composer.compose(request, result)));
 }
 
 /** Reads the ranges that are of older revisions, which nothing changes any more. */
 async function readPast(
-  { node }: EtcdNode,
+  { node, answerBytesMax }: EtcdNode,
   ranges: readonly RangeRequest[],
   revision: number,
 ): Promise<(request: RangeRequest) => RangeFound> {

@@ -1,4 +1,4 @@
-import type { KvQueryResult, SelectiveRangeQuery } from "@d-engine/codec";
+import type { KvPair, KvQueryResult, SelectiveRangeQuery } from "@d-engine/codec";
 import { isEngineError } from "@d-engine/core";
 import { decodeRequest, type ServeUnary, StatusError } from "@d-engine/node";
 import { RangeRequestSchema } from "@d-engine/proto/etcd";
@@ -11,7 +11,7 @@ import { type RangeFound, type RangeReading, readingOf } from "./read-range.js";
 
 /** Reads keys. What takes long goes on in later turns, over the state as it was. */
 export function serveRange(etcd: EtcdNode): ServeUnary {
-  const { node } = etcd;
+  const { node, answerBytesMax } = etcd;
   return async (bytes, { caller, headers, timeoutMs }) => {
     const { query, serializable, answer }: AskedRange = plainRangeOf(bytes) ?? decoded(bytes);
     const begun = etcd.begun({ caller, headers });
@@ -31,7 +31,9 @@ export function serveRange(etcd: EtcdNode): ServeUnary {
       throw isToCome ? refusal("futureRevision") : error;
     }
     if (result.kind !== "range") throw new TypeError(`a range was answered by ${result.kind}`);
-    if (isCut(result, query)) throw tooLarge();
+    if (isCut(result, query) || exceeds(result.entries[0], answerBytesMax)) {
+      throw tooLarge(answerBytesMax);
+    }
     // Of a past revision the header tells the present one.
     const revision = query.revision === 0 ? result.revision : node.store.revision;
     const { entries: found, count, more } = answer?.(result) ?? result;
@@ -58,10 +60,16 @@ export function isCut({ more, entries }: RangeFound, { limit }: SelectiveRangeQu
   return more && (limit === 0 || entries.length < limit);
 }
 
-/** etcd cuts off nothing, and its clients expect none of it. */
-export const answerBytesMax = 64 * 1024 * 1024;
+/** A query returns its first pair whatever its size. */
+function exceeds(first: KvPair | undefined, bytesMax: number): boolean {
+  return first !== undefined && first.key.length + first.value.length > bytesMax;
+}
 
-export function tooLarge(hint = "ask for it in pages, with a limit"): StatusError {
+/** etcd never truncates a response, and its clients would not notice it. */
+export function tooLarge(
+  answerBytesMax: number,
+  hint = "ask for it in pages, with a limit",
+): StatusError {
   const text = `etcdserver: the answer has more than ${answerBytesMax} bytes; ${hint}`;
   return new StatusError("RESOURCE_EXHAUSTED", text);
 }

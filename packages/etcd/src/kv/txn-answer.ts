@@ -14,7 +14,7 @@ import {
 import type { RangeRequest, RequestOp, TxnRequest } from "@d-engine/proto/etcd";
 import { encodePairs, PART_PAIRS } from "../wire/encoded-pairs.js";
 import type { KvAnswer, Pairs, RangeAnswer, TxnAnswer } from "../wire/kv-answers.js";
-import { answerBytesMax, isCut, tooLarge } from "./range.js";
+import { isCut, tooLarge } from "./range.js";
 import { type RangeFound, readingOf } from "./read-range.js";
 
 /** Composing the response to one operation takes about as long as encoding this many pairs. */
@@ -45,10 +45,13 @@ export class TxnComposer {
   #done = 0;
   /** Since the last yield, in pairs. */
   #work = 0;
-  #bytesLeft = answerBytesMax;
+  readonly #bytesMax: number;
+  #bytesLeft: number;
   #within: { readonly done: number; readonly records: RecordsWithin } | undefined;
 
-  constructor(state: TxnState, reading: TxnReading) {
+  constructor(state: TxnState, reading: TxnReading, bytesMax: number) {
+    this.#bytesMax = bytesMax;
+    this.#bytesLeft = bytesMax;
     this.#state = state;
     this.#reading = reading;
   }
@@ -117,7 +120,7 @@ export class TxnComposer {
     const unseen =
       query.rangeEnd === undefined ? 0 : (this.#state.events?.length ?? 0) - this.#done;
     this.#work += found.entries.length + unseen;
-    if (isCut(found, query)) throw tooLarge("the transaction was applied");
+    if (isCut(found, query)) throw tooLarge(this.#bytesMax, "the transaction was applied");
     const { entries, ...others } = answer(found);
     return { kind: "range", revision, ...others, entries: yield* this.#pairs(0x12, entries) };
   }
