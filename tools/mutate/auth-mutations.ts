@@ -43,7 +43,7 @@ export const authMutations: readonly Mutation[] = [
     name: "branch-not-taken-unguarded",
     breaks: "a compare tells what may not be read",
     file: `${kv}/auth/authorize.ts`,
-    find: "first(failure, (one) => operation(store, one, access))",
+    find: "first(failure, (one) => operation(store, one, access, checked))",
     replace: "undefined",
     tests: [`${kv}/auth/auth.test.ts`],
   },

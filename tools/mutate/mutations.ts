@@ -10,6 +10,7 @@ import { limitMutations } from "./limit-mutations.js";
 import type { Mutation } from "./mutation.js";
 import { nodeMutations } from "./node-mutations.js";
 import { ownershipMutations } from "./ownership-mutations.js";
+import { portMutations } from "./port-mutations.js";
 import { readMutations } from "./read-mutations.js";
 import { storageMutations } from "./storage-mutations.js";
 
@@ -28,4 +29,5 @@ export const MUTATIONS: readonly Mutation[] = [
   ...identityMutations,
   ...handoverMutations,
   ...ownershipMutations,
+  ...portMutations,
 ];
