@@ -37,8 +37,8 @@ export const portMutations: readonly Mutation[] = [
     name: "backlog-in-one-iteration",
     breaks: "a backlog does not block the event loop",
     file: `${framing}/message-reader.ts`,
-    find: "if (count === messagesMax) {",
-    replace: "if (count === -messagesMax) {",
+    find: "this.#sliceCount++ === sliceMessages",
+    replace: "false",
     tests: [`${framing}/message-reader.test.ts`],
   },
   {
@@ -237,8 +237,8 @@ export const portMutations: readonly Mutation[] = [
     name: "gateway-reserves-nothing",
     breaks: "unsentBytesMax in the gateway",
     file: "packages/etcd/src/json/gateway.ts",
-    find: "call.reserve(Math.ceil(body.length * base64Growth));",
-    replace: "",
+    find: "Math.ceil(bytes * base64Growth)",
+    replace: "0",
     tests: [transportLimits],
   },
   {

@@ -42,7 +42,7 @@ export interface MessageSource {
 
 /** Larger messages get a buffer of their own even from a reader that lends. */
 const lentBytesMax = 256 * 1024;
-/** A backlog is delivered in slices of this many messages, one slice per event-loop iteration. */
+/** After this many messages of a backlog, the reader yields to the event loop. */
 const sliceMessages = 256;
 const prefix = Buffer.alloc(MESSAGE_PREFIX_BYTES);
 const detached: MessageSource = { owner: {}, read: () => undefined, guard: (work) => work() };
@@ -63,6 +63,8 @@ export class MessageReader {
   #isCompressed = false;
   /** Bytes for which the peer has not received credit yet. */
   #uncredited = 0;
+  /** Backlog messages delivered since the last yield. Pauses do not reset it: they may end in a microtask. */
+  #sliceCount = 0;
   #isUnary = false;
   #isPaused = false;
   /** A decompression or the next slice is pending. */
@@ -121,14 +123,14 @@ export class MessageReader {
       message.set(new Uint8Array(part.buffer, part.byteOffset + MESSAGE_PREFIX_BYTES, size));
       this.#listener.message(message);
     } else this.#queue.push(part);
-    this.#deliver(Number.POSITIVE_INFINITY);
+    this.#deliver(false);
   }
 
   /** Ends the body. Unlike `push`, this reports the end even while paused, once no message is left. */
   close(): void {
     this.#hasEnded = true;
     this.#isClosed = true;
-    this.#deliver(Number.POSITIVE_INFINITY);
+    this.#deliver(false);
   }
 
   /** Drops what is buffered. The listener is not called again. */
@@ -146,13 +148,14 @@ export class MessageReader {
 
   #continue(): void {
     this.#isBusy = false;
-    this.#source.guard(() => this.#deliver(sliceMessages));
+    this.#source.guard(() => this.#deliver(true));
   }
 
-  #deliver(messagesMax: number): void {
-    for (let count = 0; !this.#isBusy && this.#hasMessage(); count++) {
+  #deliver(isBacklog: boolean): void {
+    while (!this.#isBusy && this.#hasMessage()) {
       if (this.#isPaused) return;
-      if (count === messagesMax) {
+      if (isBacklog && this.#sliceCount++ === sliceMessages) {
+        this.#sliceCount = 0;
         this.#isBusy = true;
         setImmediate(() => this.#continue());
       } else if (!this.#isCompressed) this.#listener.message(this.#take());
@@ -234,7 +237,7 @@ export class MessageReader {
       this.#size = message.length;
       this.#isCompressed = false;
     }
-    this.#deliver(sliceMessages);
+    this.#deliver(true);
   }
 
   #end(): void {

@@ -1,6 +1,6 @@
 import { type KvEvent, type LeaseNames, pairOf } from "@d-engine/kv";
 import {
-  decodeRequest,
+  decodeLastingRequest,
   type ServedCall,
   type ServedStream,
   type ServeStream,
@@ -34,7 +34,7 @@ class Observation implements ServedStream {
     // There is one request: another would be a mistake of the client that changes nothing.
     if (this.#isBegun) return;
     this.#isBegun = true;
-    const { name } = decodeRequest(LeaderRequestSchema, message);
+    const { name } = decodeLastingRequest(LeaderRequestSchema, message);
     const { caller, authority, headers } = this.#call;
     const { signal } = this.#over;
     const queue = new Queue(this.#setup, name, { caller, authority, headers, signal });

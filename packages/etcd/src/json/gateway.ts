@@ -87,9 +87,10 @@ async function answerOnce(
   const path = `/${method.parent.typeName}/${method.name}`;
   const greet = (): void => undefined;
   const [request = new Uint8Array(0)] = await requestsOf(setup, call, method, UNCHECKED_BYTES_MAX);
-  const asked = { path, caller, authority, headers, greet, signal, timeoutMs: undefined };
+  const reserve = (bytes: number): void => call.reserve(Math.ceil(bytes * base64Growth));
+  const asked = { path, caller, authority, headers, greet, reserve, signal, timeoutMs: undefined };
   const { body } = await serveUnary(request, asked);
-  call.reserve(Math.ceil(body.length * base64Growth));
+  reserve(body.length);
   call.answer(200, "application/json", await setup.inTurns(jsonInParts(method.output, body)));
 }
 

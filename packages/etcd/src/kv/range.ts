@@ -1,6 +1,6 @@
 import type { KvPair, KvQueryResult, SelectiveRangeQuery } from "@d-engine/codec";
 import { isEngineError } from "@d-engine/core";
-import { decodeRequest, type ServeUnary, StatusError } from "@d-engine/node";
+import { decodeRequest, queryAnswerBytes, type ServeUnary, StatusError } from "@d-engine/node";
 import { RangeRequestSchema } from "@d-engine/proto/etcd";
 import { refusal } from "../errors.js";
 import type { EtcdNode } from "../etcd-node.js";
@@ -12,7 +12,8 @@ import { type RangeFound, type RangeReading, readingOf } from "./read-range.js";
 /** Reads keys. What takes long goes on in later turns, over the state as it was. */
 export function serveRange(etcd: EtcdNode): ServeUnary {
   const { node, answerBytesMax } = etcd;
-  return async (bytes, { caller, headers, timeoutMs }) => {
+  return async (bytes, call) => {
+    const { caller, headers, timeoutMs } = call;
     const { query, serializable, answer }: AskedRange = plainRangeOf(bytes) ?? decoded(bytes);
     const begun = etcd.begun({ caller, headers });
     if (begun !== undefined) await begun;
@@ -34,6 +35,7 @@ export function serveRange(etcd: EtcdNode): ServeUnary {
     if (isCut(result, query) || exceeds(result.entries[0], answerBytesMax)) {
       throw tooLarge(answerBytesMax);
     }
+    call.reserve?.(queryAnswerBytes(result));
     // Of a past revision the header tells the present one.
     const revision = query.revision === 0 ? result.revision : node.store.revision;
     const { entries: found, count, more } = answer?.(result) ?? result;

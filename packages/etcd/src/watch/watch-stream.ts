@@ -3,7 +3,7 @@ import { isEngineError } from "@d-engine/core";
 import type { LeaseNames } from "@d-engine/kv";
 import {
   concernsWatch,
-  decodeRequest,
+  decodeLastingRequest,
   type LocalWatch,
   type ServedCall,
   type ServedStream,
@@ -67,12 +67,19 @@ class EtcdWatches implements ServedStream, WatchHost {
   }
 
   received(bytes: Uint8Array): void {
-    this.#begun ??= this.#etcd.begun(this.#call);
+    this.#begun ??= this.#pausedUntil(this.#etcd.begun(this.#call));
     if (this.#begun === undefined) return this.#serve(bytes);
     this.#begun = this.#begun.then(
       () => this.#call.during(() => this.#serve(bytes)),
       (error: unknown) => this.#call.end(answered(error)),
     );
+  }
+
+  /** Without the pause, requests would pile up while the store has no leader to start it. */
+  #pausedUntil(begun: Promise<unknown> | undefined): Promise<unknown> | undefined {
+    if (begun === undefined) return undefined;
+    this.#call.setPaused(true);
+    return begun.then(() => this.#call.setPaused(false));
   }
 
   inputEnded(): void {
@@ -125,7 +132,7 @@ class EtcdWatches implements ServedStream, WatchHost {
 
   #serve(bytes: Uint8Array): void {
     if (this.#isClosed) return;
-    const { requestUnion: request } = decodeRequest(WatchRequestSchema, bytes);
+    const { requestUnion: request } = decodeLastingRequest(WatchRequestSchema, bytes);
     switch (request.case) {
       case "createRequest":
         return this.#create(request.value);

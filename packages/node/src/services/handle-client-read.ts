@@ -23,7 +23,8 @@ export function handleClientRead(node: LocalNode, limits: StreamLimits): ServeUn
         signal: call.cancellation ?? call.signal,
         timeoutMs: call.timeoutMs,
       });
-      checkSize(request.keys, values, limits);
+      const answerBytes = checkedSize(request.keys, values, limits);
+      call.reserve?.(answerBytes);
       return { body: encodeReadSuccess(answers, request.keys, values) };
     } catch (error) {
       return errorAnswer(error, "read");
@@ -32,14 +33,15 @@ export function handleClientRead(node: LocalNode, limits: StreamLimits): ServeUn
 }
 
 /** @throws EngineError if the answer would be too large */
-function checkSize(
+function checkedSize(
   keys: readonly Uint8Array[],
   values: readonly (Uint8Array | undefined)[],
   limits: StreamLimits,
-): void {
+): number {
   const size = new AnswerBytes(limits.answerBytesMax, "ask for fewer keys at once");
   keys.forEach((key, at) => {
     const value = values[at];
     if (value !== undefined) size.add(key, value);
   });
+  return size.bytes;
 }

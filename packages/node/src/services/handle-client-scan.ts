@@ -7,7 +7,8 @@ import type { ServeUnary } from "../streams/served-call.js";
 
 /** Reads all keys below a prefix from one revision. `ScanResponse` has no error: see `ServeUnary`. */
 export function handleClientScan(node: LocalNode, limits: StreamLimits): ServeUnary {
-  return async (bytes, { caller, signal, timeoutMs }) => {
+  return async (bytes, call) => {
+    const { caller, signal, timeoutMs } = call;
     const request = decodeRequest(client.ScanRequestSchema, bytes);
     const scan = await node.scan(request.prefix, {
       consistency: consistencyOf(request.consistencyPolicy),
@@ -21,6 +22,7 @@ export function handleClientScan(node: LocalNode, limits: StreamLimits): ServeUn
       size.add(key, value);
       return create(client.KvEntrySchema, { key, value });
     });
+    call.reserve?.(size.bytes);
     const response = create(client.ScanResponseSchema, {
       entries,
       revision: BigInt(scan.revision),

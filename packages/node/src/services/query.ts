@@ -1,17 +1,20 @@
 import { encodeKvQueryResult } from "@d-engine/codec";
 import { kvService } from "@d-engine/proto";
 import type { LocalNode } from "../kv-node/local-node.js";
+import { queryAnswerBytes } from "../streams/answer-bytes.js";
 import { bytesOfField, consistencyOf, decodeRequest, queryOf } from "../streams/decode-request.js";
 import type { ServeUnary } from "../streams/served-call.js";
 
 /** Answers one query. `QueryResult` has no error: see `ServeUnary`. */
 export function query(node: LocalNode): ServeUnary {
-  return async (bytes, { caller, signal, timeoutMs }) => {
+  return async (bytes, call) => {
+    const { caller, signal, timeoutMs } = call;
     const schema = kvService.QueryRequestSchema;
     const { consistencyPolicy } = decodeRequest(schema, bytes);
     const asked = queryOf(bytesOfField(schema, schema.field.query.number, bytes));
     const consistency = consistencyOf(consistencyPolicy);
     const result = await node.query(asked, { consistency, caller, signal, timeoutMs });
+    call.reserve?.(queryAnswerBytes(result));
     return { body: encodeKvQueryResult(result) };
   };
 }

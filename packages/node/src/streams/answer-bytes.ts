@@ -15,6 +15,10 @@ export class AnswerBytes {
     this.#advice = advice;
   }
 
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   /** Throws `INVALID_REQUEST` when the answer would grow beyond its bound. */
   add(key: Uint8Array, value: Uint8Array): void {
     this.#bytes += key.length + value.length + frameBytes;

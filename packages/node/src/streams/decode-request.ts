@@ -9,7 +9,7 @@ import {
   Reader,
 } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
-import { client, type DescMessage, fromBinary, type MessageShape } from "@d-engine/proto";
+import { client, type DescMessage, fromBinary, type MessageShape, toBinary } from "@d-engine/proto";
 import { LIST_ITEMS, scanRequest } from "./scan-request.js";
 
 /** Bounds the items of all lists in a request together. */
@@ -36,6 +36,21 @@ export function decodeRequest<Desc extends DescMessage>(
   }
 }
 
+/**
+ * Like `decodeRequest`, for a request that outlives its message, such as a watch. Decoded keys are views of
+ * `bytes`, so a request padded with other fields would otherwise keep megabytes alive.
+ */
+export function decodeLastingRequest<Desc extends DescMessage>(
+  schema: Desc,
+  bytes: Uint8Array,
+): MessageShape<Desc> {
+  const request = decodeRequest(schema, bytes);
+  return bytes.length <= keptWholeBytesMax
+    ? request
+    : fromBinary(schema, toBinary(schema, request));
+}
+
+const keptWholeBytesMax = 1_024;
 const dropUnknown = { readUnknownFields: false };
 
 /** Throws `INVALID_REQUEST` for bytes that are not that message, or would be too costly to decode. */

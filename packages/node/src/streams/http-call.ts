@@ -11,7 +11,8 @@ export interface HttpCall extends Omit<ServedRequest, "greet"> {
   /** Aborts when the caller has gone. */
   readonly signal: AbortSignal;
   /**
-   * Counts a response of about this size against `unsentBytesMax`, before it is built.
+   * Counts a response of about this size against `unsentBytesMax`, before it is built. Only the first
+   * call counts.
    *
    * @throws EngineError `OUTCOME_UNKNOWN` if the caller has gone, or has too much left to read
    */

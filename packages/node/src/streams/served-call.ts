@@ -24,6 +24,13 @@ export interface UnaryRequest extends ServedRequest {
   readonly cancellation?: CancelSignal;
   /** Milliseconds until the caller's deadline; `undefined` when it set none. */
   readonly timeoutMs: number | undefined;
+  /**
+   * Counts a response of about this size against `unsentBytesMax` before it is encoded, so that a burst of large
+   * reads is not encoded only to be refused.
+   *
+   * @throws EngineError `OUTCOME_UNKNOWN` if the caller has too much left to read
+   */
+  reserve?(bytes: number): void;
 }
 
 export interface Answer {

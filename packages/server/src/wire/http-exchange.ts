@@ -117,6 +117,7 @@ export class HttpExchange implements HeldRequest {
   #reserve(bytes: number): void {
     const { signal } = this.#gone;
     if (signal.aborted) throw callerGone();
+    if (this.#reservedBytes > 0) return;
     const call = {
       connection: this.#connection.name,
       onOver: (over: () => void) => signal.addEventListener("abort", over, { once: true }),

@@ -4,7 +4,7 @@ import { client, create, toBinary, error as wire } from "@d-engine/proto";
 import type { LocalWatch, WatchMessage } from "../../watch/local-watch.js";
 import { concernsWatch } from "../../watch/watch-errors.js";
 import { prefixSpan } from "../../watch/watch-span.js";
-import { decodeRequest } from "../decode-request.js";
+import { decodeLastingRequest } from "../decode-request.js";
 import { afterRequest } from "../one-request.js";
 import { sendPieces } from "../send-pieces.js";
 import type { ServedCall, ServeStream } from "../served-call.js";
@@ -19,7 +19,7 @@ export function contractWatch(setup: WatchSetup): ServeStream {
   const { node, limits, quota, turns, answers } = setup;
   return afterRequest((bytes, call) => {
     node.auth.checkUser(call.caller);
-    const { key, prefix, prevKv } = decodeRequest(client.WatchRequestSchema, bytes);
+    const { key, prefix, prevKv } = decodeLastingRequest(client.WatchRequestSchema, bytes);
     const span = prefix ? prefixSpan(key) : { key, rangeEnd: undefined };
     const spec = { ...span, prevKv, progress: true, needsLeader: true };
     const { caller, connection } = call;

@@ -4,7 +4,7 @@ import { kvService } from "@d-engine/proto";
 import type { LocalNode } from "../../kv-node/local-node.js";
 import type { LocalWatch, WatchMessage, WatchSpec } from "../../watch/local-watch.js";
 import { concernsWatch } from "../../watch/watch-errors.js";
-import { decodeRequest } from "../decode-request.js";
+import { decodeLastingRequest } from "../decode-request.js";
 import type { StreamLimits } from "../limits.js";
 import { sendPieces } from "../send-pieces.js";
 import type { ServedCall, ServedStream, ServeStream } from "../served-call.js";
@@ -58,7 +58,7 @@ class ManyWatches implements ServedStream {
   }
 
   received(bytes: Uint8Array): void {
-    const { request } = decodeRequest(kvService.WatchStreamRequestSchema, bytes);
+    const { request } = decodeLastingRequest(kvService.WatchStreamRequestSchema, bytes);
     switch (request.case) {
       case "create":
         this.#create(request.value);

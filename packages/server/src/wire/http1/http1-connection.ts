@@ -225,7 +225,16 @@ export class Http1Connection extends Duplex {
     if (this.destroyed || this.writableEnded) return;
     // The time that a request spent waiting for earlier ones does not count against its sender.
     if (this.#receivingSinceMs !== undefined) this.#receivingSinceMs = this.#activeMs;
-    if (this.#requests.length > 0) this.#serveNext();
+    // Responses can finish without an event-loop iteration, so a pipeline would otherwise never yield.
+    const { turns } = this.#setup;
+    if (this.#requests.length === 0) this.#parse(this.#unparsed !== undefined && turns.isBusy);
+    else if (turns.isBusy) turns.wait(() => this.#servePipelined());
+    else this.#servePipelined();
+  }
+
+  #servePipelined(): void {
+    if (this.destroyed) return;
+    this.#serveNext();
     this.#parse();
   }
 }

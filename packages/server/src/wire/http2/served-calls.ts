@@ -123,6 +123,7 @@ class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
   #cancellation: Cancellation | undefined;
   #isBroken = false;
   #hasStarted = false;
+  #reservedBytes = 0;
   #isAtWork = false;
   #onOver: (() => void) | undefined;
 
@@ -185,6 +186,14 @@ class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
     this.exchange.cutOff();
   }
 
+  reserve(bytes: number): void {
+    if (this.#isBroken) throw callerGone();
+    if (this.#reservedBytes > 0) return;
+    this.#setup.room.take(this, bytes);
+    this.#reservedBytes = bytes;
+    this.#place.reservedBytes += bytes;
+  }
+
   readonly greet = (headers?: CallHeaders): void => this.exchange.begin(headers);
 
   received(message: Buffer): void {
@@ -221,12 +230,14 @@ class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
     try {
       const { body, leader } = await this.#serve(request, this);
       if (this.#isBroken) return;
-      this.#setup.room.take(this, body.length);
+      this.reserve(body.length);
       this.exchange.send([body], this.#onOver);
       this.exchange.end(leader === undefined ? undefined : leaderTrailers(leader));
     } catch (error) {
+      this.#onOver?.();
       this.exchange.guard(() => this.exchange.fail(this.#endOf(error, this.path)));
     } finally {
+      this.#place.reservedBytes -= this.#reservedBytes;
       this.#request = undefined;
       this.#isAtWork = false;
       if (this.#isBroken) this.#place.lingering -= 1;
