@@ -168,12 +168,15 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   }
 
   /**
-   * Throws `INVALID_REQUEST` for what only a leader may propose: a command with a stamp, an expiry,
-   * a time entry, a change of users, who writes (rule R14). To be asked of every command of a client,
-   * before `validate` is asked of what becomes of it. Given `access`, also throws what `denialOf`
-   * finds. Returns the same as `demandsOf`.
+   * Throws `INVALID_REQUEST` for what only a leader may propose: a stamp, an expiry, a time entry, a change of
+   * users, or the writer's identity (rule R14). Call it for every command of a client, before `validate`.
    */
-  validateClient(bytes: Uint8Array, access?: Access): CommandDemands {
+  validateClient(bytes: Uint8Array): void {
+    this.admitClient(bytes);
+  }
+
+  /** Does `validateClient`, `denialOf` (given `access`, and throwing) and `demandsOf` with one decoding. */
+  admitClient(bytes: Uint8Array, access?: Access): CommandDemands {
     return this.#admission.checkClient(bytes, this.#store, access);
   }
 

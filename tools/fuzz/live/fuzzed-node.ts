@@ -16,7 +16,7 @@ const requestTimeoutMs = 10_000;
 export class FuzzedNode implements AsyncDisposable {
   readonly address: string;
   readonly adminAddress: string;
-  /** Of a user with the role `root`, and of one who may only read and write keys. */
+  /** Login tokens: `root` may do everything, `writer` may only read and write keys. */
   tokens = { root: "", writer: "" };
   residentMiBPeak = 0;
   readonly #directory: string;

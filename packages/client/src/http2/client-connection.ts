@@ -1,6 +1,5 @@
 import type { Socket } from "node:net";
 import { WINDOW_BYTES } from "../calls/windows.js";
-import { reportConnectionError } from "./connection-errors.js";
 import { FRAME, H2_CODE, SETTING } from "./frame-types.js";
 import type { HeaderFields } from "./header-encoder.js";
 import { HeaderList } from "./header-list.js";
@@ -37,7 +36,6 @@ export class ClientConnection extends Http2Connection {
       headerBytesMax: answerHeaderBytesMax,
       listOf: (fields, isTooLarge) => new HeaderList(fields, isTooLarge),
       isRepeated: (name) => !changing.has(name),
-      onError: reportConnectionError,
     });
     this.#listener = listener;
     this.writer.bytes(preface);

@@ -1,14 +1,17 @@
 import { H2_CODE, type H2Code } from "./frame-types.js";
 
+/** An internal error is never the peer's fault. */
+type FaultCode = Exclude<H2Code, typeof H2_CODE.internalError>;
+
 /**
  * The other end broke the protocol, or a bound: the whole connection ends.
  * @internal
  */
 export class ConnectionFault extends Error {
   override readonly name = "ConnectionFault";
-  readonly code: H2Code;
+  readonly code: FaultCode;
 
-  constructor(code: H2Code, message: string) {
+  constructor(code: FaultCode, message: string) {
     super(message);
     this.code = code;
   }

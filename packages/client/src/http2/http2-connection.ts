@@ -3,6 +3,7 @@ import type { Timer } from "@d-engine/core";
 import { WINDOW_BYTES } from "../calls/windows.js";
 import { quietTimer } from "../internal/quiet-timer.js";
 import { checkFrame } from "./check-frame.js";
+import { reportConnectionError } from "./connection-errors.js";
 import { ConnectionFault, protocolFault, windowFault } from "./connection-fault.js";
 import { FrameReader } from "./frame-reader.js";
 import {
@@ -37,7 +38,7 @@ export interface ConnectionSides<Headers extends HeaderList> {
   /** Whether a field that is sent will probably be sent again. */
   readonly isRepeated: (name: string, value: string) => boolean;
   /** Reports an unexpected exception, for which the connection is closed. Must not throw. */
-  readonly onError: (error: unknown) => void;
+  readonly onError?: (error: unknown) => void;
 }
 
 /** Answers wait in their streams before this much waits for the socket: beyond are signs that nobody reads. */
@@ -78,7 +79,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   pings = 0;
 
   constructor(socket: Socket, sides: ConnectionSides<Headers>) {
-    const { headerBytesMax, listOf, isRepeated, onError } = sides;
+    const { headerBytesMax, listOf, isRepeated, onError = reportConnectionError } = sides;
     this.socket = socket;
     this.#onError = onError;
     this.#block = new OpenBlock(headerBytesMax);
@@ -227,8 +228,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   /** The other end reads what was sent last, and closes its side. Were that broken off, it could lose the end. */
   protected hangUp(): void {
     this.isEnding = true;
-    // Also if it was paused: the peer's end is seen only by reading.
-    this.socket.resume().end();
+    this.socket.resume().end(); // A paused socket would not see the peer's end.
     this.#hangingUp = quietTimer(hangUpMs, () => this.socket.destroy());
   }
 

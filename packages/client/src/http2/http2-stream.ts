@@ -50,7 +50,7 @@ export interface StreamOwner {
   /** The stream is over. */
   over(stream: Http2Stream): void;
   /** Runs `work`; an exception closes the connection instead of reaching the process. */
-  guard(work: () => void): void;
+  guard?(work: () => void): void;
 }
 
 interface Piece {
@@ -151,7 +151,8 @@ export class Http2Stream {
   }
 
   guard(work: () => void): void {
-    this.owner.guard(work);
+    if (this.owner.guard === undefined) work();
+    else this.owner.guard(work);
   }
 
   /** Says no more behind what was sent, but perhaps trailers. */

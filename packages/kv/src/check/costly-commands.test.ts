@@ -69,7 +69,7 @@ describe("the largest transaction", () => {
       mayRead: () => true,
       mayWrite: () => ++checks > 0,
     };
-    machine.validateClient(command, access);
+    machine.admitClient(command, access);
     expect(checks).toBe(200);
   });
 

@@ -59,11 +59,11 @@ export class KvIntake {
       // The leader goes first, as a follower may not know the token yet; then the caller, before any decoding.
       this.#checkLeads();
       const access = accessOf(auth, caller);
-      return this.#admitAs(command, caller, this.#store.validateClient(command, access));
+      return this.#admitAs(command, caller, this.#store.admitClient(command, access));
     }
     const isPlain = isContractAlone(command);
     if (isPlain && command[0] !== insertTag) return undefined;
-    const demands = this.#store.validateClient(command);
+    const demands = this.#store.admitClient(command);
     if (isPlain && !demands.stamp) return undefined;
     this.#checkLeads();
     this.#checkLevel(levelOf(demands) ?? KV_COMMANDS_LEVEL);

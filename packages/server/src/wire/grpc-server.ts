@@ -1,5 +1,4 @@
 import { parseHostPort } from "@d-engine/client";
-import { silentLogger } from "@d-engine/core";
 import type {
   AdminNode,
   BugListener,
@@ -36,7 +35,7 @@ import { type CallSetup, ServedCalls } from "./http2/served-calls.js";
 import { LibraryPort } from "./library-port.js";
 import { GRPC_LIMITS, type GrpcLimits } from "./limits.js";
 import { memberRelay } from "./member-relay.js";
-import { type NodePorts, nodePorts } from "./node-ports.js";
+import { completePorts, type LegacyPorts, type NodePorts } from "./node-ports.js";
 import { PortGuard } from "./port-guard.js";
 import type { PortServer } from "./port-server.js";
 import { RequestTurns } from "./request-turns.js";
@@ -65,7 +64,7 @@ export interface ServingOptions {
    * Bounds and counts of the node's ports.
    * @defaultValue those of `limits`, counted for nobody
    */
-  readonly ports?: NodePorts;
+  readonly ports?: NodePorts | LegacyPorts;
   /**
    * Finds out who makes a call.
    * @defaultValue by the token that comes with it
@@ -154,7 +153,7 @@ export function serveNode(
 ): { readonly server: PortServer; close(): Promise<void> } {
   const limits: GrpcLimits = { ...GRPC_LIMITS, ...options.ports?.settings, ...options.limits };
   const nowMs = (): number => performance.now();
-  const ports = options.ports ?? nodePorts(limits, silentLogger, nowMs);
+  const ports = completePorts(options.ports, limits, nowMs);
   const { metrics, answers } = ports;
   const onBug = options.onBug ?? warnOfBug;
   const { clusterId } = options.node.identity;

@@ -1,4 +1,4 @@
-import type { Logger } from "@d-engine/core";
+import { type Logger, silentLogger } from "@d-engine/core";
 import { UnreadAnswers } from "@d-engine/node";
 import { ConnectionGate, type GateSetup } from "./connection-gate.js";
 import { type PortEvents, portEvents } from "./port-events.js";
@@ -19,7 +19,28 @@ export interface NodePorts {
   readonly requests: RequestMemory;
 }
 
+/** Ports in the form of version 0.2.0, which a program may have built itself. */
+export interface LegacyPorts extends Pick<NodePorts, "settings" | "clients" | "operators"> {
+  readonly metrics: Partial<PortMetrics>;
+  /** Reports calls that were ended because their callers had read nothing for `stillMs`. */
+  readonly onStillReaders?: (calls: number, stillMs: number) => void;
+}
+
+/** Adds what `given` lacks. The counters stay in its own `metrics`. */
+export function completePorts(
+  given: NodePorts | LegacyPorts | undefined,
+  settings: PortSettings,
+  nowMs: () => number,
+): NodePorts {
+  if (given === undefined) return nodePorts(settings, silentLogger, nowMs);
+  if ("requests" in given) return given;
+  const metrics = Object.assign(given.metrics, { ...newPortMetrics(), ...given.metrics });
+  return { ...nodePorts(settings, silentLogger, nowMs, { ...given, metrics }), ...given, metrics };
+}
+
 export interface NodePortsOptions {
+  readonly metrics?: PortMetrics;
+  readonly onStillReaders?: LegacyPorts["onStillReaders"];
   readonly onRefused?: GateSetup["onRefused"];
   /** Memory for unfinished requests. @defaultValue `requestMemoryBytes` */
   readonly requestMemoryBytesMax?: number;
@@ -51,7 +72,7 @@ export function nodePorts(
       onNotice,
       onRefused,
     });
-  const metrics = newPortMetrics();
+  const { metrics = newPortMetrics(), onStillReaders } = options;
   // Two stalled connections together may hold twice what one may.
   const unsentOfAllBytesMax = 2 * settings.unsentBytesMax;
   const answers = new UnreadAnswers({
@@ -59,6 +80,7 @@ export function nodePorts(
     bytesMax: unsentOfAllBytesMax,
     onEnded: (calls, stillMs) => {
       metrics.stillReaders = (metrics.stillReaders ?? 0) + calls;
+      onStillReaders?.(calls, stillMs);
       onNotice(
         `more than ${unsentOfAllBytesMax} bytes of answers were unread (twice unsentBytesMax): ` +
           `${calls} calls ended whose callers had read nothing for ${Math.round(stillMs)} ms or longer`,
