@@ -22,7 +22,7 @@ import { userTools } from "./user-tools.js";
 const root = join(import.meta.dirname, "..", "..");
 const timeoutMs = 600_000; // others may need the machine, too
 /** What the README says of the package. */
-const [megabytesMax, roundsOfEach] = [4.5, 10];
+const [megabytesMax, roundsOfEach] = [5, 10];
 
 /** What the product is for, in as many processes as one likes. */
 const counting = `

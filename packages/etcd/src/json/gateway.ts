@@ -1,3 +1,4 @@
+import { pathOf } from "@d-engine/client";
 import {
   type BugListener,
   type HttpCall,
@@ -84,7 +85,7 @@ async function answerOnce(
   serveUnary: ServeUnary,
 ): Promise<void> {
   const { caller, authority, headers, signal } = call;
-  const path = `/${method.parent.typeName}/${method.name}`;
+  const path = pathOf(method);
   const greet = (): void => undefined;
   const [request = new Uint8Array(0)] = await requestsOf(setup, call, method, UNCHECKED_BYTES_MAX);
   const reserve = (bytes: number): void => call.reserve(Math.ceil(bytes * base64Growth));

@@ -82,6 +82,10 @@ describe("a JSON stream", () => {
     expect(service.received).toHaveBeenCalledTimes(2);
   });
 
+  it("has the path of its gRPC method, under which a follower passes it on", () => {
+    expect(open().stream.path).toBe("/etcdserverpb.Watch/Watch");
+  });
+
   it("reports a late write that fails, and drops the response instead of ending it", async () => {
     const { http, setup, stream } = open();
     const failure = new Error("cannot write");
@@ -91,7 +95,7 @@ describe("a JSON stream", () => {
     stream.send(answerOf(1n, 500));
     stream.end();
     await new Promise(setImmediate);
-    expect(setup.onBug.mock.calls).toEqual([[failure, "/"]]);
+    expect(setup.onBug.mock.calls).toEqual([[failure, stream.path]]);
     expect([http.drop.mock.calls.length, http.end.mock.calls.length]).toEqual([1, 0]);
   });
 });

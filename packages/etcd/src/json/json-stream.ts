@@ -1,3 +1,4 @@
+import { pathOf } from "@d-engine/client";
 import { type InParts, wholeOf } from "@d-engine/kv";
 import { type BugListener, CarriedCall, type HttpCall, isAnswer } from "@d-engine/node";
 import type { DescMethod } from "@d-engine/proto";
@@ -35,7 +36,8 @@ export class JsonStream extends CarriedCall {
 
   constructor(http: HttpCall, method: DescMethod, setup: JsonStreamSetup) {
     super();
-    this.path = http.path;
+    // Not the HTTP path: a follower passes the call on to the leader over gRPC.
+    this.path = pathOf(method);
     this.caller = http.caller;
     this.authority = http.authority;
     this.connection = http.connection;
