@@ -54,6 +54,18 @@ describe("a member that does not lead", () => {
     expect(cluster.leader()).not.toBe(leader.running);
   });
 
+  it("makes a new stream of renewals wait for a leader, until its time is over", async () => {
+    await follower.ask(KV.method.put, { key });
+    for (const { node } of cluster.nodes) {
+      if (node !== follower.running.node) void node.driver.close();
+    }
+    await cluster.clock.advance(5_000);
+    const sinceMs = cluster.clock.nowMs();
+    expect(await follower.post("/v3/lease/keepalive", '{"ID":7}')).toContain("no leader");
+    const { requestTimeoutMs } = follower.running.node.driver.options;
+    expect(cluster.clock.nowMs() - sinceMs).toBeGreaterThanOrEqual(requestTimeoutMs);
+  });
+
   it("says at once that it has stopped itself", async () => {
     await follower.ask(KV.method.put, { key });
     const stoppedMs = cluster.clock.nowMs();

@@ -5,7 +5,6 @@ import {
   mayBeForwarded,
   PASSED_HEADER,
   type ServedRequest,
-  type ServeStream,
   type ServeUnary,
   StatusError,
   type UnaryRequest,
@@ -64,16 +63,6 @@ export function atLeader(
   };
 }
 
-/** The same for a stream, which ends when another member takes over: its client begins it anew. */
-export function streamAtLeader(etcd: EtcdNode, serve: ServeStream): ServeStream {
-  return (call) => {
-    if (etcd.node.driver.leads) return serve(call);
-    const address = isPassed(call) ? undefined : leaderAddress(etcd);
-    if (address === undefined) throw refusal("noLeader");
-    return etcd.setup.members.serve(address, call);
-  };
-}
-
 /** For a member that could not serve it itself, and is told whether anything was done. */
 async function serveOnly(
   serve: ServeUnary,
@@ -90,16 +79,16 @@ async function serveOnly(
   }
 }
 
-function isPassed({ headers }: ServedRequest): boolean {
+export function isPassed({ headers }: ServedRequest): boolean {
   return headers.get(PASSED_HEADER)[0] !== undefined;
 }
 
-function isUntouched(error: unknown): boolean {
+export function isUntouched(error: unknown): boolean {
   if (error instanceof StatusError) return error.headers[CODE_TRAILER] === untouched;
   return mayBeForwarded(error);
 }
 
-function leaderAddress({ node }: EtcdNode): string | undefined {
+export function leaderAddress({ node }: EtcdNode): string | undefined {
   const leader = node.driver.leader.current?.leaderId;
   if (leader === undefined || leader === node.identity.nodeId) return undefined;
   return node.driver.configuration.members.find(({ id }) => id === leader)?.address;

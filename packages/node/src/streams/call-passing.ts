@@ -14,4 +14,10 @@ export interface CallPassing {
   ask(address: string, request: Uint8Array, call: UnaryRequest): Promise<Answer>;
   /** The same for a call in which messages go on. */
   serve(address: string, call: ServedCall): ServedStream;
+  /**
+   * Resolves when there is a connection to the member.
+   *
+   * @throws EngineError `CLUSTER_UNAVAILABLE`
+   */
+  reach?(address: string): Promise<unknown>;
 }

@@ -128,7 +128,7 @@ export class MemberRelay implements CallPassing {
   async ask(
     ...[address, request, call]: [string, ...Parameters<ServeUnary>]
   ): Promise<{ readonly body: Uint8Array }> {
-    const channel = await this.#connected(address);
+    const channel = await this.reach(address);
     return await new Promise((resolve, reject) => {
       const { signal, timeoutMs } = call;
       const cancel = channel.ask({ ...startOf(call), timeoutMs }, request, (answer) => {
@@ -141,11 +141,11 @@ export class MemberRelay implements CallPassing {
   }
 
   serve(address: string, call: ServedCall): ServedStream {
-    return new RelayedCall(call, this.#connected(address));
+    return new RelayedCall(call, this.reach(address));
   }
 
   /** @throws EngineError `CLUSTER_UNAVAILABLE`, so that the caller knows that nothing was done */
-  async #connected(address: string): Promise<NodeChannel> {
+  async reach(address: string): Promise<NodeChannel> {
     const others = this.#setup.others();
     for (const [former, left] of this.#channels) {
       if (others.includes(former)) continue;

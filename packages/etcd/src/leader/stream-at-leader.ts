@@ -1,0 +1,82 @@
+import type { ServedCall, ServedStream, ServeStream } from "@d-engine/node";
+import { refusal } from "../errors.js";
+import type { EtcdNode } from "../etcd-node.js";
+import { isPassed, isUntouched, leaderAddress } from "./at-leader.js";
+import { leaderChange } from "./leader-change.js";
+
+/**
+ * Serves a stream at the leader. It ends when another member takes over, and its client opens a new one.
+ *
+ * A new stream waits for an election, because a JSON client such as Patroni opens one for each renewal and does
+ * not retry. Clients that set `hasleader` ask not to wait.
+ */
+export function streamAtLeader(etcd: EtcdNode, serve: ServeStream): ServeStream {
+  return (call) => {
+    if (etcd.node.driver.leads) return serve(call);
+    const needsLeader = call.headers.get("hasleader")[0] === "true";
+    const isRefused = isPassed(call) || (needsLeader && leaderAddress(etcd) === undefined);
+    if (isRefused) throw refusal("noLeader");
+    return new WaitingStream(etcd, call, serve);
+  };
+}
+
+/** Keeps its call paused until this node leads or has reached the leader. */
+class WaitingStream implements ServedStream {
+  readonly #call: ServedCall;
+  #stream: ServedStream | undefined;
+  #hasInputEnded = false;
+  #isClosed = false;
+
+  constructor(etcd: EtcdNode, call: ServedCall, serve: ServeStream) {
+    this.#call = call;
+    call.setPaused(true);
+    this.#findLeader(etcd, serve).then(
+      (found) => call.during(() => this.#start(found)),
+      (error: unknown) => call.end(error),
+    );
+  }
+
+  received(message: Uint8Array): void {
+    this.#stream?.received(message);
+  }
+
+  inputEnded(): void {
+    this.#hasInputEnded = true;
+    this.#stream?.inputEnded();
+  }
+
+  closed(): void {
+    this.#isClosed = true;
+    this.#stream?.closed();
+  }
+
+  async #findLeader(etcd: EtcdNode, serve: ServeStream): Promise<ServeStream> {
+    const { driver } = etcd.node;
+    const { members, streams } = etcd.setup;
+    const { clock } = streams.watch;
+    const endMs = clock.nowMs() + driver.options.requestTimeoutMs;
+    while (!this.#isClosed && clock.nowMs() < endMs) {
+      if (driver.leads) return serve;
+      if (!driver.serving) throw refusal("stopped");
+      const address = leaderAddress(etcd);
+      try {
+        if (address !== undefined) {
+          await members.reach?.(address);
+          return (call) => members.serve(address, call);
+        }
+      } catch (error) {
+        if (!isUntouched(error)) throw error;
+      }
+      await leaderChange(etcd, Math.max(0, endMs - clock.nowMs()));
+    }
+    throw refusal("noLeader");
+  }
+
+  #start(serve: ServeStream): void {
+    if (this.#isClosed) return;
+    // First, because `serve` may pause the call again.
+    this.#call.setPaused(false);
+    this.#stream = serve(this.#call);
+    if (this.#hasInputEnded) this.#stream.inputEnded();
+  }
+}
