@@ -106,8 +106,8 @@ export const portMutations: readonly Mutation[] = [
     tests: [transportLimits],
   },
   {
-    name: "local-socket-ignores-settings",
-    breaks: "limits on the local socket",
+    name: "guests-share-the-clients-limit",
+    breaks: "clients on the network cannot lock out local processes",
     file: `${wire}/local-port.ts`,
     find: "ports: { ...ports, clients: ports.guests },",
     replace: "",

@@ -4,7 +4,7 @@ import { freePort } from "../../server/test/free-port.js";
 import { RawSocket } from "../../server/test/raw-socket.js";
 import type { EngineConfig } from "../src/embedded-engine.js";
 import { engineIn, temporaryDirectory } from "../src/testing/engine-in.js";
-import { Caller, OPERATORS_PORT, TRANSPORTS } from "./transports.js";
+import { Caller, GRPC, LOCAL_SOCKET, OPERATORS_PORT, TRANSPORTS } from "./transports.js";
 
 const KiB = 1024;
 const MiB = 1024 * KiB;
@@ -147,4 +147,20 @@ describe.each(TRANSPORTS)("limits on $name", (transport) => {
       await node.servesPut();
     });
   });
+});
+
+it("admits a local process when the main port has reached connectionsMax", async () => {
+  const dataDir = temporaryDirectory();
+  const listen = `127.0.0.1:${await freePort()}`;
+  const engine = await engineIn(dataDir, {
+    listen,
+    connectionsMax: 1,
+    connectionsPerAddressMax: 1,
+  });
+  await engine.waitReady();
+  for (const [key, transport] of Object.entries({ remote: GRPC, local: LOCAL_SOCKET })) {
+    const caller = await Caller.open(transport.address(engine, dataDir), transport.version);
+    caller.send(transport.put(key, small));
+    await expect.poll(() => engine.client().getString(key)).toBe("v");
+  }
 });

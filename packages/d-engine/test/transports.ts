@@ -120,6 +120,14 @@ function json(putPath: string, readPath: string): Pick<Transport, "put" | "read"
 const mainPort = (engine: EmbeddedEngine): string => engine.address ?? "";
 const gateway = { ...json("/v3/kv/put", "/v3/kv/range"), address: mainPort };
 
+export const GRPC: Transport = { name: "gRPC", address: mainPort, ...grpc(false) };
+
+export const LOCAL_SOCKET: Transport = {
+  name: "the local socket",
+  address: (_, data) => join(data, "lock", "node"),
+  ...grpc(false),
+};
+
 export const OPERATORS_PORT: Transport = {
   name: "the operators' port",
   version: "HTTP/1.1",
@@ -128,10 +136,10 @@ export const OPERATORS_PORT: Transport = {
 };
 
 export const TRANSPORTS: readonly Transport[] = [
-  { name: "gRPC", address: mainPort, ...grpc(false) },
+  GRPC,
   { name: "compressed gRPC", address: mainPort, ...grpc(true) },
   { name: "the gateway over HTTP/1.1", version: "HTTP/1.1", ...gateway },
   { name: "the gateway over HTTP/2", version: "HTTP/2", ...gateway },
-  { name: "the local socket", address: (_, data) => join(data, "lock", "node"), ...grpc(false) },
+  LOCAL_SOCKET,
   OPERATORS_PORT,
 ];
