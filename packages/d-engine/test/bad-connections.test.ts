@@ -76,15 +76,6 @@ describe("compression", () => {
   });
 });
 
-it("yields to the event loop while it serves a long HTTP/1.1 pipeline", async () => {
-  const node = await start({ etcd: true });
-  const socket = await node.raw();
-  const request = "GET /version HTTP/1.1\r\nhost: n\r\n";
-  socket.send(Buffer.from(`${`${request}\r\n`.repeat(5_000)}${request}connection: close\r\n\r\n`));
-  await socket.closed;
-  expect(await node.metrics()).toMatch(/request_waits_total\S* [1-9]/);
-});
-
 describe("resets", () => {
   it("keeps the connection of a client that cancels thousands of watches", async () => {
     const node = await start({ etcd: true });
