@@ -16,7 +16,7 @@ const waysOut: readonly (readonly [RegExp, string])[] = [
 ];
 
 /**
- * The reason in the details of a call that got no connection; empty if there is none.
+ * Extracts the reason from the details of a call that failed to connect. Returns an empty string without one.
  * @internal
  */
 export function connectFailure(details: string): string {

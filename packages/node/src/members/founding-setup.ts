@@ -10,7 +10,7 @@ export interface FoundingSetup {
   readonly identity: NodeIdentity;
   /** Whether the log of this node has no entry, and no snapshot stands for any. */
   readonly isEmpty: boolean;
-  /** First members that are gone for good. */
+  /** Initial members that are permanently lost. */
   readonly foundWithout: readonly NodeId[];
   /** Whether a start of this node would ask for the place of a directory that was lost. @defaultValue false */
   readonly mayReplace?: boolean | undefined;
@@ -28,7 +28,7 @@ export interface FoundingSetup {
   readonly logger: Logger;
 }
 
-/** What is applied here of the cluster. */
+/** The cluster state that this node has applied. */
 export interface FoundingState extends InstanceDirectory {
   readonly hasData: boolean;
   isMember(id: NodeId): boolean;

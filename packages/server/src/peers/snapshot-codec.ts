@@ -67,7 +67,7 @@ export function encodeChunk(
   return toBinary(storage.SnapshotChunkSchema, frame);
 }
 
-/** Not an `EngineError`, which would end a pull for good instead of having it retried. */
+/** Does not throw an `EngineError`, because a pull is not retried after one. */
 function readChunk(bytes: Uint8Array): storage.SnapshotChunk {
   try {
     return decodeRequest(storage.SnapshotChunkSchema, bytes);
