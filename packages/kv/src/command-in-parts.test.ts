@@ -13,7 +13,7 @@ const putOf = (key: string, value = "new", lease = 0) =>
   ({ kind: "put", key: bytes(key), value: bytes(value), lease, ttlMs: 0 }) as const;
 
 const deleteAll = encoded({ kind: "deleteRange", ...range });
-/** Overwrites, makes, makes anew and binds keys, deletes others, and reads what it did. */
+/** Overwrites, creates, recreates and attaches keys, deletes others, and reads the result. */
 const largeTxn = encoded({
   kind: "txn",
   compares: [],
@@ -34,7 +34,9 @@ const largeTxn = encoded({
   failure: [],
 });
 
-/** 3,000 keys, 500 that were there once, a lease with one key, and one with 1,500 others. */
+/**
+ * Builds a store with 3,000 keys, 500 deleted keys, a lease with one key, and a lease with 1,500.
+ */
 function filled(): KvStateMachine {
   const machine = new KvStateMachine({ txnOperationsMax: 10_000 });
   for (let at = 0; at < 500; at += 1) applyNext(machine, put(`gone/${at}`, "old"));
@@ -53,7 +55,7 @@ function filled(): KvStateMachine {
   return machine;
 }
 
-/** Applies a command part by part, calling `between` after each but the last. */
+/** Applies a command step by step, calling `between` after every step but the last. */
 function inParts(
   machine: KvStateMachine,
   command: Uint8Array,
@@ -68,7 +70,7 @@ function inParts(
   }
 }
 
-/** All that can be read of a machine at this moment. */
+/** Captures everything that can currently be read from a machine. */
 function readings(machine: KvStateMachine) {
   const events: string[] = [];
   machine.events(machine.revision, undefined, ({ key, revision }) => {
@@ -95,7 +97,7 @@ function readings(machine: KvStateMachine) {
 const samples = [
   { name: "a range delete", command: deleteAll },
   { name: "a transaction", command: largeTxn },
-  { name: "the end of a lease", command: encoded({ kind: "leaseRevoke", id: 8 }) },
+  { name: "a lease revocation", command: encoded({ kind: "leaseRevoke", id: 8 }) },
   {
     name: "an expiry",
     command: appendStamp(
@@ -106,8 +108,8 @@ const samples = [
   },
 ];
 
-describe("a large command in parts", () => {
-  it.each(samples)("changes what $name changes as a whole (invariant I12)", ({ command }) => {
+describe("a large command applied in steps", () => {
+  it.each(samples)("gives the same result as applying $name in one step", ({ command }) => {
     const [whole, parted] = [filled(), filled()];
     const told: [KvStateMachine, string[]][] = [whole, parted].map((machine) => [machine, []]);
     for (const [machine, events] of told) {
@@ -124,7 +126,7 @@ describe("a large command in parts", () => {
     expect(told[0]?.[1].length).toBeGreaterThan(1_000);
   });
 
-  it.each(samples)("shows nobody the half of $name", ({ command }) => {
+  it.each(samples)("never exposes a partial result of $name", ({ command }) => {
     const machine = filled();
     const before = readings(machine);
     let events = 0;
@@ -139,7 +141,7 @@ describe("a large command in parts", () => {
     expect(machine.revision).toBe(before.revision + 1);
   });
 
-  it("keeps each part small, and takes no part for a small command", () => {
+  it("keeps each step small and applies a small command in one step", () => {
     const machine = filled();
     let before = workDone();
     inParts(machine, deleteAll, () => {
@@ -150,7 +152,7 @@ describe("a large command in parts", () => {
     expect(inParts(machine, put("a", "1")).parts).toBe(1);
   });
 
-  it("is forgotten when a snapshot replaces the state", () => {
+  it("abandons the command when a snapshot replaces the state", () => {
     const machine = filled();
     machine.appliesInParts = true;
     const snapshot = machine.snapshot();

@@ -11,21 +11,21 @@ import { planInParts } from "./txn/txn-plan.js";
 import type { WriteOutcome } from "./write-outcome.js";
 
 /**
- * A large command that is being executed in parts, with other work of the node in between. All of its
- * changes are of one revision, which begins to exist with the last part. Until then whoever reads gets
- * the state before it:
+ * A large command that is applied in steps, with other work in between. All its changes belong to
+ * one revision, which becomes visible with the last step. Until then, readers see the state before
+ * the command:
  *
- * - `view` was taken before anything was changed, and answers reads, snapshots and hashes. It is what
- *   a node holds that has not applied the entry, and is labelled so: `lastApplied` has not moved.
- * - The events of the new revision lie in the history already, but nobody visits those beyond the
- *   store's revision, and watches are told of a revision when it is complete.
- * - Nothing else is applied meanwhile, so the parts together change what the whole would have changed.
- *   A crash leaves nothing behind: the state is in memory, and the log is applied anew.
+ * - `view` was taken before any change and serves reads, snapshots and hashes. It matches a node
+ *   that has not applied the entry, and `lastApplied` has not advanced.
+ * - The new revision's events are already in the history, but readers stop at the store's revision,
+ *   and watches are notified only when it is complete.
+ * - No other command is applied in between, so the steps have the same effect as a single apply. A
+ *   crash leaves no partial state: the state is in memory, and the log is replayed.
  */
 export class CommandInParts {
   /** The state before the command. */
   readonly view: KvView<IndexedState>;
-  /** Of that state, what the view does not know. */
+  /** Statistics of the previous state that the view does not track. */
   readonly bytes: number;
   readonly leases: number;
   readonly #parts: InParts<WriteOutcome>;
@@ -37,14 +37,14 @@ export class CommandInParts {
     this.#parts = executeInParts(store, command);
   }
 
-  /** Does the next part; the outcome comes with the last one. */
+  /** Runs the next step. Returns the outcome after the last one. */
   next(): WriteOutcome | undefined {
     const part = this.#parts.next();
     return part.done ? part.value : undefined;
   }
 }
 
-/** Whether a command may change or compare so many keys that others should not wait for all of them. */
+/** Whether a command may change or compare so many keys that it should be applied in steps. */
 export function isLarge(store: KvStore, command: WriteCommand): command is LargeCommand {
   if (!mayBeLarge(command)) return false;
   if (changesOf(store, command, PART_KEYS) >= PART_KEYS) return true;
@@ -63,7 +63,7 @@ function comparesRanges({ compares, success, failure }: TxnCommand): boolean {
   );
 }
 
-/** About how many keys the command changes; of a transaction, it stops at `max` operations. */
+/** Estimates how many keys a command changes. For a transaction, stops counting at `max`. */
 function changesOf(
   store: KvStore,
   command: LargeCommand | DeleteRangeCommand | TxnCommand,

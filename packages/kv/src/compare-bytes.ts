@@ -1,4 +1,7 @@
-/** The order of two byte strings, the shorter first: negative, 0 or positive. */
+/**
+ * Compares byte strings lexicographically, with a prefix sorting first. Returns a negative number,
+ * 0 or a positive number.
+ */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const shared = Math.min(a.length, b.length);
   for (let i = 0; i < shared; i++) if (a[i] !== b[i]) return a[i]! - b[i]!;

@@ -29,14 +29,14 @@ const all = (revision = 0): RangeQuery => ({
 const txn = (...success: TxnOperation[]) =>
   write({ kind: "txn", compares: [], success, failure: [] });
 
-describe("a store that begins as etcd's does", () => {
-  it("makes its first change the second revision", () => {
+describe("a store initialized like etcd's", () => {
+  it("gives the first write revision 2", () => {
     const machine = machineWith(begin, put("a", "1"));
     expect(machine.revision).toBe(2);
     expect(machine.query(all(1), 1e6)).toMatchObject({ entries: [], revision: 1 });
   });
 
-  it("misses no event, and tells of none", () => {
+  it("emits no event for initialization and misses none after it", () => {
     const machine = new KvStateMachine();
     const told: number[] = [];
     machine.onEvents = ({ revision }) => told.push(revision);
@@ -48,23 +48,23 @@ describe("a store that begins as etcd's does", () => {
     expect({ told, seen, compactions }).toEqual({ told: [2], seen: [2], compactions: 0 });
   });
 
-  it("has begun when anything was changed", () => {
+  it("ignores initialization once a key has been written", () => {
     const machine = machineWith(put("a", "1"), put("a", "2"), begin);
     expect(machine.revision).toBe(2);
   });
 });
 
-describe("a put that keeps the value of its key", () => {
-  it("is a change of the key", () => {
+describe("a put that keeps its key's value", () => {
+  it("advances the key's version and revision", () => {
     const machine = machineWith(put("a", "old"), write(keepingValue("a")));
     const found = machine.query(all(), 1e6);
-    if (found.kind !== "range") throw new Error("no range");
+    if (found.kind !== "range") throw new Error("expected a range result");
     const { entries } = found;
     expect(entries).toMatchObject([{ createRevision: 1, modRevision: 2, version: 2 }]);
     expect(text(entries[0]!.value)).toBe("old");
   });
 
-  it("makes no key", () => {
+  it("does not create a missing key", () => {
     const outcome = applyNext(new KvStateMachine(), write(keepingValue("a")));
     expect(outcome.refusal).toMatchObject({
       code: "KEY_NOT_FOUND",
@@ -72,17 +72,17 @@ describe("a put that keeps the value of its key", () => {
     });
   });
 
-  it("has none of its own", () => {
+  it("rejects a put that also has a value", () => {
     const both = write({ ...keepingValue("a"), value: bytes("new") });
     expect(() => new KvStateMachine().validate(both)).toThrow(/keeps the value/);
   });
 });
 
-describe("a range of the past in a transaction", () => {
-  it("reads what was there, whatever the transaction has changed", () => {
+describe("a range at a past revision in a transaction", () => {
+  it("reads the past state regardless of the transaction's changes", () => {
     const machine = machineWith(put("a", "1"), put("b", "2"));
     const { detail } = applyNext(machine, txn({ ...all(), kind: "deleteRange" }, all(1), all()));
-    if (detail?.kind !== "txn") throw new Error("no result");
+    if (detail?.kind !== "txn") throw new Error("expected a transaction result");
     expect(detail.results).toMatchObject([
       { deleted: 2 },
       { count: 1, revision: 1 },
@@ -92,8 +92,8 @@ describe("a range of the past in a transaction", () => {
 
   it.each([
     { name: "compacted", revision: 1, code: "COMPACTED" },
-    { name: "still to come", revision: 4, code: "INVALID_REQUEST" },
-  ])("refuses the whole if it is $name", ({ revision, code }) => {
+    { name: "in the future", revision: 4, code: "INVALID_REQUEST" },
+  ])("rejects the whole transaction if the revision is $name", ({ revision, code }) => {
     const machine = machineWith(put("a", "1"), put("b", "2"), put("c", "3"));
     applyNext(machine, write({ kind: "compact", revision: 2 }));
     const outcome = applyNext(machine, txn({ ...all(), kind: "deleteRange" }, all(revision)));
@@ -102,13 +102,13 @@ describe("a range of the past in a transaction", () => {
   });
 });
 
-describe("a lease that a client of etcd has given a number of its own", () => {
+describe("a lease with an ID chosen by an etcd client", () => {
   const alias = -7n;
   const grant = write({ kind: "leaseGrant", id: 0, alias, ttlMs: 5_000, session: false });
   const bound = write({ ...putOf("a"), leaseAlias: alias });
   const revoke = write({ kind: "leaseRevoke", id: 0, alias });
 
-  it("is known by that number, and by an id of ours", () => {
+  it("maps the alias to a native ID and back", () => {
     const machine = machineWith(grant, bound);
     const { entries } = machine.query(all(), 1e6) as RangeResult;
     const { lease } = entries[0]!;
@@ -118,7 +118,7 @@ describe("a lease that a client of etcd has given a number of its own", () => {
     expect(applyNext(machine, grant).refusal?.code).toBe("LEASE_EXISTS");
   });
 
-  it("is still called so by events when it is gone, and forgotten with them", () => {
+  it("keeps the alias after the lease ends, until its events are compacted", () => {
     const machine = machineWith(grant, bound, revoke, put("b", "1"));
     const { leaseNames } = machine;
     expect(applyNext(machine, revoke).refusal?.code).toBe("LEASE_NOT_FOUND");
@@ -132,14 +132,22 @@ describe("a lease that a client of etcd has given a number of its own", () => {
   });
 
   it.each([
-    { name: "no alias", command: { ...putOf("a"), leaseAlias: 7n }, says: /7 is no alias/ },
-    { name: "two names", command: { ...putOf("a"), lease: 3, leaseAlias: alias }, says: /not by/ },
     {
-      name: "a lease, and keeps its own",
+      name: "an invalid alias",
+      command: { ...putOf("a"), leaseAlias: 7n },
+      says: /invalid lease alias 7/,
+    },
+    {
+      name: "both an ID and an alias",
+      command: { ...putOf("a"), lease: 3, leaseAlias: alias },
+      says: /not by/,
+    },
+    {
+      name: "both an alias and keepLease",
       command: { ...putOf("a"), keepLease: true, leaseAlias: alias },
       says: /not both/,
     },
-  ])("is not named by $name", ({ command, says }) => {
+  ])("rejects a put with $name", ({ command, says }) => {
     expect(() => new KvStateMachine().validate(write(command))).toThrow(says);
   });
 });
@@ -150,7 +158,7 @@ it.each([
   { name: "a put", command: { ...putOf("a"), leaseAlias: -7n } },
   { name: "a grant", command: { kind: "leaseGrant", id: 0, ttlMs: 1, session: false, alias: -7n } },
   {
-    name: "keys of a lease",
+    name: "a lease key limit",
     command: { kind: "leaseGrant", id: 0, ttlMs: 1, session: false, keysMax: 7 },
   },
   { name: "a keep-alive", command: { kind: "leaseKeepAlive", id: 0, alias: -7n } },
@@ -168,7 +176,7 @@ it.each([
     },
   },
 ] as { readonly name: string; readonly command: KvCommand }[])(
-  "needs members of level 6: $name",
+  "requires feature level 6: $name",
   ({ command }) => {
     const machine = new KvStateMachine();
     expect(machine.demandsOf(write(command)).etcd).toBe(true);
@@ -178,7 +186,7 @@ it.each([
   },
 );
 
-it("a lease that may have more keys is bounded too", () => {
+it("enforces a lease's custom key limit", () => {
   const grant = { kind: "leaseGrant", id: 1, ttlMs: 9, session: false } as const;
   const machine = machineWith(write({ ...grant, keysMax: 1 }), write({ ...putOf("a"), lease: 1 }));
   const { refusal } = applyNext(machine, write({ ...putOf("b"), lease: 1 }));

@@ -17,15 +17,15 @@ import { applyLeaseKeepAlive } from "./leases/lease-keep-alive.js";
 import { leaseRevokeInParts } from "./leases/lease-revoke.js";
 import { refused } from "./leases/lease-store.js";
 import { applyTime } from "./leases/time.js";
-import { type InParts, wholeOf } from "./parts.js";
+import { type InParts, runToCompletion } from "./parts.js";
 import type { WriteOutcome, WriteRefusal } from "./write-outcome.js";
 
 /**
- * Executes a committed command: first its stamp moves the time of the machine (rule R15), then, in
- * a session, a repetition is answered with the first outcome and not executed (rule R17).
+ * Executes a committed command. Its timestamp advances the machine's clock first. A retry within a
+ * session returns the original outcome without executing again (rule: exactly-once-sessions).
  */
 export function execute(store: KvStore, command: WriteCommand, index: LogIndex): WriteOutcome {
-  if (mayBeLarge(command)) return wholeOf(executeInParts(store, command));
+  if (mayBeLarge(command)) return runToCompletion(executeInParts(store, command));
   const admitted = admit(store, command);
   if (isOutcome(admitted)) return admitted;
   return recorded(store, command, executeOnce(store, command, index, admitted?.name ?? ""));
@@ -42,7 +42,7 @@ export function mayBeLarge(command: WriteCommand): command is LargeCommand {
   return kind === "txn" || kind === "deleteRange" || kind === "leaseRevoke" || kind === "expire";
 }
 
-/** The same in parts, with which nothing else may be done in between that reads or changes the store. */
+/** Like `execute`, but in steps. Nothing else may read or change the store between steps. */
 export function* executeInParts(store: KvStore, command: LargeCommand): InParts<WriteOutcome> {
   const admitted = admit(store, command);
   if (isOutcome(admitted)) return admitted;
@@ -64,13 +64,16 @@ function partsOf(store: KvStore, command: LargeCommand): InParts<WriteOutcome> {
   }
 }
 
-/** The outcome of a command that is not to be executed, or who executes it; `undefined`: anybody. */
+/**
+ * Returns the outcome if the command must not be executed; otherwise the writer's access, or
+ * `undefined` if unrestricted.
+ */
 function admit(store: KvStore, command: WriteCommand): WriteOutcome | Access | undefined {
   const { stampMs, mark } = command;
   if (stampMs !== undefined) store.leases.advance(stampMs);
   const access = accessFor(store, command);
-  // Before the session: whoever has authenticated anew may send it again. Rights are looked at behind
-  // it, so that a repetition is never told "no effect" of what was executed.
+  // Authenticate before the session check, so that the client can log in again and retry. Authorize
+  // after it, so that a retry of an applied write is never reported as having had no effect.
   if (access !== undefined && "code" in access) return refused(store, access);
   if (mark !== undefined) {
     const admission = store.sessions.admit(mark, access?.name);
@@ -85,30 +88,29 @@ function isOutcome(admitted: WriteOutcome | Access | undefined): admitted is Wri
   return admitted !== undefined && "succeeded" in admitted;
 }
 
-/** The outcome, which a session remembers for a repetition. */
+/** Records the outcome in the command's session, for retries, and returns it. */
 function recorded(store: KvStore, { mark }: WriteCommand, outcome: WriteOutcome): WriteOutcome {
   if (mark !== undefined) store.sessions.record(mark, outcome);
   return outcome;
 }
 
 /**
- * What whoever wrote the command may do, by the state that it meets: it was looked at before, but
- * a right may have been taken away meanwhile. `undefined`: everything. etcd refuses whatever was
- * admitted at an older revision of its users and lets its server try again; the rights themselves
- * refuse only what is no longer allowed.
+ * Returns the writer's permissions in the current state, or `undefined` if unrestricted. They were
+ * checked at proposal but may have been revoked since. etcd rejects and retries every command
+ * admitted at an older auth revision; rechecking rejects only those that are no longer allowed.
  */
 function accessFor(store: KvStore, command: WriteCommand): Access | WriteRefusal | undefined {
   const { auth } = store;
-  if (!auth.enabled || isUpkeep(command)) return undefined;
+  if (!auth.enabled || isMaintenance(command)) return undefined;
   return auth.accessFor(command.identity);
 }
 
-/** What leaders alone propose, for nobody (rule R14). */
-function isUpkeep({ kind }: WriteCommand): boolean {
+/** Whether a command is leader-only maintenance, which has no user. */
+function isMaintenance({ kind }: WriteCommand): boolean {
   return kind === "expire" || kind === "time";
 }
 
-/** Takes no revision: it changes no key. */
+/** Applies an auth change. It changes no key, so the revision does not advance. */
 function applyAuth(store: KvStore, command: AuthCommand): WriteOutcome {
   const changed = changedAuth(store.auth, command);
   if ("code" in changed) return refused(store, changed);

@@ -17,7 +17,12 @@ export { LEASE_KEYS_MOST } from "./leases/bounds.js";
 export { isAlias, visibleLease } from "./leases/lease.js";
 export type { KvBounds, KvLimits } from "./limits.js";
 export { KV_LIMIT_BOUNDS, KV_LIMITS_DEFAULTS, resolveKvLimits } from "./limits.js";
-export { type InParts, wholeOf } from "./parts.js";
+export {
+  type InParts,
+  runToCompletion,
+  /** @deprecated Use `runToCompletion`. */
+  runToCompletion as wholeOf,
+} from "./parts.js";
 export { PlainPut } from "./plain-put.js";
 export type { KeyRange } from "./prefix-range.js";
 export { prefixRange, shortBound, shortSpan, spanRange } from "./prefix-range.js";

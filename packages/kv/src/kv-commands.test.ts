@@ -61,36 +61,51 @@ function refusalOf(command: Uint8Array, machine = new KvStateMachine()): string 
   return "admitted";
 }
 
-describe("KvStateMachine.validate of transactions", () => {
+describe("KvStateMachine.validate with transactions", () => {
   it.each([
-    { name: "two puts of a key", command: txn(putCommand("a"), putCommand("a")) },
-    { name: "a put and a delete of it", command: txn(putCommand("b"), deleteRange("a", "c")) },
-    { name: "a delete and a put", command: txn(deleteRange("a", ""), putCommand("b")) },
-    { name: "a put within", command: txn(putCommand("a"), txn(putCommand("a"))) },
-    { name: "puts of two inner ones", command: txn(txn(putCommand("a")), txn(putCommand("a"))) },
-    { name: "inner put, inner delete", command: txn(txn(putCommand("a")), txn(deleteRange("a"))) },
+    { name: "two puts of the same key", command: txn(putCommand("a"), putCommand("a")) },
     {
-      name: "a put in a branch that may be taken",
+      name: "a put and a delete of the same key",
+      command: txn(putCommand("b"), deleteRange("a", "c")),
+    },
+    { name: "a delete followed by a put", command: txn(deleteRange("a", ""), putCommand("b")) },
+    {
+      name: "a put repeated in a nested transaction",
+      command: txn(putCommand("a"), txn(putCommand("a"))),
+    },
+    {
+      name: "the same put in two nested transactions",
+      command: txn(txn(putCommand("a")), txn(putCommand("a"))),
+    },
+    {
+      name: "a nested put and a nested delete",
+      command: txn(txn(putCommand("a")), txn(deleteRange("a"))),
+    },
+    {
+      name: "a put repeated in a branch that may be taken",
       command: txn(putCommand("a"), { ...txn(), failure: [putCommand("a")] }),
     },
-  ])("refuses $name: the key would have two states in one revision", ({ command }) => {
+  ])("rejects $name, which would change a key twice in one revision", ({ command }) => {
     expect(refusalOf(write(command))).toMatch(/change the key "[ab]" twice/);
   });
 
   it.each([
-    { name: "deletes that overlap", command: txn(deleteRange("a", "c"), deleteRange("b", "")) },
-    { name: "a delete up to a put", command: txn(deleteRange("a", "b"), putCommand("b")) },
+    { name: "overlapping deletes", command: txn(deleteRange("a", "c"), deleteRange("b", "")) },
     {
-      name: "one key in two branches",
+      name: "a delete that ends just before a put",
+      command: txn(deleteRange("a", "b"), putCommand("b")),
+    },
+    {
+      name: "the same key in both branches",
       command: { ...txn(putCommand("a")), failure: [putCommand("a"), deleteRange("b")] },
     },
-    { name: "8 transactions deep", command: nested(8) },
-    { name: "nothing at all", command: txn() },
+    { name: "transactions nested 8 deep", command: nested(8) },
+    { name: "an empty transaction", command: txn() },
   ])("admits $name", ({ command }) => {
     expect(refusalOf(write(command))).toBe("admitted");
   });
 
-  it("counts operations of both branches and of inner ones, and compares", () => {
+  it("counts compares and the operations of both branches, including nested ones", () => {
     const puts = (count: number, from = 0) =>
       Array.from({ length: count }, (_, i) => putCommand(`k${from + i}`));
     const within = txn(...puts(100), { ...txn(...puts(14, 100)), failure: puts(13, 200) });
@@ -112,22 +127,26 @@ describe("KvStateMachine.validate of transactions", () => {
     { name: "a long key", command: txn(putCommand("k".repeat(4097))), says: /keyBytesMax = 4096/ },
     { name: "an empty key", command: txn(txn(putCommand(""))), says: /key is empty/ },
     {
-      name: "lease and TTL",
+      name: "a put with both a lease and a TTL",
       command: txn(putCommand("a", "", { lease: 1, ttlMs: 5 })),
       says: /both/,
     },
-    { name: "a TTL without stamp", command: txn(putCommand("a", "", { ttlMs: 5 })), says: /stamp/ },
     {
-      name: "a hidden lease",
+      name: "a TTL without a timestamp",
+      command: txn(putCommand("a", "", { ttlMs: 5 })),
+      says: /stamp/,
+    },
+    {
+      name: "an internal lease ID",
       command: putCommand("a", "", { lease: 2 ** 52 }),
       says: /not a lease id/,
     },
     { name: "revision 0", command: { kind: "compact", revision: 0 } as const, says: /revision 0/ },
-  ])("refuses $name", ({ command, says }) => {
+  ])("rejects $name", ({ command, says }) => {
     expect(refusalOf(write(command))).toMatch(says);
   });
 
-  it("asks for room for every key that may come", () => {
+  it("checks the key limit for every key that a transaction may create", () => {
     const machine = new KvStateMachine({ keysMax: 1 });
     applyNext(machine, put("a", "1"));
     machine.validate(write(txn(putCommand("a"), deleteRange("b"))));
@@ -141,11 +160,11 @@ describe("KvStateMachine.validateClient", () => {
     {
       name: "a stamp",
       command: stamped(put("k", "v")),
-      says: /stamp of a command is for the leader/,
+      says: /only the leader may set the timestamp/,
     },
     { name: "a time entry", command: write({ kind: "time" }), says: /kind time/ },
     { name: "an expiry", command: write({ kind: "expire", leases: [] }), says: /kind expire/ },
-  ])("refuses $name, which only the leader may propose (rule R14)", ({ command, says }) => {
+  ])("rejects $name, which only the leader may propose", ({ command, says }) => {
     const machine = new KvStateMachine();
     expect(() => machine.validateClient(command)).toThrow(says);
   });
@@ -162,7 +181,7 @@ describe("KvStateMachine.validateClient", () => {
     { command: write(txn(putCommand("k"))), needs: false },
     { command: write({ kind: "leaseKeepAlive", id: 1 }), needs: true },
     { command: write({ kind: "leaseRevoke", id: 1 }), needs: false },
-  ])("says which commands live by the time of the cluster: $needs", ({ command, needs }) => {
+  ])("reports whether a command needs a timestamp: $needs", ({ command, needs }) => {
     const machine = new KvStateMachine();
     machine.validateClient(command);
     expect(machine.demandsOf(command).stamp).toBe(needs);
@@ -171,8 +190,8 @@ describe("KvStateMachine.validateClient", () => {
   });
 });
 
-describe("KvStateMachine.apply of commands of several keys", () => {
-  it("refuses before anything is changed, also when the last part is what cannot be", () => {
+describe("KvStateMachine.apply with multi-key commands", () => {
+  it("changes nothing if the last operation is rejected", () => {
     const machine = machineWith(put("a", "1"));
     const before = machine.stateHash();
     const command = txn(putCommand("b"), deleteRange("a"), txn(putCommand("c", "v", { lease: 7 })));
@@ -182,7 +201,7 @@ describe("KvStateMachine.apply of commands of several keys", () => {
     expect(machine.stateHash()).toBe(before);
   });
 
-  it("binds no more keys to a lease by a transaction than otherwise", () => {
+  it("enforces a lease's key limit in a transaction", () => {
     const machine = new KvStateMachine();
     applyNext(machine, stamped(write({ kind: "leaseGrant", id: 1, ttlMs: 9, session: false })));
     for (let i = 0; i < 999; i++) applyNext(machine, write(putCommand(`k${i}`, "", { lease: 1 })));
@@ -192,7 +211,7 @@ describe("KvStateMachine.apply of commands of several keys", () => {
     expect(applyNext(machine, write(txn(last))).refusal).toBeUndefined();
   });
 
-  it("deletes a bounded number of keys by one command", () => {
+  it("limits the number of keys that one command deletes", () => {
     const machine = new KvStateMachine();
     for (let i = 0; i <= 100_000; i++) applyNext(machine, put(`k${i}`, ""));
     const all = applyNext(machine, write(deleteRange("k", "")));
@@ -203,10 +222,10 @@ describe("KvStateMachine.apply of commands of several keys", () => {
     expect(machine.keys).toBe(1);
   });
 
-  it("cuts what the ranges of a transaction answer together at a mebibyte, and says so", () => {
+  it("truncates a transaction's range results at 1 MiB in total and sets more", () => {
     const machine = machineWith(put("a", "x".repeat(2 ** 20)), put("b", ""));
     const { detail } = applyNext(machine, write(txn(range("a", ""), range("b"))));
-    if (detail?.kind !== "txn") throw new Error("no result");
+    if (detail?.kind !== "txn") throw new Error("expected a transaction result");
     expect(detail.results).toMatchObject([
       { entries: [{}], count: 2, more: true },
       { entries: [], count: 1, more: true },
@@ -214,11 +233,11 @@ describe("KvStateMachine.apply of commands of several keys", () => {
   });
 });
 
-describe("KvStateMachine.apply of a put", () => {
+describe("KvStateMachine.apply with a put", () => {
   it.each([
     { name: "without a lease", command: put("k", "2") },
-    { name: "with another", command: stamped(write(putCommand("k", "2", { lease: 2 }))) },
-  ])("$name takes the key from the lease that it had (rule R15, scenario 66)", ({ command }) => {
+    { name: "with a different lease", command: stamped(write(putCommand("k", "2", { lease: 2 }))) },
+  ])("detaches the key from its old lease when put $name", ({ command }) => {
     const grant = (id: number) =>
       stamped(write({ kind: "leaseGrant", id, ttlMs: 9, session: false }));
     const bound = stamped(write(putCommand("k", "1", { lease: 1 })));
@@ -228,19 +247,19 @@ describe("KvStateMachine.apply of a put", () => {
   });
 });
 
-describe("KvStateMachine and its history", () => {
-  it("goes on after a cut at the same revision, whatever was written since", () => {
+describe("KvStateMachine history", () => {
+  it("continues a truncated range at the same revision despite later writes", () => {
     const machine = machineWith(put("a", "1"), put("b", "1"), put("c", "1"));
     const first = machine.query({ ...range("a", ""), limit: 1 }, 1e6);
     expect(first).toMatchObject({ more: true, count: 3, revision: 3 });
     applyNext(machine, write(deleteRange("b")));
     applyNext(machine, put("bb", "2"));
     const rest = machine.query(range("a\0", "", 3), 1e6);
-    if (rest.kind !== "range") throw new Error("no range");
+    if (rest.kind !== "range") throw new Error("expected a range result");
     expect(rest.entries.map(({ key }) => text(key))).toEqual(["b", "c"]);
   });
 
-  it("says COMPACTED with the oldest revision, of reads, events and compactions", () => {
+  it("reports COMPACTED with the oldest revision for reads, events and compactions", () => {
     const machine = machineWith(put("a", "1"), put("a", "2"), put("a", "3"));
     applyNext(machine, write({ kind: "compact", revision: 2 }));
     const says = /revision 1 is compacted, the oldest one left is 2/;
@@ -255,7 +274,7 @@ describe("KvStateMachine and its history", () => {
     expect(future.refusal?.message).toMatch(/revision 4 does not exist yet, the newest one is 3/);
   });
 
-  it("is due for compaction beyond a limit, and keeps three quarters of it", () => {
+  it("requests compaction above a history limit and keeps three quarters of it", () => {
     const machine = new KvStateMachine({ historyEventsMax: 8 });
     for (let i = 0; i < 8; i++) applyNext(machine, put("a", `${i}`));
     expect(machine.compactionDue()).toBeUndefined();
@@ -268,7 +287,7 @@ describe("KvStateMachine and its history", () => {
     expect(small.compactionDue()).toBe(small.revision - 4);
   });
 
-  it("tells of each command that changed keys once, with all its events, and of a restoration", () => {
+  it("notifies listeners once per key-changing command with all its events, and on restore", () => {
     const told: (readonly KvEvent[])[] = [];
     const machine = new KvStateMachine();
     let replaced = 0;

@@ -9,41 +9,40 @@ export interface KvEntry {
 }
 
 export interface KvScan {
-  /** In byte order of their keys, all from one revision. */
+  /** Sorted by key, all from one revision. */
   readonly entries: readonly KvEntry[];
   /** The store revision that the scan saw. */
   readonly revision: number;
-  /** Whether `limit` cut the scan off; go on with the last key as `after`. */
+  /** Whether `limit` truncated the scan. To continue, pass the last key as `after`. */
   readonly more: boolean;
 }
 
 /**
- * Reads of a key-value state, apart from the state machine that makes it: a state machine of
- * another kind may offer them too. All calls are synchronous, and see the state between two
- * commands, never inside one. Values are views of the state: copy them before they are handed to
- * anyone who may write to them.
+ * Read access to a key-value state, independent of the state machine, so that other state machines
+ * can offer it too. All calls are synchronous and see the state between commands, never during one.
+ * Values are views into the state: copy them before passing them to code that may modify them.
  */
 export interface KvReader {
-  /** The store revision: how many commands have changed the store. */
+  /** The store revision: the number of commands that have changed the store. */
   readonly revision: number;
   get(key: Uint8Array): Uint8Array | undefined;
-  /** The values of `keys` in their order, all from one revision. */
+  /** Returns the values of `keys` in order, all from one revision. */
   getMulti(keys: readonly Uint8Array[]): (Uint8Array | undefined)[];
   /**
-   * The keys that begin with `prefix` (empty: every key) in byte order: at most `limit` of them
-   * (default: all), after the key `after` (default: from the first). To page through one
-   * consistent state, scan a view.
+   * Returns the keys with `prefix` (empty for all keys) in byte order: at most `limit` (default:
+   * all), starting after the key `after` (default: at the first). To page through a consistent
+   * state, scan a view.
    */
   scanPrefix(prefix: Uint8Array, limit?: number, after?: Uint8Array): KvScan;
 }
 
-/** Answers `get` from anything that finds records. */
+/** Implements `get` for any record source. */
 export function readValue(source: RecordSource, key: Uint8Array): Uint8Array | undefined {
   const record = source.get(keyToString(key));
   return record === undefined ? undefined : recordValue(record);
 }
 
-/** Answers `getMulti` likewise. */
+/** Implements `getMulti` for any record source. */
 export function readMulti(
   source: RecordSource,
   keys: readonly Uint8Array[],
@@ -53,7 +52,7 @@ export function readMulti(
   return values;
 }
 
-/** Answers `scanPrefix` over a source that stands at `revision`. */
+/** Implements `scanPrefix` for a record source at `revision`. */
 export function readPrefix(
   source: RecordSource,
   revision: number,

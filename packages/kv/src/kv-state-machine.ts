@@ -43,20 +43,20 @@ import type { IndexedState, LeaseNames, ReadSource } from "./store-state.js";
 import type { WriteOutcome, WriteRefusal } from "./write-outcome.js";
 
 /**
- * The replicated key-value store: `d_engine.client.WriteCommand` bytes in, the same state and the
- * same outcomes out on every node. It knows no clock, no chance and no locale, and its limits
- * steer `validate` alone: nodes that are configured differently still apply alike.
+ * The replicated key-value store. It applies encoded `d_engine.client.WriteCommand`s and produces
+ * the same state and outcomes on every node. It uses no clock, randomness or locale. Its limits
+ * affect only `validate`, so differently configured nodes still apply commands identically.
  *
- * The revision grows by exactly one for each command that changed a key. A put always does; a
- * compare-and-swap that does not match, a delete of nothing, a lease grant and every skipped entry
- * do not. What a revision did is remembered until it is compacted.
+ * The revision increases by exactly one for each command that changes a key. A put always does; a
+ * failed compare-and-swap, a delete of a missing key, a lease grant and a skipped entry do not.
+ * Each revision's changes are kept until they are compacted.
  *
- * It knows the time of the cluster by the stamps of commands alone, and ends no lease by itself:
- * the leader asks for `expiredAt` and proposes that, and `compactionDue` likewise.
+ * Cluster time comes only from command timestamps, and the store never expires a lease or compacts
+ * on its own: the leader polls `expiredAt` and `compactionDue` and proposes the commands.
  *
- * The bytes of applied commands are kept, not copied: values are views of them. So a command must
- * lie in memory of about its own size (a slab of a few KiB), or a small value would hold on to a
- * whole received message.
+ * Values are views into the applied command's bytes, not copies. A command must therefore live in a
+ * buffer close to its own size (a slab of a few KiB), or a small value would keep a whole received
+ * message alive.
  *
  * @example
  * const store = new KvStateMachine();
@@ -66,31 +66,29 @@ import type { WriteOutcome, WriteRefusal } from "./write-outcome.js";
 export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   readonly limits: KvLimits;
   /**
-   * Called within `apply` once for each command that changed keys, with all its events; they are
-   * of one revision, and can be asked for until the listener returns. It must not apply anything,
-   * and must not throw.
+   * Called during `apply`, once per command that changed keys, with all events of that revision.
+   * They are valid until the listener returns. The listener must not apply commands or throw.
    */
   onEvents: ((events: RevisionEvents) => void) | undefined;
-  /** Called within `apply` when who may do what has changed, likewise. */
+  /** Called during `apply` when users or roles change. Must not apply commands or throw. */
   onAuthChanged: (() => void) | undefined;
-  /** Called within `apply` when the history begins later than before, likewise. */
+  /** Called during `apply` when the history is compacted. Must not apply commands or throw. */
   onCompacted: (() => void) | undefined;
-  /** Called when the whole state was replaced by that of a snapshot, likewise. */
+  /** Called when a snapshot has replaced the whole state. Must not apply commands or throw. */
   onReplaced: (() => void) | undefined;
   /**
-   * Whether `apply` may return `APPLY_AGAIN` for a command that changes many keys, so that the event
-   * loop does not wait for all of them. For a driver that knows this; whoever else applies commands
-   * wants their outcomes.
+   * Allows `apply` to return `APPLY_AGAIN` for a command that changes many keys, so that it does
+   * not block the event loop. Only set this in a driver that handles `APPLY_AGAIN`.
    */
   appliesInParts = false;
   #store = new KvStore();
-  #underWay: CommandInParts | undefined;
+  #inProgress: CommandInParts | undefined;
   readonly #plainPut = new PlainPut();
   readonly #namedPut = new NamedPut(this.#plainPut);
   readonly #admission: CommandAdmission;
   #lastApplied = 0 as LogIndex;
 
-  /** Throws `INVALID_REQUEST` naming every bad limit. */
+  /** Throws `INVALID_REQUEST` listing every invalid limit. */
   constructor(limits?: Partial<KvLimits>) {
     this.limits = resolveKvLimits(limits);
     this.#admission = new CommandAdmission(this.limits);
@@ -104,54 +102,57 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     return this.#store.revision;
   }
 
-  /** How many keys there are. */
+  /** The number of keys. */
   get keys(): number {
     return this.#records.size;
   }
 
-  /** Bytes of all keys and values, without what it costs to hold them in memory. */
+  /** Total size of all keys and values, excluding memory overhead. */
   get bytes(): number {
-    return this.#underWay?.bytes ?? this.#store.bytes;
+    return this.#inProgress?.bytes ?? this.#store.bytes;
   }
 
-  /** How much memory the store takes, and may take; `undefined` where it has no limit. */
+  /** The store's memory use and quota; `undefined` if it has no quota. */
   get room(): RoomReading | undefined {
     return this.limits.room?.look(this.#store);
   }
 
-  /** The latest stamp that was applied: the time of the cluster is this or later (rule R15). */
+  /** The latest applied timestamp, which is a lower bound on cluster time. */
   get lastStampMs(): number {
     return this.#store.leases.nowMs;
   }
 
-  /** How many leases there are, those of single puts among them. */
+  /** The number of leases, including the implicit leases of puts with a TTL. */
   get leaseCount(): number {
-    return this.#underWay?.leases ?? this.#store.leases.size;
+    return this.#inProgress?.leases ?? this.#store.leases.size;
   }
 
-  /** When the next lease ends, by the time of the cluster; `undefined`: there is none. */
+  /** The cluster time at which the next lease expires; `undefined` if there are no leases. */
   get nextDeadlineMs(): number | undefined {
     return this.#store.leases.nextDeadlineMs;
   }
 
-  /** The oldest revision that can be read; 0 while none was compacted. */
+  /** The oldest readable revision; 0 if nothing has been compacted. */
   get oldestRevision(): number {
     return this.#store.history.oldestRevision;
   }
 
-  /** From here on events can be visited. Behind a state without its past: `oldestRevision` + 1. */
+  /**
+   * The oldest revision whose events can be visited. After restoring a state without history, this
+   * is `oldestRevision` + 1.
+   */
   get oldestEventRevision(): number {
     return this.#store.history.wholeSince;
   }
 
-  /** Who may do what, as it is now. */
+  /** The current users and roles. */
   get auth(): AuthState {
     return this.#store.auth;
   }
 
   /**
-   * Why a command, of a client, would be refused to whoever has this access if it were applied now;
-   * `undefined`: it would not. Looked at again when it is applied.
+   * Returns why `access` would not allow a client's command now, or `undefined` if it would. The
+   * check is repeated when the command is applied.
    */
   denialOf(bytes: Uint8Array, access: Access): WriteRefusal | undefined {
     return access.root
@@ -160,61 +161,67 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   }
 
   /**
-   * Why a query would be refused to whoever has this access, by the present state; `undefined`: it
-   * would not.
+   * Returns why `access` does not allow a query in the current state, or `undefined` if it does.
    */
   queryDenialOf(query: KvQuery, access: Access): WriteRefusal | undefined {
     return queryDenialOf(this.#store, query, access);
   }
 
   /**
-   * Throws `INVALID_REQUEST` for what only a leader may propose: a stamp, an expiry, a time entry, a change of
-   * users, or the writer's identity (rule R14). Call it for every command of a client, before `validate`.
+   * Throws `INVALID_REQUEST` if a command contains anything that only the leader may propose: a
+   * timestamp, an expiry, a time entry, an auth change or a writer identity. Call it for every
+   * client command before `validate`.
    */
   validateClient(bytes: Uint8Array): void {
     this.admitClient(bytes);
   }
 
-  /** Does `validateClient`, `denialOf` (given `access`, and throwing) and `demandsOf` with one decoding. */
+  /**
+   * Combines `validateClient`, `denialOf` (if `access` is given; throws on denial) and `demandsOf`,
+   * decoding the command only once.
+   */
   admitClient(bytes: Uint8Array, access?: Access): CommandDemands {
     return this.#admission.checkClient(bytes, this.#store, access);
   }
 
-  /** Whether a command has to carry the leader's stamp (`appendStamp`) when it is proposed. */
+  /** Whether a command must be proposed with the leader's timestamp (`appendStamp`). */
   needsStamp(bytes: Uint8Array): boolean {
     return this.demandsOf(bytes).stamp;
   }
 
-  /** What a command takes to be proposed: the leader's stamp, or newer members than others do. */
+  /**
+   * Returns a command's requirements: the leader's timestamp, or features that all members must
+   * support.
+   */
   demandsOf(bytes: Uint8Array): CommandDemands {
     return this.#admission.demandsOf(bytes);
   }
 
   /**
-   * Throws `INVALID_REQUEST` for what must not enter the log (rule R14): bytes that are no
-   * command, no operation, what is outside the limits, what needs a stamp and has none. Throws
-   * `RATE_LIMITED` for a new key or lease when the store is full. Reads the state, never changes it.
+   * Checks that a command may enter the log, without changing the state. Throws `INVALID_REQUEST`
+   * if it is undecodable, has no operation, exceeds a limit or lacks a required timestamp. Throws
+   * `RATE_LIMITED` for a new key or lease when the store is full.
    */
   validate(bytes: Uint8Array): void {
     this.#admission.check(bytes, this.#store);
   }
 
   /**
-   * Executes a committed command. What the state does not allow (a lease that is not there, say) is
-   * a `refusal` in the outcome. What cannot be executed stops the node, with the state unchanged:
-   * `InvariantViolation` for an index out of turn, which is our bug; `DATA_CORRUPTION` for bytes
-   * that no validated command can have, which disk or network must have altered.
+   * Executes a committed command. If the state does not allow it (a missing lease, for example),
+   * the outcome has a `refusal`. Two errors stop the node and leave the state unchanged:
+   * `InvariantViolation` for an out-of-order index, which is a bug, and `DATA_CORRUPTION` for bytes
+   * that the disk or network must have altered since validation.
    */
   apply(index: LogIndex, bytes: Uint8Array): WriteOutcome {
-    this.#checkTurn(index);
+    this.#checkNextIndex(index);
     const store = this.#store;
     const before = store.revision;
     const { auth } = store;
     const { oldestEventRevision } = this;
-    const put = this.#underWay === undefined ? this.#allowedPut(bytes, auth) : undefined;
+    const put = this.#inProgress === undefined ? this.#allowedPut(bytes, auth) : undefined;
     const outcome =
       put === undefined ? this.#execute(bytes, index) : applyPlainPut(store, put, this.#plainPut);
-    // Whoever has set `appliesInParts` knows it for what it is, and nobody else gets it.
+    // Only callers that set `appliesInParts` get this value, and they expect it.
     if (outcome === undefined) return APPLY_AGAIN as unknown as WriteOutcome;
     this.#lastApplied = index;
     store.history.sweep(sweepSteps);
@@ -227,7 +234,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   }
 
   skip(index: LogIndex): void {
-    this.#checkTurn(index);
+    this.#checkNextIndex(index);
     this.#lastApplied = index;
   }
 
@@ -236,8 +243,8 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   }
 
   /**
-   * Like `get`, for a key given as a string whose characters, U+0000 to U+00FF, are its bytes. An
-   * ASCII string is its own UTF-8 form, so callers with such strings save the encoding.
+   * Like `get`, for a key given as a string with one character (U+0000 to U+00FF) per byte. ASCII
+   * strings already have this form, so their callers can skip encoding.
    */
   getByString(key: string): Uint8Array | undefined {
     const record = this.#records.get(key);
@@ -252,35 +259,38 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     return readPrefix(this.#records, this.revision, prefix, limit, after);
   }
 
-  /** What clients of etcd call the leases that records and events name. */
+  /** Maps the lease IDs in records and events to the IDs that etcd clients use. */
   get leaseNames(): LeaseNames {
     return this.#store.leases;
   }
 
-  /** For `answerRange` and `planTxn`; good until the next command. Not between the parts of one. */
+  /**
+   * The state for `answerRange` and `planTxn`, valid until the next command. Not available while a
+   * command is partly applied.
+   */
   get readSource(): ReadSource {
-    invariant(this.#underWay === undefined, "a read between the parts of a command");
+    invariant(this.#inProgress === undefined, "read attempted while a command is partly applied");
     return this.#store;
   }
 
   /**
-   * Answers a query: ranges, also of a past revision, and what there is to know of leases. Goes on
-   * after a cut (`more`) with the next key at the `revision` of the answer. Of a range the entries
-   * take about `bytesMax` bytes, but at least one is given. `nowMs` is the time of the cluster, for
-   * what is left of a lease. Not to be asked between the parts of a command (`appliesInParts`).
+   * Runs a range query (also at a past revision) or a lease query. A range returns about `bytesMax`
+   * bytes, but at least one entry; if `more` is set, continue from the next key at the result's
+   * `revision`. `nowMs` is the cluster time, used for remaining lease times. Not available while a
+   * command is partly applied (`appliesInParts`).
    *
-   * @throws EngineError `COMPACTED` for a revision before `oldestRevision`, which the message names;
-   *   `INVALID_REQUEST` for one that is still to come, and for an empty key
+   * @throws EngineError `COMPACTED` for a revision before `oldestRevision`, which the message
+   *   names; `INVALID_REQUEST` for a future revision or an empty key
    */
   query(query: KvQuery, bytesMax: number, nowMs: number = this.lastStampMs): KvQueryResult {
-    invariant(this.#underWay === undefined, "a query between the parts of a command");
+    invariant(this.#inProgress === undefined, "query attempted while a command is partly applied");
     return answerQuery(this.#store, query, bytesMax, nowMs);
   }
 
   /**
-   * As `query`, but what takes long goes on in parts, between which commands may be applied: the answer
-   * is of the state as it is now. Where a past revision is read, its history may be compacted in
-   * between, and the next part throws `COMPACTED`.
+   * Like `query`, but a long query runs in steps. Commands may be applied between steps; the result
+   * still reflects the current state. If a past revision is compacted in between, the next step
+   * throws `COMPACTED`.
    */
   queryInParts(
     query: KvQuery,
@@ -304,8 +314,8 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   }
 
   /**
-   * Visits the events of the revisions [`from`, `to`) in their order until `visit` answers `false`;
-   * without `to`, up to the present one. Nothing may be applied meanwhile.
+   * Visits the events of revisions [`from`, `to`) in order until `visit` returns `false`. Without
+   * `to`, includes the current revision. No command may be applied during the visit.
    *
    * @throws EngineError `COMPACTED` when `from` is before `oldestEventRevision`
    */
@@ -320,81 +330,91 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   }
 
   /**
-   * The command that ends leases whose time has come at `nowMs`, those behind `after` in the order
-   * of (deadline, id); `undefined`: there are none.
+   * Builds the command that expires the leases due at `nowMs`, starting after `after` in (deadline,
+   * ID) order. Returns `undefined` if none are due.
    */
   expiredAt(nowMs: number, after?: LeaseDeadline): ExpireCommand | undefined {
     return this.#store.leases.expiredAt(nowMs, undefined, undefined, after);
   }
 
   /**
-   * The revision to compact at when the history has outgrown `historyEventsMax` or
-   * `historyBytesMax`: with it a quarter of the allowance is free again.
+   * If the history exceeds `historyEventsMax` or `historyBytesMax`, returns the revision to compact
+   * at to free a quarter of the limit.
    */
   compactionDue(): number | undefined {
     return compactionDue(this.#store.history, this.limits);
   }
 
-  /** The state as it is now, for ever. Costs microseconds; see `OrderedIndex` for what follows. */
+  /**
+   * Returns an immutable view of the current state. Takes microseconds; see `OrderedIndex` for the
+   * cost to later writes.
+   */
   view(): KvView<IndexedState> {
-    return this.#underWay?.view ?? new KvView(this.#store.snapshot(), this.lastApplied);
+    return this.#inProgress?.view ?? new KvView(this.#store.snapshot(), this.lastApplied);
   }
 
-  /** As `view`, in the records of a snapshot: those of `KV_NAMESPACE`. */
+  /** Returns the current state as snapshot records in `KV_NAMESPACE`. */
   snapshot(): StateSnapshot {
     return new KvSnapshot(this.view());
   }
 
-  /** One for each key, and at least one for each revision that is remembered. */
+  /** Estimates a snapshot's record count: one per key and at least one per retained revision. */
   get snapshotRecords(): number {
     return this.keys + this.revision + 1 - this.oldestEventRevision;
   }
 
-  /** Views and snapshots that were taken before it is finished stay what they are. */
+  /** Starts restoring a snapshot. Views and snapshots taken before it finishes are unaffected. */
   restore(): StateRestoration {
     return new KvRestoration((store, lastApplied) => {
       this.#store = store;
-      this.#underWay = undefined;
+      this.#inProgress = undefined;
       this.#lastApplied = lastApplied;
       this.onReplaced?.();
     });
   }
 
-  /** Equal for nodes with an equal `lastApplied` (invariant I12). Reads the whole store. */
+  /** Hashes the whole store. Nodes with the same `lastApplied` return the same hash. */
   stateHash(): StateHash {
-    return this.#underWay?.view.stateHash() ?? stateHash(this.#store.present());
+    return this.#inProgress?.view.stateHash() ?? stateHash(this.#store.present());
   }
 
-  /** What is read: between the parts of a command, the state before it. */
+  /**
+   * The records that reads see. While a command is partly applied, these are the records before it.
+   */
   get #records(): RecordSource {
-    return this.#underWay === undefined ? this.#store.records : this.#underWay.view.state.records;
+    return this.#inProgress === undefined
+      ? this.#store.records
+      : this.#inProgress.view.state.records;
   }
 
-  /** The outcome of a command, or `undefined` while there are parts of it to be done. */
+  /** Returns a command's outcome, or `undefined` if it has steps left. */
   #execute(bytes: Uint8Array, index: LogIndex): WriteOutcome | undefined {
-    if (this.#underWay === undefined) {
+    if (this.#inProgress === undefined) {
       const command = decodeLogged(bytes, index);
       if (!this.appliesInParts || !isLarge(this.#store, command)) {
         return execute(this.#store, command, index);
       }
-      this.#underWay = new CommandInParts(this.#store, command, this.#lastApplied);
+      this.#inProgress = new CommandInParts(this.#store, command, this.#lastApplied);
     }
-    const outcome = this.#underWay.next();
-    if (outcome !== undefined) this.#underWay = undefined;
+    const outcome = this.#inProgress.next();
+    if (outcome !== undefined) this.#inProgress = undefined;
     return outcome;
   }
 
-  /** The plain put that the bytes are, if it needs no further look; `#plainPut` has read it. */
+  /**
+   * Returns the put if `bytes` is a plain put that needs no further checks. `#plainPut` has then
+   * read it.
+   */
   #allowedPut(bytes: Uint8Array, auth: AuthState): Uint8Array | undefined {
     if (auth.enabled) return this.#namedPut.allowed(bytes, auth);
     return this.#plainPut.read(bytes) ? bytes : undefined;
   }
 
-  #checkTurn(index: LogIndex): void {
+  #checkNextIndex(index: LogIndex): void {
     if (index === this.#lastApplied + 1) return;
     throw new InvariantViolation(`applying entry ${index} after entry ${this.#lastApplied}`);
   }
 }
 
-/** More than a command adds to the history, as a rule: memory is given back as fast as it is taken. */
+/** More events than a typical command adds, so memory is freed as fast as it is allocated. */
 const sweepSteps = 64;

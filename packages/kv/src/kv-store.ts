@@ -9,13 +9,13 @@ import type { Row } from "./records/record-rows.js";
 import { SessionTable } from "./sessions/session-table.js";
 import type { IndexedState } from "./store-state.js";
 
-/** What a store begins with; it is the store's own from then on. */
+/** A store's initial contents. The store takes ownership of them. */
 export interface StoreContents {
   readonly index: OrderedIndex;
   readonly revision: number;
-  /** Of all keys and values. */
+  /** Total size of all keys and values. */
   readonly bytes: number;
-  /** Of the keys alone. */
+  /** Total size of the keys. */
   readonly keyBytes: number;
   readonly history: History;
   readonly leases: LeaseTable;
@@ -24,17 +24,16 @@ export interface StoreContents {
 }
 
 /**
- * The replicated data. A command changes keys by `set` and `remove`, as often as it needs, and
- * ends with `commit`: all its changes are of one revision. What a command means is said by its
- * handler.
+ * The replicated data. A command's handler changes keys with `set` and `remove`, then calls
+ * `commit`, which puts all the changes into one revision.
  *
- * Invariant: a record with a lease is among the keys of that lease, and no other is.
+ * Invariant: a lease's key set contains exactly the keys whose records name that lease.
  */
 export class KvStore implements LeaseStore {
   readonly history: History;
   readonly leases: LeaseTable;
   readonly sessions: SessionTable;
-  /** Who may do what. */
+  /** Users and roles. */
   auth: AuthState;
   readonly #index: OrderedIndex;
   #revision: number;
@@ -42,7 +41,7 @@ export class KvStore implements LeaseStore {
   #keyBytes: number;
   #isChanged = false;
 
-  /** Empty, or with what a snapshot holds. */
+  /** Creates an empty store, or one with a snapshot's contents. */
   constructor(contents: Partial<StoreContents> = {}) {
     this.#index = contents.index ?? new OrderedIndex();
     this.#revision = contents.revision ?? 0;
@@ -54,22 +53,22 @@ export class KvStore implements LeaseStore {
     this.auth = contents.auth ?? new AuthState();
   }
 
-  /** Grows by exactly one with each command that changes a key. */
+  /** Increases by exactly one for each command that changes a key. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** The revision that the changes of the command so far are a part of, or the present one. */
+  /** The revision of the current command's changes, or the current revision if it has made none. */
   get nextRevision(): number {
     return this.#isChanged ? this.#revision + 1 : this.#revision;
   }
 
-  /** Bytes of all keys and values, without what it costs to hold them. */
+  /** Total size of all keys and values, excluding memory overhead. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** Bytes of all keys. */
+  /** Total size of all keys. */
   get keyBytes(): number {
     return this.#keyBytes;
   }
@@ -78,7 +77,9 @@ export class KvStore implements LeaseStore {
     return this.#index;
   }
 
-  /** The row of `key`, for the other methods; good until that is removed. */
+  /**
+   * Returns the row of `key` for use with the other methods. It is valid until the key is removed.
+   */
   find(key: string): Row | undefined {
     return this.#index.find(key);
   }
@@ -88,9 +89,9 @@ export class KvStore implements LeaseStore {
   }
 
   /**
-   * Sets the value of `key` to the part [`from`, `to`) of `bytes`, and binds it to `lease`, which
-   * exists, or with 0 to none. `row` is what `find` returns for the key, which the command has not
-   * changed before.
+   * Sets `key` to the slice [`from`, `to`) of `bytes` and attaches it to `lease`, which must exist
+   * (0 for none). `row` must be the result of `find`, and the command must not have changed the key
+   * already.
    */
   set(
     key: string,
@@ -122,7 +123,7 @@ export class KvStore implements LeaseStore {
     if (lease !== 0) this.leases.attach(lease, key);
   }
 
-  /** Takes out the key of `row`, which the command has not changed before either. */
+  /** Removes the key in `row`. The command must not have changed it already. */
   remove(row: Row): void {
     const revision = this.#revision + 1;
     const key = this.#index.keyAt(row);
@@ -136,13 +137,13 @@ export class KvStore implements LeaseStore {
     if (record.lease !== 0) this.leases.detach(record.lease, key);
   }
 
-  /** Ends a command: if it has changed anything, that is the next revision. */
+  /** Ends a command, advancing the revision if it changed anything. */
   commit(): void {
     if (this.#isChanged) this.#revision++;
     this.#isChanged = false;
   }
 
-  /** Without any revision yet: from now on it is at 1, which has changed nothing. */
+  /** Moves a store at revision 0 to revision 1, without any events. */
   begin(): void {
     if (this.#revision > 0) return;
     this.#revision = 1;
@@ -152,12 +153,12 @@ export class KvStore implements LeaseStore {
   removeKeys(keys: readonly string[]): void {
     for (const key of keys) {
       const row = this.find(key);
-      invariant(row !== undefined, "removing a key that is not there");
+      invariant(row !== undefined, "removing a key that does not exist");
       this.remove(row);
     }
   }
 
-  /** The state as it is until the next command. */
+  /** Returns the live state, valid until the next command. */
   present(): IndexedState {
     return {
       revision: this.#revision,
@@ -169,7 +170,7 @@ export class KvStore implements LeaseStore {
     };
   }
 
-  /** The state as it is now, for ever. */
+  /** Returns an immutable copy of the current state. */
   snapshot(): IndexedState {
     return {
       ...this.present(),

@@ -6,12 +6,12 @@ import { type StateHash, stateHash } from "./state-hash.js";
 import type { StoreState } from "./store-state.js";
 
 /**
- * The store as it was when the view was taken. Later commands do not change it, and it needs no
- * closing; while it is referenced it keeps what has been overwritten since in memory.
+ * An immutable view of the store. It needs no closing, but while referenced it keeps overwritten
+ * data in memory.
  */
 export class KvView<State extends StoreState = StoreState> implements KvReader {
   readonly revision: number;
-  /** Index of the last log entry whose effect the view holds. */
+  /** Index of the last log entry reflected in the view. */
   readonly lastApplied: LogIndex;
   readonly #state: State;
 
@@ -21,12 +21,12 @@ export class KvView<State extends StoreState = StoreState> implements KvReader {
     this.lastApplied = lastApplied;
   }
 
-  /** All that the view is of: records, history, leases, sessions. */
+  /** The underlying state: records, history, leases and sessions. */
   get state(): State {
     return this.#state;
   }
 
-  /** How many keys there are. */
+  /** The number of keys. */
   get keys(): number {
     return this.#state.records.size;
   }
@@ -44,8 +44,8 @@ export class KvView<State extends StoreState = StoreState> implements KvReader {
   }
 
   /**
-   * Visits whole records in byte order of their keys, one-byte strings, from the one after `after`
-   * on, until `visit` answers `false`. For snapshots, which are written piece by piece.
+   * Visits records in key order, starting after `after`, until `visit` returns `false`. Keys are
+   * one-byte strings. Used to write snapshots incrementally.
    */
   walk(visit: RecordVisitor, after?: string): void {
     this.#state.records.walk(prefixRange("", after), visit);

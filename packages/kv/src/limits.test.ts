@@ -9,7 +9,7 @@ import {
 } from "./index.js";
 
 describe("resolveKvLimits", () => {
-  it("fills in the defaults, and freezes", () => {
+  it("fills in the defaults and freezes the result", () => {
     expect(resolveKvLimits()).toEqual(KV_LIMITS_DEFAULTS);
     expect(resolveKvLimits({ keyBytesMax: 10 })).toEqual({
       ...KV_LIMITS_DEFAULTS,
@@ -19,14 +19,14 @@ describe("resolveKvLimits", () => {
     expect(Object.isFrozen(KV_LIMITS_DEFAULTS)).toBe(true);
   });
 
-  it("leaves the history a quarter of the memory that the store may take", () => {
+  it("limits the history to a quarter of the memory quota", () => {
     const roomOf = (totalBytes: number) => new StoreRoom({ heapBytes: 1, totalBytes });
     const { historyBytesMax } = KV_LIMITS_DEFAULTS;
     expect(resolveKvLimits({ room: roomOf(1_000_000) }).historyBytesMax).toBe(250_000);
     expect(resolveKvLimits({ room: roomOf(1) }).historyBytesMax).toBe(1_024);
     const limits = resolveKvLimits({ room: roomOf(2 ** 40) });
     expect(limits.historyBytesMax).toBe(historyBytesMax);
-    // Of the leader this decides for all, so another member's room counts as its own.
+    // The leader's limit applies to all members, so the smallest member quota counts.
     limits.room?.shareWith([{ heapBytes: 1, totalBytes: 1_000_000 }]);
     expect(limits.historyBytesMax).toBe(250_000);
   });
@@ -38,7 +38,7 @@ describe("resolveKvLimits", () => {
     { valueBytesMax: 2 ** 30 },
     { keysMax: 1 },
     { keysMax: 16_000_000 },
-  ])("takes the bound %o", (limits) => {
+  ])("accepts the boundary value %o", (limits) => {
     expect(resolveKvLimits(limits)).toMatchObject(limits);
   });
 
@@ -53,12 +53,12 @@ describe("resolveKvLimits", () => {
     { keysMax: 16_000_001 },
     { keysMax: "9" as unknown as number },
     { valueBytesMaximum: 3 } as Partial<KvLimits>,
-  ])("refuses %o by name", (limits) => {
+  ])("rejects %o and names the field", (limits) => {
     expect(() => resolveKvLimits(limits)).toThrow(Object.keys(limits)[0]);
     expect(() => new KvStateMachine(limits)).toThrow(Object.keys(limits)[0]);
   });
 
-  it("names every bad field in one INVALID_REQUEST", () => {
+  it("lists every invalid field in one INVALID_REQUEST", () => {
     let error: unknown;
     try {
       resolveKvLimits({ keyBytesMax: 0, valueBytesMax: -1, keysMax: 5 });

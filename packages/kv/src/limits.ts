@@ -2,58 +2,58 @@ import { EngineError } from "@d-engine/core";
 import type { StoreRoom } from "./room/store-room.js";
 
 /**
- * What one node admits to the log. Looked at when a command is validated, never when it is
- * applied: nodes may be configured differently, but must apply alike.
+ * Limits on what one node admits to the log. They are checked at validation, never at apply time:
+ * nodes may be configured differently but must apply commands identically.
  */
 export interface KvLimits extends KvBounds {
   /**
-   * The memory that the store may take; of this the history takes a quarter at most.
+   * The store's memory quota. The history uses at most a quarter of it.
    * @defaultValue no limit
    */
   readonly room?: StoreRoom | undefined;
 }
 
-/** The limits that are numbers. */
+/** The numeric limits. */
 export interface KvBounds {
   /**
-   * Longest key, in bytes, 1 to 65,536. The shortest is 1 byte.
+   * Maximum key size in bytes, 1 to 65,536. Keys cannot be empty.
    * @defaultValue 4096
    */
   readonly keyBytesMax: number;
   /**
-   * Longest value, in bytes, 0 to 2^30; on a node that has ports, half of that, as a request has to
-   * carry two. It holds for the expected value of a compare-and-swap too.
+   * Maximum value size in bytes, 0 to 2^30. On a networked node the maximum is half that, because a
+   * request may carry two values. Also applies to the expected value of a compare-and-swap.
    * @defaultValue 1048576 (1 MiB)
    */
   readonly valueBytesMax: number;
   /**
-   * Keys at which new ones are refused with `RATE_LIMITED` until others are deleted, 1 to
-   * 16,000,000. Keys that end alike lie in one map of the runtime, which holds 2^24: commands
-   * validated and not yet applied never fill it.
+   * Maximum number of keys, 1 to 16,000,000. At the limit, new keys are rejected with
+   * `RATE_LIMITED`. In the worst case all keys share one `Map`, which holds 2^24 entries; the
+   * margin covers commands that are validated but not yet applied.
    * @defaultValue 16000000
    */
   readonly keysMax: number;
   /**
-   * Operations of one transaction, in both branches and in inner transactions; as many compares
-   * besides. 1 to 10,000.
+   * Maximum operations per transaction, counting both branches and nested transactions, 1 to
+   * 10,000. The same limit applies separately to compares.
    * @defaultValue 128
    */
   readonly txnOperationsMax: number;
   /**
-   * Leases at which new ones are refused with `RATE_LIMITED`, 1 to 2^23. Puts with a time to live
-   * of their own do not count.
+   * Maximum number of leases, 1 to 2^23. At the limit, new leases are rejected with `RATE_LIMITED`.
+   * Puts with their own time to live do not count.
    * @defaultValue 1000000
    */
   readonly leasesMax: number;
   /**
-   * Events of the history at which the oldest quarter is compacted, 1 to 10,000,000. Of the leader
-   * this decides what all nodes keep: compaction is a command of the log.
+   * Number of history events at which the oldest quarter is compacted, 1 to 10,000,000. The
+   * leader's value applies to all nodes, because compaction is a logged command.
    * @defaultValue 100000
    */
   readonly historyEventsMax: number;
   /**
-   * Bytes that the history holds in memory at which it is compacted likewise, 1,024 to 2^36. The
-   * events of the newest revision are kept whatever their size.
+   * History size in bytes at which the oldest quarter is compacted, 1,024 to 2^36. The latest
+   * revision's events are always kept.
    * @defaultValue 67108864 (64 MiB)
    */
   readonly historyBytesMax: number;
@@ -69,7 +69,7 @@ export const KV_LIMITS_DEFAULTS: KvBounds = Object.freeze({
   historyBytesMax: 67_108_864,
 });
 
-/** What each limit may be; all are integers. */
+/** The valid range of each limit. All are integers. */
 export const KV_LIMIT_BOUNDS: {
   readonly [Field in keyof KvBounds]: readonly [min: number, max: number];
 } = {
@@ -82,7 +82,10 @@ export const KV_LIMIT_BOUNDS: {
   historyBytesMax: [1024, 2 ** 36],
 };
 
-/** The given limits over the defaults, frozen. One `INVALID_REQUEST` names every bad field. */
+/**
+ * Merges the given limits with the defaults and freezes the result. Throws one `INVALID_REQUEST`
+ * that lists every invalid field.
+ */
 export function resolveKvLimits({ room, ...given }: Partial<KvLimits> = {}): KvLimits {
   const limits = { ...KV_LIMITS_DEFAULTS };
   const problems: string[] = [];
@@ -103,7 +106,8 @@ export function resolveKvLimits({ room, ...given }: Partial<KvLimits> = {}): KvL
   return Object.freeze({
     ...limits,
     room,
-    // What is deleted goes on in the history: with all of the room, that would never have any again.
+    // Deleted values stay in the history. If it could use the whole quota, deletes would never free
+    // space.
     get historyBytesMax(): number {
       const share = Math.floor(room.reading.max.totalBytes * historyShare);
       return Math.min(limits.historyBytesMax, Math.max(bytesMin, share));
@@ -111,5 +115,5 @@ export function resolveKvLimits({ room, ...given }: Partial<KvLimits> = {}): KvL
   });
 }
 
-/** Of the memory that the store may take. */
+/** The history's share of the memory quota. */
 const historyShare = 1 / 4;

@@ -1,14 +1,14 @@
 /**
- * Work that is done in parts: each `next` does one, and the last returns what came of it. A part is so
- * small that the event loop can wait for it.
+ * Incremental work: each `next` runs one step, and the last returns the result. A step is short
+ * enough not to stall the event loop.
  */
 export type InParts<Result> = Generator<undefined, Result, undefined>;
 
-/** Keys of one part: about a millisecond of changes. */
+/** Keys to change per step, about a millisecond of work. */
 export const PART_KEYS = 256;
 
-/** Does all parts at once. */
-export function wholeOf<Result>(parts: InParts<Result>): Result {
+/** Runs all steps synchronously and returns the result. */
+export function runToCompletion<Result>(parts: InParts<Result>): Result {
   for (;;) {
     const part = parts.next();
     if (part.done) return part.value;

@@ -5,7 +5,7 @@ import { repeats } from "../../../tools/thorough.js";
 import { bytes, cas, del, put } from "../test/commands.js";
 import { PlainPut } from "./plain-put.js";
 
-/** What `PlainPut` finds, in the decoder's form. */
+/** Reads a command with `PlainPut` and returns it in the decoder's format. */
 function read(command: Uint8Array): PutCommand | undefined {
   const plain = new PlainPut();
   if (!plain.read(command)) return undefined;
@@ -13,7 +13,7 @@ function read(command: Uint8Array): PutCommand | undefined {
   return { kind: "put", key: bytes(plain.key(command)), value, ttlMs: 0, lease: 0 };
 }
 
-/** Puts of all length classes, as they are or with a byte changed, dropped or added. */
+/** Puts of every varint length class, either intact or with a byte changed, dropped or added. */
 const lengths = fc.constantFrom(0, 1, 2, 9, 127, 128, 300, 16_383, 16_384);
 const puts = fc
   .tuple(lengths, lengths)
@@ -30,11 +30,11 @@ const damaged = fc
 
 describe("PlainPut", () => {
   it.each([
-    { name: "short parts", command: put("k", "v") },
+    { name: "a short key and value", command: put("k", "v") },
     { name: "an empty value", command: put("k", "") },
-    { name: "a length of two bytes", command: put("k".repeat(200), "v".repeat(300)) },
-    { name: "a length of three bytes", command: put("k", "v".repeat(2 ** 20)) },
-  ])("reads a put of $name as the decoder does", ({ command }) => {
+    { name: "two-byte lengths", command: put("k".repeat(200), "v".repeat(300)) },
+    { name: "a three-byte length", command: put("k", "v".repeat(2 ** 20)) },
+  ])("reads a put with $name like the decoder", ({ command }) => {
     expect(read(command)).toEqual(decodeWriteCommand(command));
   });
 
@@ -42,18 +42,18 @@ describe("PlainPut", () => {
     { name: "a put with a TTL", command: put("k", "v", 1) },
     { name: "a delete", command: del("k") },
     { name: "a swap", command: cas("k", "v", "w") },
-    { name: "no bytes", command: bytes("") },
-    { name: "no key", command: bytes("\x0a\x00") },
-    { name: "the value before the key", command: bytes("\x0a\x06\x12\x01v\x0a\x01k") },
+    { name: "empty input", command: bytes("") },
+    { name: "a put without a key", command: bytes("\x0a\x00") },
+    { name: "a value before the key", command: bytes("\x0a\x06\x12\x01v\x0a\x01k") },
     { name: "two inserts", command: Uint8Array.of(...put("k", "v"), ...put("k", "v")) },
-    { name: "a key that reaches beyond the end", command: bytes("\x0a\x03\x0a\x02k") },
-    { name: "a value that ends before the end", command: bytes("\x0a\x07\x0a\x01k\x12\x01vv") },
-    { name: "an endless length", command: bytes("\x0a\xff\xff\xff\xff\xff\xff") },
-  ])("leaves $name to the decoder", ({ command }) => {
+    { name: "a key that runs past the end", command: bytes("\x0a\x03\x0a\x02k") },
+    { name: "trailing bytes after the value", command: bytes("\x0a\x07\x0a\x01k\x12\x01vv") },
+    { name: "an unterminated length", command: bytes("\x0a\xff\xff\xff\xff\xff\xff") },
+  ])("falls back to the decoder for $name", ({ command }) => {
     expect(read(command)).toBeUndefined();
   });
 
-  it("never disagrees with the decoder, whatever the bytes", () => {
+  it("never disagrees with the decoder on any input", () => {
     let plain = 0;
     fc.assert(
       fc.property(fc.oneof(damaged, fc.uint8Array({ maxLength: 12 })), (command) => {

@@ -1,13 +1,13 @@
 import { keyToString } from "@d-engine/codec";
 
 /**
- * Finds key and value of a put without a TTL, laid out as every encoder lays it out, without
- * making an object: nearly all commands are such puts, and each is looked at twice on its way, when
- * it is validated and when it is applied. Anything else, odd or broken, is not a plain put here
- * and goes through `decodeWriteCommand`, which finds the same in what both accept.
+ * Allocation-free fast path that locates the key and value of a canonically encoded put without a
+ * TTL. Nearly all commands are such puts, and each is read twice: at validation and at apply.
+ * Anything unusual or malformed goes through `decodeWriteCommand`, which agrees on every input that
+ * both accept.
  *
- * Layout, all lengths varints: 0x0a, length of the rest; 0x0a, length of the key, key; then, unless
- * the value is empty, 0x12, length of the value, value; nothing after it.
+ * Layout, with varint lengths: 0x0a, length of the rest; 0x0a, key length, key; unless the value is
+ * empty, 0x12, value length, value; nothing else.
  */
 export class PlainPut {
   keyFrom = 0;
@@ -16,7 +16,7 @@ export class PlainPut {
   valueTo = 0;
   #position = 0;
 
-  /** Whether `bytes` is a plain put; if so, the fields say where its parts lie. */
+  /** Whether `bytes` is a plain put. If so, sets the key and value offsets. */
   read(bytes: Uint8Array): boolean {
     const end = bytes.length;
     if (bytes[0] !== insertTag) return false;
@@ -40,12 +40,15 @@ export class PlainPut {
     return this.valueTo === end;
   }
 
-  /** The key of the plain put that was read last. */
+  /** Returns the key of the put that was read last. */
   key(bytes: Uint8Array): string {
     return keyToString(bytes, this.keyFrom, this.keyTo);
   }
 
-  /** A varint of at most four bytes; for a longer or cut one more than any array holds. */
+  /**
+   * Reads a varint of up to four bytes. Returns an out-of-range length if it is longer or
+   * truncated.
+   */
   #length(bytes: Uint8Array): number {
     let value = 0;
     for (let shift = 0; shift < 28; shift += 7) {
@@ -62,5 +65,5 @@ const insertTag = 0x0a;
 const keyTag = 0x0a;
 const valueTag = 0x12;
 
-/** A small integer, unlike `NaN` or infinity, which would slow the fields down from then on. */
+/** A small integer, because storing `NaN` or infinity would permanently deoptimize the fields. */
 const beyondAnyEnd = 2 ** 30;

@@ -12,29 +12,44 @@ const inside = (key: string, prefix: string, after?: string): boolean => {
 describe("prefixRange", () => {
   it.each([
     { name: "the prefix itself", prefix: "ab", key: "ab", holds: true },
-    { name: "the prefix and 0x00", prefix: "ab", key: "ab\0", holds: true },
+    { name: "the prefix plus 0x00", prefix: "ab", key: "ab\0", holds: true },
     {
-      name: "the prefix and many 0xff",
+      name: "the prefix plus many 0xff bytes",
       prefix: "ab",
       key: `ab${"\xff".repeat(4094)}`,
       holds: true,
     },
     { name: "the next prefix", prefix: "ab", key: "ac", holds: false },
     { name: "a shorter key", prefix: "ab", key: "a", holds: false },
-    { name: "a longer key before", prefix: "ab", key: "aa\xff", holds: false },
-    { name: "0xff under 0xff", prefix: "\xff", key: "\xff\xff", holds: true },
-    { name: "the last of all prefixes", prefix: "\xff\xff", key: "\xff\xff\xff", holds: true },
+    { name: "a longer key that sorts earlier", prefix: "ab", key: "aa\xff", holds: false },
+    { name: "a key under the prefix 0xff", prefix: "\xff", key: "\xff\xff", holds: true },
+    {
+      name: "a key under the highest prefix",
+      prefix: "\xff\xff",
+      key: "\xff\xff\xff",
+      holds: true,
+    },
     { name: "a shorter 0xff", prefix: "\xff\xff", key: "\xff", holds: false },
-    { name: "what a carry would reach", prefix: "a\xff", key: "b", holds: false },
-    { name: "the byte before 0xff", prefix: "a\xff", key: "a\xfe\xff", holds: false },
+    { name: "the successor of a prefix ending in 0xff", prefix: "a\xff", key: "b", holds: false },
+    {
+      name: "a key just below a prefix ending in 0xff",
+      prefix: "a\xff",
+      key: "a\xfe\xff",
+      holds: false,
+    },
     { name: "0x80 under 0x7f", prefix: "\x7f", key: "\x80", holds: false },
-    { name: "the first key under no prefix", prefix: "", key: "\0", holds: true },
-    { name: "the last key under no prefix", prefix: "", key: "\xff".repeat(4096), holds: true },
-  ])("of a prefix: $name", ({ prefix, key, holds }) => {
+    { name: "the smallest key with an empty prefix", prefix: "", key: "\0", holds: true },
+    {
+      name: "the largest key with an empty prefix",
+      prefix: "",
+      key: "\xff".repeat(4096),
+      holds: true,
+    },
+  ])("decides whether a key is in the range: $name", ({ prefix, key, holds }) => {
     expect(inside(key, prefix)).toBe(holds);
   });
 
-  it("holds exactly the keys that begin with the prefix and come after the given one", () => {
+  it("contains exactly the keys that have the prefix and sort after the given key", () => {
     const afters = fc.option(keys, { nil: undefined });
     fc.assert(
       fc.property(keys, prefixes, afters, (key, prefix, after) => {
@@ -46,7 +61,7 @@ describe("prefixRange", () => {
   });
 });
 
-it("shortens a bound that is longer than any key, and still excludes the longest key before it", () => {
+it("truncates an oversized bound and still excludes the longest key before it", () => {
   const longest = new Uint8Array(65_536);
   const { from, to } = spanRange(
     shortSpan({ key: new Uint8Array(100_000), rangeEnd: new Uint8Array(0) }),

@@ -2,23 +2,22 @@ import { type KeySpan, keyToString } from "@d-engine/codec";
 import { KV_LIMIT_BOUNDS } from "./limits.js";
 
 /**
- * Ranges over keys as one-byte strings: one character from U+0000 to U+00FF per key byte. They
- * compare by code unit, which is byte order.
+ * A range of keys as one-byte strings, with one character (U+0000 to U+00FF) per byte. String
+ * comparison then matches byte order.
  */
 export interface KeyRange {
-  /** First key of the range, if it exists. */
+  /** Inclusive lower bound. */
   readonly from: string;
-  /** Above every key of the range; itself no key. */
+  /** Exclusive upper bound. It need not be a valid key. */
   readonly to: string;
 }
 
 /**
- * The keys that begin with `prefix` and, when `after` is given, come after that key: the next page
- * of a scan. Empty when `after` lies beyond the prefix.
+ * Returns the range of keys with `prefix`, starting after the key `after` if given (the next page
+ * of a scan). Empty if `after` is past the prefix.
  *
- * The upper bound is the prefix and one character that no key byte can be. So a prefix that ends
- * in 0xff bytes, whose successor would have to be carried, and the empty prefix, which has none,
- * are no special cases.
+ * The upper bound is the prefix plus a character above every byte. This avoids special cases for
+ * the empty prefix and for prefixes that end in 0xff.
  */
 export function prefixRange(prefix: string, after?: string): KeyRange {
   const to = prefix + aboveEveryByte;
@@ -26,7 +25,7 @@ export function prefixRange(prefix: string, after?: string): KeyRange {
   return { from: after + lowestByte, to };
 }
 
-/** The keys of a span; from there to the last one when its end is empty. */
+/** Converts a span to a range. An empty end means no upper bound. */
 export function spanRange({ key, rangeEnd }: KeySpan): KeyRange {
   const from = keyToString(key);
   if (rangeEnd === undefined) return { from, to: from + lowestByte };
@@ -34,14 +33,14 @@ export function spanRange({ key, rangeEnd }: KeySpan): KeyRange {
 }
 
 /**
- * Cuts a bound of a read down to one byte more than the longest key that any node admits. It then
- * selects the same keys, and megabytes are not converted to a string for every check and lookup.
+ * Truncates a read's bound to one byte more than the longest key that any node admits. It selects
+ * the same keys, but avoids converting megabytes to a string for every check and lookup.
  */
 export function shortBound(bound: Uint8Array): Uint8Array {
   return bound.length <= boundBytesMax ? bound : bound.subarray(0, boundBytesMax);
 }
 
-/** The same for both bounds of a span. */
+/** Applies `shortBound` to both ends of a span. */
 export function shortSpan<Span extends KeySpan>(span: Span): Span {
   const { key, rangeEnd } = span;
   if (key.length <= boundBytesMax && (rangeEnd?.length ?? 0) <= boundBytesMax) return span;
@@ -53,7 +52,9 @@ const boundBytesMax = KV_LIMIT_BOUNDS.keyBytesMax[1] + 1;
 export const aboveEveryByte = "\u0100";
 export const lowestByte = "\u0000";
 
-/** Byte order, for one-byte strings. Never `localeCompare`, which depends on the machine. */
+/**
+ * Compares one-byte strings in byte order. Never use `localeCompare`, which depends on the machine.
+ */
 export function compareKeys(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }

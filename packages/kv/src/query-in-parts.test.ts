@@ -24,7 +24,7 @@ const selected = (sortTarget: SortTarget, bounds: Partial<RangeSelection> = {}) 
   selection: { sortTarget, ...bounds },
 });
 
-/** Does the parts one by one, with a write and a delete after each. */
+/** Runs a query step by step, with a write and a delete after each step. */
 function inParts(machine: KvStateMachine, query: KvQuery, bytesMax: number) {
   const answer = machine.queryInParts(query, bytesMax);
   if ("kind" in answer) return { answer, parts: 1 };
@@ -56,28 +56,28 @@ describe("KvStateMachine.queryInParts", () => {
 
   it.each([
     { what: "all keys", query: {}, long: true },
-    { what: "all keys from the last one back", query: { descending: true }, long: true },
-    { what: "as many as the answer has room for", query: {}, bytesMax: 500_000, long: true },
-    { what: "more than a part", query: { limit: 9_999, keysOnly: true }, long: true },
+    { what: "all keys in descending order", query: { descending: true }, long: true },
+    { what: "as many keys as fit in the byte limit", query: {}, bytesMax: 500_000, long: true },
+    { what: "more keys than one step", query: { limit: 9_999, keysOnly: true }, long: true },
     { what: "ten keys", query: { limit: 10 }, long: false },
     { what: "a count", query: { countOnly: true }, long: false },
     { what: "one key", query: { key: bytes(name(5)), rangeEnd: undefined }, long: false },
-    { what: "the oldest", query: { limit: 3, ...selected("createRevision") }, long: true },
-    { what: "the newest", query: { limit: 3, descending: true, ...selected("modRevision") } },
+    { what: "the oldest keys", query: { limit: 3, ...selected("createRevision") }, long: true },
+    { what: "the newest keys", query: { limit: 3, descending: true, ...selected("modRevision") } },
     { what: "the lowest values", query: { limit: 50, ...selected("value") }, long: true },
     {
-      what: "their keys",
+      what: "keys only, sorted by value",
       query: { keysOnly: true, ...selected("value") },
       bytesMax: 9_000,
       long: true,
     },
     { what: "the highest values", query: { descending: true, ...selected("value") }, long: true },
     {
-      what: "what was made between two revisions",
+      what: "keys created between two revisions",
       query: selected("key", { minCreateRevision: 50, maxCreateRevision: 5_000 }),
       long: true,
     },
-  ])("answers as the whole query does: $what", ({ query, bytesMax = 1e9, long }) => {
+  ])("returns the same result as a single-step query: $what", ({ query, bytesMax = 1e9, long }) => {
     const asked: SelectiveRangeQuery = { ...all, ...query };
     const whole = machine.query(asked, bytesMax);
     const { answer, parts } = inParts(machine, asked, bytesMax);
@@ -85,7 +85,7 @@ describe("KvStateMachine.queryInParts", () => {
     expect(parts > 1).toBe(long === true);
   });
 
-  it("goes on in the past, whatever is written meanwhile", () => {
+  it("reads a past revision consistently despite concurrent writes", () => {
     const revision = machine.revision - 3;
     const whole = machine.query({ ...all, revision }, 1e9);
     const { answer, parts } = inParts(machine, { ...all, revision }, 1e9);
@@ -94,18 +94,18 @@ describe("KvStateMachine.queryInParts", () => {
   });
 
   it.each([
-    { what: "by their values", query: { limit: 4_000, ...selected("value") } },
-    { what: "by their revisions", query: { descending: true, ...selected("modRevision") } },
-    { what: "the latest ones", query: selected("key", { minModRevision: 19_000 }) },
-    { what: "from the last one back", query: { ...selected("key"), descending: true, limit: 7 } },
-  ])("selects keys of the past: $what", ({ query }) => {
+    { what: "sorted by value", query: { limit: 4_000, ...selected("value") } },
+    { what: "sorted by revision", query: { descending: true, ...selected("modRevision") } },
+    { what: "recently modified", query: selected("key", { minModRevision: 19_000 }) },
+    { what: "in descending order", query: { ...selected("key"), descending: true, limit: 7 } },
+  ])("selects keys at a past revision: $what", ({ query }) => {
     const revision = machine.revision - 3;
     const whole = machine.query({ ...all, ...query, revision }, 1e9);
     const { answer } = inParts(machine, { ...all, ...query, revision }, 1e9);
     expect(answer).toEqual(whole);
   });
 
-  it("lists leases in parts", () => {
+  it("lists leases incrementally", () => {
     const whole = machine.query({ kind: "leaseList" }, 0);
     const { answer, parts } = inParts(machine, { kind: "leaseList" }, 0);
     expect(answer).toEqual(whole);

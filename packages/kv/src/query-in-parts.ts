@@ -15,20 +15,20 @@ import { readRecords } from "./query/select-range.js";
 import type { RecordReader } from "./records/ordered-index.js";
 import type { IndexedState } from "./store-state.js";
 
-/** Where a range is read. */
+/** The store that a range is read from. */
 export interface RangeSource {
   readonly revision: number;
-  /** The state as it is now, for ever. */
+  /** Returns an immutable view of the current state. */
   view(): IndexedState;
-  /** What there was at a revision. @throws EngineError `COMPACTED`, or `INVALID_REQUEST` */
+  /** Returns the records at a revision. @throws EngineError `COMPACTED` or `INVALID_REQUEST` */
   past(revision: number): RecordReader;
-  /** How many keys the range has now. */
+  /** Counts the keys currently in the range. */
   count(query: SelectiveRangeQuery): number;
-  /** Answers at once. */
+  /** Runs a query in one step. */
   answer(query: SelectiveRangeQuery, bytesMax: number): KvQueryResult;
 }
 
-/** Answers a range: at once if that is little work, otherwise in parts. */
+/** Runs a range query: in one step if it is small, otherwise incrementally. */
 export function rangeInParts(
   source: RangeSource,
   query: SelectiveRangeQuery,
@@ -37,16 +37,16 @@ export function rangeInParts(
   const isPresent = query.revision === 0 || query.revision === source.revision;
   const { selection } = query;
   if (selection !== undefined) {
-    if (isPresent && !looksAtMany(source.count(query), query, selection)) {
+    if (isPresent && !needsLongScan(source.count(query), query, selection)) {
       return source.answer(query, bytesMax);
     }
     const { revision } = query;
     const read = isPresent
       ? stateInParts(source.view())
       : { revision, records: () => source.past(revision) };
-    return begun(selectInParts(read, query, selection, bytesMax));
+    return runFirstStep(selectInParts(read, query, selection, bytesMax));
   }
-  const first = source.answer(partBehind(query, []), bytesMax);
+  const first = source.answer(nextStepQuery(query, []), bytesMax);
   if (first.kind !== "range" || !first.more || first.entries.length < QUERY_PART_KEYS) return first;
   if (!isPresent) {
     return readOn(query, first, bytesMax, (part, left) => source.answer(part, left) as RangeResult);
@@ -56,7 +56,7 @@ export function rangeInParts(
   return readOn(query, first, bytesMax, (part, left) => readRange(records, revision, part, left));
 }
 
-/** Reads records that do not change, as `readRecords` does. */
+/** Like `readRecords`, but incremental. The records must not change. */
 export function* recordsInParts(
   { records, revision }: Pick<IndexedState, "revision"> & { readonly records: RecordReader },
   query: SelectiveRangeQuery,
@@ -68,7 +68,7 @@ export function* recordsInParts(
   }
   const state = stateInParts({ records, revision });
   if (selection !== undefined) return yield* selectInParts(state, query, selection, bytesMax);
-  const first = readRange(records, revision, partBehind(query, []), bytesMax);
+  const first = readRange(records, revision, nextStepQuery(query, []), bytesMax);
   if (!first.more || first.entries.length < QUERY_PART_KEYS) return first;
   return yield* readOn(query, { kind: "range", ...first }, bytesMax, (part, left) =>
     readRange(records, revision, part, left),
@@ -82,14 +82,17 @@ function stateInParts({
   return { revision, records: () => records };
 }
 
-/** The answer, if the first part is all there is to do. */
-function begun<Result>(parts: InParts<Result>): Result | InParts<Result> {
+/** Runs the first step. Returns the result if that completes the work, otherwise the generator. */
+function runFirstStep<Result>(parts: InParts<Result>): Result | InParts<Result> {
   const first = parts.next();
   return first.done === true ? first.value : parts;
 }
 
-/** Whether `selectRange` would keep others waiting: it finds the newest keys without looking at all. */
-function looksAtMany(
+/**
+ * Whether `selectRange` would block for too long. The threshold is higher for the newest keys,
+ * which it finds without a full scan.
+ */
+function needsLongScan(
   count: number,
   { descending }: SelectiveRangeQuery,
   { sortTarget }: RangeSelection,
@@ -98,11 +101,11 @@ function looksAtMany(
   return count > (isNewest ? 40 * QUERY_PART_KEYS : QUERY_PART_KEYS);
 }
 
-/** The ids of the leases that clients were granted, as `LeaseTable.grantedIds` has them. */
+/** Incrementally lists the IDs of client leases, like `LeaseTable.grantedIds`. */
 export function* leaseListInParts({ leases }: LeaseView): InParts<KvQueryResult> {
   const ids: number[] = [];
   for (const { id, own } of leases()) {
-    // Behind those of clients there are only the ones of single puts.
+    // Implicit leases sort after all client leases.
     if (own) break;
     ids.push(id);
     if (ids.length % QUERY_PART_KEYS !== 0) continue;
@@ -115,8 +118,8 @@ export function* leaseListInParts({ leases }: LeaseView): InParts<KvQueryResult>
 type RangeAnswer = RangeResult & { readonly kind: "range" };
 
 /**
- * Goes on behind `first`, which a query was answered with whose limit was lowered to that of a part.
- * Together the parts are what the whole query would have been answered with.
+ * Reads the rest of a range after `first`, the result of its first step. The combined result equals
+ * that of a single-step query.
  */
 function* readOn(
   query: SelectiveRangeQuery,
@@ -129,7 +132,7 @@ function* readOn(
   let bytes = entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
   for (let { more } = first; more && entries.length < limit && bytes < bytesMax; ) {
     yield;
-    const part = read(partBehind(query, entries), bytesMax - bytes);
+    const part = read(nextStepQuery(query, entries), bytesMax - bytes);
     for (const entry of part.entries) {
       entries.push(entry);
       bytes += entryBytes(entry);
@@ -139,8 +142,11 @@ function* readOn(
   return { ...first, entries, more: entries.length < first.count };
 }
 
-/** The query with the limit of a part, behind what was answered already. */
-function partBehind(query: SelectiveRangeQuery, answered: readonly KvPair[]): SelectiveRangeQuery {
+/** Builds the query for the next step, starting after the entries already read. */
+function nextStepQuery(
+  query: SelectiveRangeQuery,
+  answered: readonly KvPair[],
+): SelectiveRangeQuery {
   const limit = Math.min(QUERY_PART_KEYS, limitOf(query) - answered.length);
   const last = answered.at(-1)?.key;
   if (last === undefined) return { ...query, limit };

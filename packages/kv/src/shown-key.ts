@@ -1,6 +1,9 @@
 const shownMax = 64;
 
-/** A key as messages show it: printable, cut where it is long; what is not ASCII by its number. */
+/**
+ * Formats a key for messages: quoted, truncated if long, with unprintable and non-ASCII bytes
+ * escaped.
+ */
 export function shownKey(key: string): string {
   const cut = key.length > shownMax ? `${key.slice(0, shownMax)}…` : key;
   const escaped = cut.replace(/[^ -~…]/g, (unit) => {

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { cas, del, machineWith, put } from "../test/commands.js";
 
 describe("stateHash", () => {
-  it("is the same for the same state, on every machine and in every version", () => {
+  it("returns the same hash for the same state, across machines and versions", () => {
     const commands = [put("a", "1"), put("b", "\xff\0"), del("a"), cas("c", undefined, "")];
     expect(machineWith(...commands).stateHash()).toBe(machineWith(...commands).stateHash());
     expect(machineWith(...commands).stateHash()).toBe("3df28db9b38f6365");
@@ -11,9 +11,9 @@ describe("stateHash", () => {
   it.each([
     { name: "a value", one: [put("a", "1")], other: [put("a", "2")] },
     { name: "a key", one: [put("a", "1")], other: [put("b", "1")] },
-    { name: "where the key ends", one: [put("ab", "c")], other: [put("a", "bc")] },
+    { name: "the boundary between key and value", one: [put("ab", "c")], other: [put("a", "bc")] },
     { name: "an empty value", one: [], other: [put("a", "")] },
-    { name: "zero bytes", one: [put("a", "\0")], other: [put("a", "\0\0")] },
+    { name: "the number of zero bytes", one: [put("a", "\0")], other: [put("a", "\0\0")] },
     { name: "the store revision alone", one: [], other: [put("a", ""), del("a")] },
     {
       name: "the order of writes",
@@ -25,7 +25,7 @@ describe("stateHash", () => {
       one: [put("a", ""), put("a", ""), put("a", "")],
       other: [put("a", ""), del("a"), put("a", "")],
     },
-  ])("differs by $name", ({ one, other }) => {
+  ])("changes with $name", ({ one, other }) => {
     expect(machineWith(...one).stateHash()).not.toBe(machineWith(...other).stateHash());
   });
 });

@@ -4,15 +4,14 @@ import { prefixRange } from "./prefix-range.js";
 import { type KvRecord, recordValue } from "./records/record.js";
 import type { StoreState } from "./store-state.js";
 
-/** 16 hexadecimal digits. Tells accidents apart, not adversaries: no cryptographic strength. */
+/** 16 hexadecimal digits. Detects accidental differences; it is not cryptographic. */
 export type StateHash = string & { readonly brand: "StateHash" };
 
 /**
- * A hash of the whole state: the revision, how far back the history goes and its events, in key
- * order every key with all fields of its record, the time of the machine, leases and sessions, users and roles.
- * Nodes with an equal applied index have equal hashes (invariant I12), whatever of the compacted
- * past one of them still holds in memory. Reads every byte of the store, at some nanoseconds each:
- * for tests, the simulator and consistency checks.
+ * Hashes the whole state: the revision, the history and its bounds, every key and record, the
+ * machine's time, leases, sessions, users and roles. Nodes at the same applied index return the
+ * same hash, however much compacted history they still hold in memory. It reads every byte, at a
+ * few nanoseconds each, so it is meant for tests, the simulator and consistency checks.
  */
 export function stateHash(state: StoreState): StateHash {
   const hash = new TwoLaneHash();
@@ -23,7 +22,7 @@ export function stateHash(state: StoreState): StateHash {
     return true;
   });
   addHistory(hash, state);
-  // What a snapshot says of them is all there is.
+  // The snapshot records capture the full state of leases and sessions.
   for (const { key, value } of leaseSnapshotRecords(state.leases, state.sessions)) {
     hash.bytes(key);
     hash.bytes(value);
@@ -61,8 +60,8 @@ function addRecord(hash: TwoLaneHash, key: string, record: KvRecord): void {
 }
 
 /**
- * Two 32-bit multiply-and-xor hashes with different steps, read together as 64 bits. Fields of
- * variable length are preceded by their length, so that no two states feed it the same sequence.
+ * Two different 32-bit multiply-and-xor hashes, combined into 64 bits. Variable-length fields are
+ * length-prefixed, so that no two states produce the same input.
  */
 class TwoLaneHash {
   #left = 0x811c9dc5;
@@ -80,7 +79,7 @@ class TwoLaneHash {
 
   bytes(value: Uint8Array): void {
     this.number(value.length);
-    // The same as `#word` for each byte, in local variables: several times as fast.
+    // Inlines `#word` with local variables, which is several times faster.
     let left = this.#left;
     let right = this.#right;
     for (let i = 0; i < value.length; i++) {
@@ -110,7 +109,7 @@ function rightAfter(lane: number, word: number): number {
   return product ^ (product >>> 15);
 }
 
-/** Spreads the last words over all bits. */
+/** Final mix that spreads the last words over all bits. */
 function scrambled(lane: number): number {
   const once = Math.imul(lane ^ (lane >>> 16), 0x7feb352d);
   const twice = Math.imul(once ^ (once >>> 15), 0x846ca68b);

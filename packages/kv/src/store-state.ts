@@ -4,7 +4,7 @@ import type { LeaseTable, LeaseView } from "./leases/lease-table.js";
 import type { IndexedRecords, RecordReader, RecordSource } from "./records/ordered-index.js";
 import type { SessionView } from "./sessions/session-table.js";
 
-/** What ranges and compares read, until the next command. */
+/** The state that ranges and compares read. Valid until the next command. */
 export interface ReadSource {
   readonly revision: number;
   readonly records: RecordReader;
@@ -12,10 +12,10 @@ export interface ReadSource {
   readonly leases: LeaseNames;
 }
 
-/** What clients of etcd call the leases that records name. */
+/** Maps between native lease IDs and the IDs that etcd clients use. */
 export type LeaseNames = Pick<LeaseTable, "aliasOf" | "hasNoAliases" | "idOf">;
 
-/** Everything that is replicated, between two commands. */
+/** All replicated state, as of a point between two commands. */
 export interface StoreState {
   readonly revision: number;
   readonly records: RecordSource;
@@ -25,7 +25,7 @@ export interface StoreState {
   readonly auth: AuthState;
 }
 
-/** The same of a store, whose records are counted without looking at them. */
+/** A `StoreState` whose ranges can be counted without a scan. */
 export interface IndexedState extends StoreState {
   readonly records: IndexedRecords;
 }

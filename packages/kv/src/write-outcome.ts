@@ -1,21 +1,26 @@
 import type { CommandResult } from "@d-engine/codec";
 import type { EngineErrorCode } from "@d-engine/core";
 
-/** What applying one command answers to whoever proposed it. The same on every replica. */
+/** The result of applying a command, returned to its proposer. Identical on every replica. */
 export interface WriteOutcome {
-  /** False for a compare-and-swap that did not match, a transaction that failed, a refusal. */
+  /** False for a failed compare-and-swap, a transaction whose compares failed, or a refusal. */
   readonly succeeded: boolean;
-  /** The store revision after the command; the command made it if the command changed anything. */
+  /** The store revision after the command. It is a new revision if the command changed anything. */
   readonly revision: number;
   /** Whether the key existed before the command. */
   readonly existed: boolean;
-  /** What more there is to say of a command of `d_engine.kv.v1`. */
+  /** Additional results of a `d_engine.kv.v1` command. */
   readonly detail?: CommandResult;
-  /** The command was refused when it was applied, and changed nothing. */
+  /** Set if the command was rejected at apply time and changed nothing. */
   readonly refusal?: WriteRefusal;
 }
 
-/** Becomes an `EngineError` where somebody waits for the outcome. */
+/**
+ * Why a command was rejected. The caller receives it as an `EngineError`.
+ *
+ * Sessions store the message of an apply-time refusal in the replicated state, where it is hashed
+ * and counts toward their size limits. Rewording one makes members of different versions diverge.
+ */
 export interface WriteRefusal {
   readonly code: EngineErrorCode;
   readonly message: string;

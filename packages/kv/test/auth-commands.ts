@@ -11,10 +11,10 @@ import { applyNext, bytes } from "./commands.js";
 
 const slab = new Slab();
 
-/** The program that a node runs in. */
+/** The identity of the embedding program. */
 export const local: Identity = { user: "", epoch: 0, local: true };
 
-/** A change; what its kind does not speak of is empty. */
+/** Encodes an auth change. Omitted fields are empty. */
 export function change(
   kind: AuthCommand["change"],
   { key, end, ...fields }: Partial<Omit<AuthCommand, "key">> & { key?: string; end?: string } = {},
@@ -37,7 +37,7 @@ export function kvWrite(command: KvCommand): Uint8Array {
   return encodeKvWrite(slab, command);
 }
 
-/** Applies a command in the name of a user as it is now, or of the program. */
+/** Applies a command as a user (with its current epoch) or as a given identity. */
 export function applyAs(
   machine: KvStateMachine,
   who: string | Identity,
@@ -52,8 +52,8 @@ export function identityOf(machine: KvStateMachine, user: string): Identity {
 }
 
 /**
- * A machine that asks for users: `root`, and `alice`, whose role `team` may read `a` to `c`, write
- * `b` to `d`, and both for `x`.
+ * Builds a machine with authentication enabled and two users: `root`, and `alice`, whose role
+ * `team` may read `a` to `c`, write `b` to `d`, and read and write `x`.
  */
 export function guardedMachine(): KvStateMachine {
   const machine = new KvStateMachine();

@@ -4,7 +4,7 @@ import { KvStateMachine, type WriteOutcome } from "../src/index.js";
 
 const slab = new Slab();
 
-/** The bytes of a text with one byte per character, U+0000 to U+00FF. */
+/** Encodes a string with one byte per character, U+0000 to U+00FF. */
 export function bytes(text: string): Uint8Array {
   return Uint8Array.from(text, (character) => character.charCodeAt(0));
 }
@@ -32,14 +32,14 @@ export function applyNext(machine: KvStateMachine, command: Uint8Array): WriteOu
   return machine.apply((machine.lastApplied + 1) as LogIndex, command);
 }
 
-/** A machine with these commands applied. */
+/** Builds a machine with these commands applied. */
 export function machineWith(...commands: readonly Uint8Array[]): KvStateMachine {
   const machine = new KvStateMachine();
   for (const command of commands) applyNext(machine, command);
   return machine;
 }
 
-/** The keys and values that a scan finds, as `key=value`. */
+/** Scans a prefix and returns the entries as `key=value`. */
 export function scanned(
   reader: Pick<KvStateMachine, "scanPrefix">,
   prefix = "",

@@ -4,7 +4,7 @@ import { KvStateMachine } from "../src/index.js";
 import { bytes } from "./commands.js";
 import { operations, perform } from "./operations.js";
 
-/** What one replica does between two commands, and the others do not. */
+/** Reads that only one replica performs between two commands. */
 const distractions = fc.constantFrom("none", "view", "scan", "get", "hash");
 
 function distract(machine: KvStateMachine, kind: string): void {
@@ -15,7 +15,7 @@ function distract(machine: KvStateMachine, kind: string): void {
 }
 
 describe("replicas", () => {
-  it("agree after each entry, whatever they read and however they are configured (I12)", () => {
+  it("agree after each entry, regardless of their reads and limits", () => {
     const steps = fc.array(fc.record({ operation: operations, meanwhile: distractions }), {
       maxLength: 200,
       size: "max",

@@ -21,8 +21,8 @@ import { bytes, text } from "./commands.js";
 import { encoded, type FullStep, spans, steps } from "./full-operations.js";
 import { type FullOutcome, type FullRecord, FullTwin } from "./full-twin.js";
 
-describe("KvStateMachine and its twin that keeps everything", () => {
-  it("answer alike, remember alike, and go on alike after a restoration (I12, R15 to R17)", () => {
+describe("KvStateMachine against the full reference model", () => {
+  it("matches the model's outcomes and history, including after a restore", () => {
     const sequences = fc.array(steps, { maxLength: 120, size: "max" });
     fc.assert(
       fc.property(sequences, fc.array(spans, { minLength: 1, maxLength: 3 }), (all, some) => {
@@ -37,12 +37,12 @@ describe("KvStateMachine and its twin that keeps everything", () => {
   });
 });
 
-/** A machine, its twin, and what is remembered of both on the way. */
+/** A machine, its reference model, and the views taken along the way. */
 class Pair {
   machine = listening(new KvStateMachine(), this);
   readonly twin = new FullTwin();
   readonly views: { view: KvView; revision: number; oldest: number; hash: string }[] = [];
-  /** What the machine has told of the last command. */
+  /** The events that the machine emitted for the last command. */
   told: KvEvent[][] = [];
 
   perform(step: FullStep): void {
@@ -83,7 +83,8 @@ class Pair {
     try {
       machine.validate(bytesOfCommand);
     } catch (error) {
-      // Of all that is generated, only a transaction can be wrong: by changing a key twice.
+      // The only invalid command that the generators produce is a transaction that changes a key
+      // twice.
       if (!isEngineError(error, "INVALID_REQUEST") || !error.message.includes("twice")) throw error;
       return;
     }
@@ -114,7 +115,7 @@ class Pair {
     const { machine, twin } = this;
     expect([machine.oldestRevision, machine.leaseCount]).toEqual([twin.oldest, twin.leases.size]);
     this.compareRanges({ key: bytes(""), rangeEnd: bytes("") });
-    // The revision of a `begin` has no events that could be kept.
+    // The revision created by `begin` has no events.
     const first = twin.hasBegun && twin.oldest === 1 ? 2 : Math.max(1, twin.oldest);
     expect(machine.oldestEventRevision).toBe(first);
     const events: unknown[] = [];
@@ -141,7 +142,7 @@ class Pair {
     }
   }
 
-  /** At every revision that can be read, both ways, whole and page by page. */
+  /** Compares a range at every readable revision, in both directions, whole and paged. */
   compareRanges({ key, rangeEnd }: Pick<RangeQuery, "key" | "rangeEnd">): void {
     const { machine, twin } = this;
     if (key.length === 0 && rangeEnd === undefined) return;
@@ -186,7 +187,7 @@ class Pair {
     expect(() => machine.query(future, 1e6)).toThrow(`the newest one is ${twin.revision}`);
   }
 
-  /** What was frozen is what it was, whatever came, was compacted and swept since (R16). */
+  /** Checks that each view is unchanged by later writes, compactions and sweeps. */
   compareViews(): void {
     for (const { view, revision, oldest, hash } of this.views) {
       expect(view.stateHash()).toBe(hash);
@@ -214,12 +215,12 @@ const wholeRange = {
 } as const;
 
 function rangeOf(result: KvQueryResult) {
-  if (result.kind !== "range") throw new Error(`a range was answered by a ${result.kind}`);
+  if (result.kind !== "range") throw new Error(`expected a range result, got ${result.kind}`);
   const { count, more, revision, entries } = result;
   return { count, more, revision, records: entries.map(seenPair) };
 }
 
-/** As a program goes through a range. */
+/** Pages through a range like a client. */
 function pagesOf(machine: KvStateMachine, query: RangeQuery): ReturnType<typeof rangeOf>[] {
   const page = rangeOf(machine.query(query, 1e6));
   const last = page.records.at(-1);
@@ -230,7 +231,7 @@ function pagesOf(machine: KvStateMachine, query: RangeQuery): ReturnType<typeof 
   return [page, ...pagesOf(machine, rest)];
 }
 
-/** Each revision is asked for another order and other bounds. */
+/** Picks a different sort order and filter for each revision. */
 function selectionAt(revision: number): RangeSelection {
   const targets = ["createRevision", "modRevision", "version", "key", "value"] as const;
   const bounds = [
@@ -255,12 +256,12 @@ function selectedRecords(
   const selected = all
     .filter(({ modRevision: mod }) => mod >= minModRevision && mod <= maxModRevision)
     .filter(({ createRevision: made }) => made >= minCreateRevision && made <= maxCreateRevision)
-    // Stable: what is equal stays in the order of the keys.
+    // The sort is stable, so ties stay in key order.
     .sort((a, b) => (a[sortTarget] < b[sortTarget] ? -1 : a[sortTarget] > b[sortTarget] ? 1 : 0));
   return descending ? selected.reverse() : selected;
 }
 
-/** An outcome as the twin has it. */
+/** Converts an outcome to the model's format. */
 function seen({ refusal, detail, ...outcome }: WriteOutcome): FullOutcome {
   return {
     ...outcome,

@@ -12,29 +12,29 @@ import * as fc from "fast-check";
 import { bytes } from "./commands.js";
 import type { FullCommand } from "./full-twin.js";
 
-/** One step of a property: a command, or something done to the machine between two of them. */
+/** One step of a property test: a command, or an action on the machine between commands. */
 export type FullStep =
   | {
       readonly kind: "command";
       readonly command: FullCommand;
-      /** Cluster time that has passed since the last one. */
+      /** Cluster time elapsed since the previous command. */
       readonly passedMs: number;
       readonly mark: SessionMark | undefined;
     }
-  /** Ends what is over, as a leader does. */
+  /** Expires the due leases, as a leader would. */
   | { readonly kind: "expire"; readonly passedMs: number }
-  /** Compacts so much before the present revision. */
+  /** Compacts at `back` revisions before the current one. */
   | { readonly kind: "compact"; readonly back: number }
   | { readonly kind: "restore" | "view" | "look" };
 
 const slab = new Slab();
 
-/** Few, so that they meet. */
+/** Few keys, so that commands collide. */
 const keyNames = ["a", "ab", "b", "ba", "c\xff", "\0"];
 export const keys = fc.constantFrom(...keyNames).map(bytes);
 const values = fc.constantFrom("", "x", "xy", "z").map(bytes);
 const leaseIds = fc.constantFrom(1, 2, 3);
-/** What clients of etcd call leases of their own. */
+/** Lease IDs from etcd clients that need an alias. */
 const aliases = fc.constantFrom(-1n, 2n ** 52n, 2n ** 63n - 1n);
 const ttls = fc.constantFrom(1000, 1500, 4000);
 const rangeEnds = fc.option(fc.constantFrom("", "b", "ba", "c").map(bytes), { nil: undefined });
@@ -140,7 +140,7 @@ const leaseCommands = fc.oneof(
   fc.record({ kind: fc.constant("leaseRevoke" as const), id: leaseIds }),
   fc.record({
     kind: fc.constant("expire" as const),
-    // Mostly of deadlines that are not theirs.
+    // Most of these deadlines do not match their leases.
     leases: fc.array(fc.record({ id: leaseIds, deadlineMs: fc.nat(9000) }), { maxLength: 3 }),
   }),
   fc.constant({ kind: "time" as const }),
@@ -190,7 +190,7 @@ export const steps: fc.Arbitrary<FullStep> = fc.oneof(
   { weight: 2, arbitrary: fc.record({ kind: fc.constantFrom("restore", "view", "look") }) },
 ) as fc.Arbitrary<FullStep>;
 
-/** The bytes of the command as it enters the log. */
+/** Encodes a command as it appears in the log. */
 export function encoded(
   command: FullCommand,
   stampMs: number | undefined,
@@ -203,7 +203,7 @@ export function encoded(
 function encodeUnstamped(command: FullCommand, mark: SessionMark | undefined): Uint8Array {
   switch (command.kind) {
     case "put":
-      // By each of its two forms, whatever it says.
+      // Exercise both encodings of a put; the value's length picks one.
       if (command.value.length === 2) return encodeKvWrite(slab, command, mark);
       return inSession(encodeWriteCommand(slab, command), mark);
     case "delete":

@@ -2,8 +2,8 @@ import type { Compare, KvCommand, SessionMark, TxnCommand, TxnOperation } from "
 import { text } from "./commands.js";
 
 /**
- * The whole store again, as slow and obvious as it can be: it keeps every version of everything,
- * and looks through all of it whenever it is asked. Keys and values are one-byte strings.
+ * A slow, obviously correct reference model of the whole store. It keeps every version of
+ * everything and scans it all for each query. Keys and values are one-byte strings.
  */
 export interface FullRecord {
   readonly key: string;
@@ -32,7 +32,7 @@ export type FullCommand =
       readonly value: Uint8Array;
     };
 
-/** What a command answers; of a refusal the code. */
+/** A command's outcome, with only the code of a refusal. */
 export interface FullOutcome {
   readonly succeeded: boolean;
   readonly revision: number;
@@ -45,7 +45,7 @@ interface TwinLease {
   readonly ttlMs: number;
   deadlineMs: number;
   readonly session: boolean;
-  /** Of the put of one key. */
+  /** The key, if this is the implicit lease of a put. */
   readonly ownKey: string | undefined;
   readonly keysMax?: number;
 }
@@ -63,22 +63,22 @@ type Lifetime = { readonly [Name in "ttlMs" | "lease"]?: number } & {
 type State = ReadonlyMap<string, FullRecord>;
 
 export class FullTwin {
-  /** The state at each revision, from 0 on. */
+  /** The state at each revision, starting at 0. */
   readonly states: State[] = [new Map()];
   readonly events: FullEvent[] = [];
   readonly leases = new Map<string, TwinLease>();
   readonly sessions = new Map<string, TwinSession>();
   oldest = 0;
-  /** Whether revision 1 is that of a `begin`. */
+  /** Whether revision 1 was created by `begin`. */
   hasBegun = false;
   nowMs = 0;
-  /** What clients of etcd call the lease of a record, also when that is gone. */
+  /** The etcd lease ID of each record, kept even after the lease ends. */
   readonly aliases = new WeakMap<FullRecord, bigint>();
-  /** The ids of leases by what clients of etcd call them; also of those that are gone. */
+  /** Native lease IDs by alias, including ended leases. */
   readonly #ids = new Map<bigint, number>();
   #draft = new Map<string, FullRecord>();
   #made: FullEvent[] = [];
-  /** The lease that each key ends with, hidden ones too. */
+  /** Each key's lease, including implicit ones. */
   readonly #bound = new Map<string, string>();
 
   get revision(): number {
@@ -102,7 +102,7 @@ export class FullTwin {
     return outcome;
   }
 
-  /** Keys of a lease, in byte order. */
+  /** Returns a lease's keys in byte order. */
   keysOf(lease: string): string[] {
     return [...this.#bound]
       .filter(([, id]) => id === lease)
@@ -110,7 +110,7 @@ export class FullTwin {
       .sort();
   }
 
-  /** What a range holds in a revision, in byte order. */
+  /** Returns a range's records at a revision, in byte order. */
   range(revision: number, from: string, to: string | undefined): FullRecord[] {
     return inRange(this.states[revision]!, from, to);
   }
@@ -131,7 +131,7 @@ export class FullTwin {
     return { succeeded: false, revision: this.revision, existed: false, refused };
   }
 
-  /** A refusal's code, or what is answered. */
+  /** Returns the outcome, or a refusal's code. */
   #execute(index: number, command: FullCommand): Omit<FullOutcome, "revision"> | string {
     switch (command.kind) {
       case "delete":
@@ -169,7 +169,7 @@ export class FullTwin {
         this.states.push(new Map());
         return { succeeded: true, existed: false };
       case "time":
-      // Nobody is asked for here.
+      // The model does not cover authentication.
       case "auth":
         return { succeeded: true, existed: false };
       case "leaseGrant": {
@@ -213,7 +213,7 @@ export class FullTwin {
     }
   }
 
-  /** Own leases are named by their count, as the machine numbers them. */
+  /** Implicit leases are named by their sequence number, as in the machine. */
   #nameOf(id: number): string {
     return id >= 2 ** 52 ? `own ${id - 2 ** 52}` : `${id}`;
   }
@@ -222,7 +222,7 @@ export class FullTwin {
     return alias === undefined ? id : (this.#ids.get(alias) ?? -1);
   }
 
-  /** Of the first lease that is not there, or would have more keys than it may. */
+  /** Returns the error code for the first lease that is missing or would exceed its key limit. */
   #leaseProblem(puts: readonly (Lifetime & { readonly key: Uint8Array })[]): string | undefined {
     const bound = puts.map(({ key, lease = 0, leaseAlias }) => ({
       key: text(key),
@@ -343,7 +343,7 @@ function keepsPart({ keepLease, keepValue }: Lifetime): boolean {
   return keepLease === true || keepValue === true;
 }
 
-/** All that a transaction will do, its compares looked at beforehand. */
+/** Evaluates a transaction's compares up front and returns the operations that will run. */
 function operationsTaken(
   before: State,
   txn: TxnCommand,

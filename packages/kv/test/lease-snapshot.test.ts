@@ -11,7 +11,7 @@ import { LeaseStoreTwin } from "./lease-store.js";
 
 const own = 2 ** 52;
 
-/** A store with some of everything. */
+/** Builds a store with every kind of lease and session data. */
 function filledStore(): LeaseStoreTwin {
   const store = new LeaseStoreTwin().at(5_000_000_000);
   store.grant(1_000, { id: 7 });
@@ -53,7 +53,7 @@ function restored(records: Iterable<SnapshotRecord>, bound: ReadonlyMap<string, 
   return new LeaseStoreTwin(leases, sessions);
 }
 
-/** Each record is overwritten as soon as the next one is asked for. */
+/** Yields the records, overwriting each one when the next is requested. */
 function* wipedOneByOne(records: readonly SnapshotRecord[]): Generator<SnapshotRecord> {
   for (const record of records) {
     yield record;
@@ -64,8 +64,8 @@ function* wipedOneByOne(records: readonly SnapshotRecord[]): Generator<SnapshotR
 
 const text = ({ key, value }: SnapshotRecord): string => `${key.join()}=${value.join()}`;
 
-describe("leases and sessions in a snapshot (rule R16, scenario 64)", () => {
-  it("come back as they were, and go on as they would have", () => {
+describe("leases and sessions in a snapshot", () => {
+  it("restores them unchanged, and they behave identically afterward", () => {
     const store = filledStore();
     const records = recordsOf(store);
     const copy = restored(records, store.bound);
@@ -90,13 +90,13 @@ describe("leases and sessions in a snapshot (rule R16, scenario 64)", () => {
     expect(recordsOf(copy).map(text)).toEqual(recordsOf(store).map(text));
   });
 
-  it("are no records at all in a store that never had any", () => {
+  it("writes no records for a store that never had any", () => {
     expect(recordsOf(new LeaseStoreTwin())).toEqual([]);
     const { leases, sessions } = restored([], new Map());
     expect([leases.size, sessions.size, leases.nowMs]).toEqual([0, 0, 0]);
   });
 
-  it("are the messages of the proto files, under keys in byte order", () => {
+  it("writes the messages defined in the proto files, with keys in byte order", () => {
     const records = recordsOf(filledStore());
     expect(records.map(({ key }) => key[0])).toEqual([
       0x30,
@@ -121,7 +121,7 @@ describe("leases and sessions in a snapshot (rule R16, scenario 64)", () => {
     expect(session).toMatchObject({ refusalCode: "LEASE_NOT_FOUND", refusalMessage: "no lease ü" });
   });
 
-  it("hold on to nothing of the file that they were read from", () => {
+  it("retains no reference to the input buffers", () => {
     const store = filledStore();
     const copy = restored(wipedOneByOne(recordsOf(store)), store.bound);
     const expected = store.sessions.admit({ id: 2 ** 40, sequence: 2 ** 33, acknowledged: 0 });
@@ -182,7 +182,7 @@ function key(namespace: number, ...numbers: readonly number[]): Uint8Array {
 
 describe("LeaseSnapshotReader", () => {
   const asSession = { session: true };
-  it("takes what a store can have written", () => {
+  it("accepts valid records", () => {
     const records = [state(10, 1), lease(1, asSession), lease(own), session(1, 3), result(1, 4)];
     const { leases, sessions } = restored(records, new Map([["k", own]]));
     expect([leases.size, sessions.size]).toEqual([2, 1]);
@@ -190,55 +190,83 @@ describe("LeaseSnapshotReader", () => {
 
   it.each([
     { name: "leases out of order", records: [lease(2), lease(1)], says: "out of order" },
-    { name: "a lease twice", records: [lease(1), lease(1)], says: "twice" },
-    { name: "a state behind a lease", records: [lease(1), state(9)], says: "out of order" },
-    { name: "no time to live", records: [lease(1, { ttlMs: 0 })], says: "lease 1 of 0 ms" },
-    { name: "a lease of the future", records: [state(9), lease(1, { until: 15 })], says: "until" },
-    { name: "a deadline before its grant", records: [lease(1, { ttlMs: 6 })], says: "lease 1" },
-    { name: "lease 0", records: [lease(0)], says: "lease 0" },
-    { name: "an own lease too many", records: [state(1, 1), lease(own + 1)], says: "own" },
+    { name: "a duplicate lease", records: [lease(1), lease(1)], says: "duplicated" },
+    { name: "a state record after a lease", records: [lease(1), state(9)], says: "out of order" },
+    { name: "a zero time to live", records: [lease(1, { ttlMs: 0 })], says: "lease 1 (TTL 0 ms" },
     {
-      name: "an own lease as a session",
+      name: "a lease granted in the future",
+      records: [state(9), lease(1, { until: 15 })],
+      says: "deadline 15",
+    },
+    { name: "a deadline shorter than the TTL", records: [lease(1, { ttlMs: 6 })], says: "lease 1" },
+    { name: "lease 0", records: [lease(0)], says: "lease 0" },
+    {
+      name: "an implicit lease beyond the counter",
+      records: [state(1, 1), lease(own + 1)],
+      says: "1 implicit leases",
+    },
+    {
+      name: "an implicit lease marked as a session",
       records: [state(1, 1), lease(own, asSession)],
       says: "lease 45",
     },
-    { name: "an own lease without key", records: [state(1, 1), lease(own)], says: "has 0 keys" },
-    { name: "a session without lease", records: [lease(1), session(1)], says: "without its lease" },
     {
-      name: "an alias twice",
+      name: "an implicit lease without a key",
+      records: [state(1, 1), lease(own)],
+      says: "keys (0)",
+    },
+    {
+      name: "a session without a lease",
+      records: [lease(1), session(1)],
+      says: "without its lease",
+    },
+    {
+      name: "a duplicate alias",
       records: [lease(1, { alias: -7n }), lease(2, { alias: -7n })],
       says: "two leases with the alias -7",
     },
-    { name: "an id as an alias", records: [lease(1, { alias: 7n })], says: "lease 1 of 5 ms" },
     {
-      name: "the alias of an own lease",
+      name: "a native ID used as an alias",
+      records: [lease(1, { alias: 7n })],
+      says: "lease 1 (TTL 5 ms",
+    },
+    {
+      name: "an implicit lease with an alias",
       records: [state(1, 1), lease(own, { alias: -7n })],
       says: "lease 45",
     },
-    { name: "a lease that was called as none", records: [ended(4, 1, 7n)], says: "alias 7" },
-    { name: "no session", records: [lease(1, asSession)], says: "lacks the session of lease 1" },
+    { name: "an ended lease with an invalid alias", records: [ended(4, 1, 7n)], says: "alias 7" },
     {
-      name: "a result that was acknowledged",
+      name: "a missing session",
+      records: [lease(1, asSession)],
+      says: "is missing the session of lease 1",
+    },
+    {
+      name: "an acknowledged result",
       records: [lease(1, asSession), session(1, 3), result(1, 3)],
-      says: "result 3 of session 1",
+      says: "result 3 for session 1",
     },
     {
       name: "a result of another session",
       records: [lease(1, asSession), session(1), result(2, 3)],
-      says: "result 3 of session 2",
+      says: "result 3 for session 2",
     },
-    { name: "a key of another form", records: [{ ...lease(1), key: key(0x31, 1, 2) }], says: "17" },
     {
-      name: "half a number",
+      name: "a key of the wrong length",
+      records: [{ ...lease(1), key: key(0x31, 1, 2) }],
+      says: "17",
+    },
+    {
+      name: "a key with a truncated number",
       records: [{ ...lease(1), key: Uint8Array.of(0x31, 0) }],
       says: "form",
     },
     {
-      name: "a number past 2^53",
+      name: "a number above 2^53",
       records: [{ ...lease(1), key: Uint8Array.from([0x31, 255, 0, 0, 0, 0, 0, 0, 0]) }],
       says: "form",
     },
-  ])("refuses $name as damage", ({ records, says }) => {
+  ])("rejects $name as corrupt", ({ records, says }) => {
     const error = thrownBy(() => restored(records, new Map()));
     expect(isEngineError(error, "DATA_CORRUPTION")).toBe(true);
     expect(error).toMatchObject({ message: expect.stringContaining(says) });
@@ -246,9 +274,9 @@ describe("LeaseSnapshotReader", () => {
 
   it.each([
     { name: "a key whose lease is missing", count: 1, says: "1 keys whose lease is missing" },
-    { name: "too many keys", count: LEASE_KEYS_MAX + 1, named: 1, says: "1001 keys" },
-    { name: "an own lease of two keys", count: 2, named: own, says: "2 keys" },
-  ])("refuses $name as damage", ({ count, named = 9, says }) => {
+    { name: "too many keys", count: LEASE_KEYS_MAX + 1, named: 1, says: "keys (1001)" },
+    { name: "an implicit lease with two keys", count: 2, named: own, says: "keys (2)" },
+  ])("rejects $name as corrupt", ({ count, named = 9, says }) => {
     const bound = new Map(Array.from({ length: count }, (_, i) => [`k${i}`, named]));
     const own1 = named === own ? [lease(own)] : [];
     const error = thrownBy(() => restored([state(9, 1), lease(1), ...own1], bound));
@@ -259,10 +287,10 @@ describe("LeaseSnapshotReader", () => {
   it.each([
     { name: "the state", record: state(1) },
     { name: "a lease", record: lease(1) },
-    { name: "a lease that is gone", record: ended(4, 1, -7n) },
+    { name: "an ended lease", record: ended(4, 1, -7n) },
     { name: "a session", record: session(1) },
     { name: "a result", record: result(1, 1, { revision: 1n }) },
-  ])("refuses a field of $name that only a newer version knows, and a cut one", ({ record }) => {
+  ])("rejects an unknown or truncated field in $name", ({ record }) => {
     const before = record.key[0] === 0x32 ? [lease(1, asSession)] : [];
     if (before.length > 0 && record.key.length === 17) before.push(session(1));
     const read = (value: Uint8Array) =>
@@ -272,7 +300,7 @@ describe("LeaseSnapshotReader", () => {
     expect(read(Uint8Array.of(0x08))).toBeInstanceOf(CodecError);
   });
 
-  it("refuses a result that this version cannot answer with", () => {
+  it("rejects a result that this version cannot decode", () => {
     const head = [lease(1, asSession), session(1)];
     const withCode = result(1, 1, { refusalCode: "TOO_NEW" });
     const unknownCode = thrownBy(() => restored([...head, withCode], new Map()));

@@ -6,18 +6,18 @@ import { applyLeaseKeepAlive } from "../src/leases/lease-keep-alive.js";
 import { leaseRevokeInParts } from "../src/leases/lease-revoke.js";
 import type { LeaseStore } from "../src/leases/lease-store.js";
 import { LeaseTable } from "../src/leases/lease-table.js";
-import { wholeOf } from "../src/parts.js";
+import { runToCompletion } from "../src/parts.js";
 import { SessionTable } from "../src/sessions/session-table.js";
 import type { WriteOutcome } from "../src/write-outcome.js";
 
-/** The least that commands of leases need of a store: which key names which lease. */
+/** A minimal store for lease commands: it only tracks each key's lease. */
 export class LeaseStoreTwin implements LeaseStore {
   readonly leases: LeaseTable;
   readonly sessions: SessionTable;
   readonly bound = new Map<string, number>();
   revision = 0;
   index = 0;
-  /** Keys of each removal, in their order. */
+  /** The keys of each removal, in order. */
   readonly removals: (readonly string[])[] = [];
   #removed: string[] = [];
 
@@ -53,20 +53,20 @@ export class LeaseStoreTwin implements LeaseStore {
   }
 
   revoke(id: number): WriteOutcome {
-    return wholeOf(leaseRevokeInParts(this, { kind: "leaseRevoke", id }));
+    return runToCompletion(leaseRevokeInParts(this, { kind: "leaseRevoke", id }));
   }
 
   expire(...leases: LeaseDeadline[]): WriteOutcome {
-    return wholeOf(expireInParts(this, { kind: "expire", leases }));
+    return runToCompletion(expireInParts(this, { kind: "expire", leases }));
   }
 
-  /** What a leader would propose now. */
+  /** Applies the expiry that a leader would propose now. */
   expireDue(): WriteOutcome | undefined {
     const command = this.leases.expiredAt(this.leases.nowMs);
-    return command === undefined ? undefined : wholeOf(expireInParts(this, command));
+    return command === undefined ? undefined : runToCompletion(expireInParts(this, command));
   }
 
-  /** A put of `key`, bound to `lease`; 0: a plain one. */
+  /** Puts `key` with `lease`, or with no lease for 0. */
   put(key: string, lease = 0): void {
     this.#unbind(key);
     this.#bind(key, lease);

@@ -5,7 +5,7 @@ import { EXPIRE_KEYS_MAX, EXPIRE_LEASES_MAX } from "../src/leases/bounds.js";
 import type { LeaseView } from "../src/leases/lease-table.js";
 import { LeaseStoreTwin } from "./lease-store.js";
 
-/** A lease as the slow twin knows it: a row of an array. */
+/** A lease in the reference model. */
 interface Row {
   readonly id: number;
   readonly ttlMs: number;
@@ -43,7 +43,7 @@ const steps: fc.Arbitrary<Step> = fc.oneof(
   fc.record({ kind: fc.constantFrom("propose", "expire", "look") }),
 );
 
-/** Everything again, by filtering arrays. */
+/** A reference model that does everything by filtering arrays. */
 class SlowTwin {
   nowMs = 0;
   rows: Row[] = [];
@@ -157,8 +157,8 @@ function expectSame(store: LeaseStoreTwin, twin: SlowTwin): void {
   expect(store.leases.nextDeadlineMs ?? Infinity).toBe(Math.min(...deadlines));
 }
 
-describe("leases and their slow twin (T1, T4, T5, rules R15 and R16)", () => {
-  it("agree after every step, with expiries proposed long before they are applied", () => {
+describe("leases against the reference model", () => {
+  it("agrees after every step, even if expiries are applied long after they are proposed", () => {
     fc.assert(
       fc.property(fc.array(steps, { maxLength: 120, size: "max" }), (sequence) => {
         const store = new LeaseStoreTwin();
@@ -190,7 +190,7 @@ describe("leases and their slow twin (T1, T4, T5, rules R15 and R16)", () => {
     );
   });
 
-  it("keep many leases and views of them apart, however the tree splits and joins (R16)", () => {
+  it("keeps many leases and their views isolated as the tree splits and merges", () => {
     const store = new LeaseStoreTwin();
     const twin = new Map<number, Row>();
     const views: { view: LeaseView; rows: Row[] }[] = [];
@@ -215,7 +215,7 @@ describe("leases and their slow twin (T1, T4, T5, rules R15 and R16)", () => {
     for (const { view, rows } of views) expect([...view.leases()]).toEqual(rows);
   });
 
-  it("end 10,000 leases of one moment in commands within the bounds (R15, scenario 70)", () => {
+  it("expires 10,000 simultaneous leases in commands that respect the limits", () => {
     const store = new LeaseStoreTwin();
     for (let id = 1; id <= 10_000; id++) {
       store.grant(1_000, { id });

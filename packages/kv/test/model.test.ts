@@ -5,8 +5,8 @@ import { bytes, scanned } from "./commands.js";
 import { keys, operations, perform, prefixes, recordsOf } from "./operations.js";
 import { type Operation, twinState } from "./twin.js";
 
-describe("KvStateMachine and its twin", () => {
-  it("give the same outcome to each command", () => {
+describe("KvStateMachine against the reference model", () => {
+  it("returns the same outcome for each command", () => {
     fc.assert(
       fc.property(fc.array(operations, { maxLength: 40 }), (sequence) => {
         const machine = new KvStateMachine();
@@ -20,7 +20,7 @@ describe("KvStateMachine and its twin", () => {
     );
   });
 
-  it("hold the same records and find the same by key and by prefix", () => {
+  it("holds the same records and returns the same lookups and prefix scans", () => {
     fc.assert(
       fc.property(
         fc.array(operations, { maxLength: 1500, size: "max" }),
@@ -50,7 +50,7 @@ describe("KvStateMachine and its twin", () => {
     );
   });
 
-  it("agree on every past state for as long as a view of it is held (rule R16)", () => {
+  it("preserves every past state for as long as a view of it is held", () => {
     const marked = fc.record({ operation: operations, look: fc.boolean() });
     fc.assert(
       fc.property(fc.array(marked, { maxLength: 120, size: "max" }), (sequence) => {

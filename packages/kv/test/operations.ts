@@ -4,14 +4,14 @@ import { type KvStateMachine, recordValue, type WriteOutcome } from "../src/inde
 import { applyNext, cas, del, put, text } from "./commands.js";
 import type { Operation, TwinRecord } from "./twin.js";
 
-/** Keys that share prefixes, among them such as end in 0x00 and 0xff. */
+/** Keys that share prefixes, including some that end in 0x00 or 0xff. */
 export const keys = fc
   .array(fc.constantFrom("\0", "a", "b", "\x7f", "\x80", "\xff"), { minLength: 1, maxLength: 4 })
   .map((characters) => characters.join(""));
 
 export const prefixes = fc.oneof(keys, fc.constant(""));
 
-/** Few values, so that swaps match often; the empty one among them. */
+/** Few values, including the empty one, so that swaps often match. */
 const values = fc.constantFrom("", "x", "y", "xy");
 
 export const operations: fc.Arbitrary<Operation> = fc.oneof(
@@ -29,7 +29,7 @@ export const operations: fc.Arbitrary<Operation> = fc.oneof(
   { weight: 1, arbitrary: fc.constant({ kind: "skip" }) },
 ) as fc.Arbitrary<Operation>;
 
-/** Does to a machine what `operation` says. */
+/** Applies `operation` to a machine. */
 export function perform(machine: KvStateMachine, operation: Operation): WriteOutcome | undefined {
   switch (operation.kind) {
     case "put":
@@ -44,7 +44,7 @@ export function perform(machine: KvStateMachine, operation: Operation): WriteOut
   }
 }
 
-/** All records of a view, as the twin has them. */
+/** Returns all records of a view in the model's format. */
 export function recordsOf(view: Pick<ReturnType<KvStateMachine["view"]>, "walk">): TwinRecord[] {
   const records: TwinRecord[] = [];
   view.walk((key, record) => {

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { SESSION_OUTCOMES_MAX } from "../src/sessions/bounds.js";
 import { SessionTable, type SessionView } from "../src/sessions/session-table.js";
 
-/** A session as the slow twin knows it; `answers` holds a revision for each sequence. */
+/** A session in the reference model. `answers` holds a revision for each sequence. */
 interface Row {
   readonly id: number;
   acknowledged: number;
@@ -25,7 +25,7 @@ const steps = fc.oneof(
   },
 );
 
-it("sessions and their slow twin admit alike, and a view never changes (R16, R17)", () => {
+it("admits the same writes as the reference model and never changes a view", () => {
   fc.assert(
     fc.property(fc.array(steps, { maxLength: 200, size: "max" }), (sequence) => {
       const table = new SessionTable();
@@ -58,7 +58,7 @@ it("sessions and their slow twin admit alike, and a view never changes (R16, R17
   );
 });
 
-it("thousands of results come and go without touching the views of them (R16)", () => {
+it("keeps views unchanged while thousands of results are added and dropped", () => {
   const table = new SessionTable();
   const views: { view: SessionView; expected: number[] }[] = [];
   for (const id of [1, 2, 3]) table.begin(id);

@@ -22,7 +22,7 @@ import { KV_NAMESPACE, KvBackupTransform, KvStateMachine } from "../src/index.js
 import { applyNext, bytes, del, machineWith, put, text } from "./commands.js";
 import { operations, perform, recordsOf } from "./operations.js";
 
-/** The records of a machine's snapshot, copied. */
+/** Returns copies of a machine's snapshot records. */
 function recordsIn(machine: KvStateMachine, bytesMax = 1000): SnapshotRecord[] {
   const snapshot = machine.snapshot();
   const records: SnapshotRecord[] = [];
@@ -50,7 +50,7 @@ function thrownBy(call: () => unknown): unknown {
   return undefined;
 }
 
-/** Without history, as versions wrote it that knew none. */
+/** A state record as written by versions that kept no history. */
 function stateRecord(revision: number): SnapshotRecord {
   const message = create(kv.StoreStateSchema, { revision: BigInt(revision) });
   return { key: Uint8Array.of(0x20), value: toBinary(kv.StoreStateSchema, message) };
@@ -76,7 +76,7 @@ function keyRecord(key: string, fields: Partial<Record<string, number>> = {}): S
   };
 }
 
-/** Of a store that has always known its history, at revision 3. */
+/** A state record at revision 3 with its full history. */
 const historyState: SnapshotRecord = {
   key: Uint8Array.of(0x20),
   value: toBinary(
@@ -85,7 +85,7 @@ const historyState: SnapshotRecord = {
   ),
 };
 
-/** The write of the key "a" in a revision, as its so-many-th event. */
+/** An event that writes the key "a", at index `place` of a revision. */
 function event(revision: number, place = 0): SnapshotRecord {
   const kept = revision === 3;
   const record = {
@@ -104,8 +104,8 @@ function event(revision: number, place = 0): SnapshotRecord {
 const leased = [stateRecord(5), keyRecord("a", { lease: 7 })];
 const sound = [stateRecord(5), keyRecord("a"), keyRecord("b"), endRecord(2)];
 
-describe("the snapshot of a store", () => {
-  it("holds what the generated code reads and writes", () => {
+describe("a store snapshot", () => {
+  it("is compatible with the generated protobuf code", () => {
     const machine = machineWith(put("a", "1"), put("b", ""), put("a", "x".repeat(300)), del("b"));
     applyNext(machine, put("\xff\0", "2"));
     const records = recordsIn(machine);
@@ -130,12 +130,12 @@ describe("the snapshot of a store", () => {
       ...["1", ""],
       ...[undefined, undefined, undefined],
     ]);
-    // Each says what the one before it left.
+    // No event stores a previous value: each follows from the event before it.
     expect(events.map(({ previous }) => previous)).toEqual(Array(5).fill(undefined));
     expect(fromBinary(kv.StoreEndSchema, records[8]!.value).keys).toBe(2n);
   });
 
-  it("is read as versions without a history wrote it: everything older is compacted", () => {
+  it("reads a snapshot from a version without history as fully compacted", () => {
     const machine = restoredFrom(sound);
     expect([machine.revision, machine.oldestRevision, machine.oldestEventRevision]).toEqual([
       5, 5, 6,
@@ -146,7 +146,7 @@ describe("the snapshot of a store", () => {
     expect(again.oldestEventRevision).toBe(6);
   });
 
-  it("goes round with the same hash, keys, bytes and records (I12)", () => {
+  it("round-trips with the same hash, keys, bytes and records", () => {
     fc.assert(
       fc.property(fc.array(operations, { maxLength: 300, size: "max" }), fc.nat(), (all, cut) => {
         const machine = new KvStateMachine();
@@ -156,7 +156,7 @@ describe("the snapshot of a store", () => {
         const snapshot = machine.snapshot();
         const restored = new KvStateMachine();
         const restoration = restored.restore();
-        // One more operation between any two pieces (R16).
+        // Apply another operation between every two chunks.
         const rest = all.slice(half);
         for (let next = snapshot.next(100); next.length > 0; next = snapshot.next(100)) {
           const operation = rest.shift();
@@ -174,7 +174,7 @@ describe("the snapshot of a store", () => {
     );
   });
 
-  it("costs a piece, not the store: next takes what was asked for and little more", () => {
+  it("returns little more than the requested bytes per call, whatever the store's size", () => {
     const machine = new KvStateMachine();
     for (let i = 0; i < 5000; i++) applyNext(machine, put(`key-${i}`, "x".repeat(20)));
     const snapshot = machine.snapshot();
@@ -186,17 +186,17 @@ describe("the snapshot of a store", () => {
     expect(total).toBe(10_002);
   });
 
-  it("lets go of the view, and is not read any more after that", () => {
+  it("throws if it is read after release", () => {
     const snapshot = machineWith(put("a", "1")).snapshot();
     snapshot.release();
-    // No records would look like the end of the snapshot.
+    // Returning no records would look like the end of the snapshot.
     expect(() => snapshot.next(1)).toThrow(InvariantViolation);
   });
 });
 
-describe("the restoration of a store", () => {
-  it("holds on to a few kilobytes for small values, whatever they were cut from", () => {
-    // As a file gives them; the slices of these are views.
+describe("a store restore", () => {
+  it("retains only a few kilobytes for small values, however large the input buffer", () => {
+    // Use a Buffer, as a file read does: its slices are views.
     const piece = Buffer.alloc(1 << 20);
     const view = (part: Uint8Array) => {
       piece.set(part);
@@ -214,7 +214,7 @@ describe("the restoration of a store", () => {
     });
   });
 
-  it("gives values of every size their own place", () => {
+  it("restores values of every size without overlap", () => {
     const machine = new KvStateMachine();
     const sizes = [0, 1, 2047, 2048, 2049, 5000, 8191, 8192, 9000, 100, 8000, 300];
     sizes.forEach((size, i) => {
@@ -225,35 +225,62 @@ describe("the restoration of a store", () => {
 
   it.each([
     {
-      name: "an unknown namespace of stores",
+      name: "an unknown store namespace",
       records: [{ key: Uint8Array.of(0x2e), value: bytes("") }],
     },
-    { name: "the system's namespace", records: [{ key: Uint8Array.of(0x02), value: bytes("") }] },
-    { name: "a field of the state", records: [{ ...stateRecord(5), value: Uint8Array.of(32, 1) }] },
+    { name: "the system namespace", records: [{ key: Uint8Array.of(0x02), value: bytes("") }] },
     {
-      name: "a field of a key",
+      name: "an unknown state field",
+      records: [{ ...stateRecord(5), value: Uint8Array.of(32, 1) }],
+    },
+    {
+      name: "an unknown record field",
       records: [stateRecord(5), { ...keyRecord("a"), value: Uint8Array.of(0x30, 1) }],
     },
-  ])("refuses $name with VERSION_MISMATCH", ({ records }) => {
+  ])("rejects $name with VERSION_MISMATCH", ({ records }) => {
     const error = thrownBy(() => restoredFrom(records));
     expect(isEngineError(error, "VERSION_MISMATCH"), String(error)).toBe(true);
   });
 
   it.each([
     { name: "no records", records: [], says: "cut short" },
-    { name: "no state", records: [keyRecord("a")], says: "does not begin with the state" },
-    { name: "an end alone", records: [endRecord(0)], says: "does not begin with the state" },
-    { name: "two states", records: [stateRecord(1), stateRecord(1)], says: "two states" },
-    { name: "no end", records: sound.slice(0, 3), says: "cut short" },
-    { name: "another count", records: [stateRecord(5), endRecord(1)], says: "says that it has 1" },
-    { name: "a key behind the end", records: [...sound, keyRecord("c")], says: "behind its end" },
-    { name: "a key twice", records: [sound[0]!, sound[1]!, sound[1]!], says: "its 2. key" },
-    { name: "disorder", records: [sound[0]!, sound[2]!, sound[1]!], says: "out of order" },
-    { name: "an empty key", records: [sound[0]!, keyRecord("")], says: "empty key" },
-    { name: "no namespace", records: [{ ...sound[0]!, key: bytes("") }], says: "empty key" },
-    { name: "a longer key", records: [{ ...sound[0]!, key: bytes("  ") }], says: "goes on behind" },
     {
-      name: "broken bytes",
+      name: "a missing state record",
+      records: [keyRecord("a")],
+      says: "does not begin with the state",
+    },
+    { name: "a lone end marker", records: [endRecord(0)], says: "does not begin with the state" },
+    {
+      name: "two state records",
+      records: [stateRecord(1), stateRecord(1)],
+      says: "two state records",
+    },
+    { name: "a missing end marker", records: sound.slice(0, 3), says: "cut short" },
+    {
+      name: "a wrong key count",
+      records: [stateRecord(5), endRecord(1)],
+      says: "end marker says 1",
+    },
+    {
+      name: "a key after the end marker",
+      records: [...sound, keyRecord("c")],
+      says: "after its end marker",
+    },
+    { name: "a duplicate key", records: [sound[0]!, sound[1]!, sound[1]!], says: "key number 2" },
+    { name: "unsorted keys", records: [sound[0]!, sound[2]!, sound[1]!], says: "out of order" },
+    { name: "an empty key", records: [sound[0]!, keyRecord("")], says: "empty key" },
+    {
+      name: "a record without a namespace",
+      records: [{ ...sound[0]!, key: bytes("") }],
+      says: "empty key",
+    },
+    {
+      name: "trailing bytes in the state key",
+      records: [{ ...sound[0]!, key: bytes("  ") }],
+      says: "trailing bytes after",
+    },
+    {
+      name: "undecodable bytes",
       records: [sound[0]!, { ...keyRecord("a"), value: Uint8Array.of(0x2a, 9) }],
       says: "StoreRecord.value at byte 2",
     },
@@ -267,7 +294,7 @@ describe("the restoration of a store", () => {
     ].map((fields) => ({
       name: `impossible revisions ${JSON.stringify(fields)}`,
       records: [stateRecord(5), keyRecord("a", fields)],
-      says: "in a store of revision 5",
+      says: "for a store at revision 5",
     })),
     {
       name: "a key without its lease",
@@ -275,16 +302,28 @@ describe("the restoration of a store", () => {
       says: "lease is missing",
     },
     ...[
-      { name: "no event of a revision", events: [event(2), event(3)], says: "behind 0 of 0" },
-      { name: "an event twice", events: [event(1), event(1)], says: "behind 0 of 1" },
       {
-        name: "an event too many",
+        name: "a revision without events",
+        events: [event(2), event(3)],
+        says: "after event 0 of revision 0",
+      },
+      {
+        name: "a duplicate event",
+        events: [event(1), event(1)],
+        says: "after event 0 of revision 1",
+      },
+      {
+        name: "an extra event",
         events: [event(1), event(2), event(3), event(4)],
         says: "revision 4",
       },
-      { name: "an event too few", events: [event(1), event(2)], says: "up to 2" },
-      { name: "an event of another value", events: [event(1), event(1, 1)], says: "follow" },
-      { name: "a place left out", events: [event(1), event(1, 2)], says: "event 2 of revision 1" },
+      { name: "a missing last event", events: [event(1), event(2)], says: "up to 2" },
+      { name: "an inconsistent event", events: [event(1), event(1, 1)], says: "follow" },
+      {
+        name: "a gap in the event indexes",
+        events: [event(1), event(1, 2)],
+        says: "event 2 of revision 1",
+      },
     ].map(({ name, events, says }) => ({
       name,
       records: [
@@ -295,13 +334,13 @@ describe("the restoration of a store", () => {
       ],
       says,
     })),
-  ])("refuses $name with DATA_CORRUPTION", ({ records, says }) => {
+  ])("rejects $name with DATA_CORRUPTION", ({ records, says }) => {
     const error = thrownBy(() => restoredFrom(records));
     expect(isEngineError(error, "DATA_CORRUPTION"), String(error)).toBe(true);
     expect(String(error)).toContain(says);
   });
 
-  it("leaves the state as it was when the end is refused", () => {
+  it("keeps the old state if finish fails", () => {
     const machine = machineWith(put("a", "1"));
     const before = machine.stateHash();
     const restoration = machine.restore();
@@ -310,7 +349,7 @@ describe("the restoration of a store", () => {
     expect([machine.stateHash(), machine.lastApplied]).toEqual([before, 1]);
   });
 
-  it("is over when it is finished: its records are the state in use", () => {
+  it("cannot be used after it finishes", () => {
     const machine = new KvStateMachine();
     const restoration = machine.restore();
     for (const record of sound) restoration.add(record);
@@ -319,7 +358,7 @@ describe("the restoration of a store", () => {
     expect(() => restoration.finish(9 as LogIndex)).toThrow(InvariantViolation);
   });
 
-  it("ends on every damaged file with a state or a refusal", () => {
+  it("either restores or cleanly rejects any corrupted file", () => {
     const machine = new KvStateMachine();
     for (let i = 0; i < 30; i++) applyNext(machine, put(`k${i % 20}`, `value ${i}`));
     const head = encodeSnapshotMeta({
@@ -356,23 +395,23 @@ describe("KvBackupTransform", () => {
     return result;
   }
 
-  it("raises the revision by 10^9, and keeps keys and values (rule R19)", () => {
+  it("raises the revision by 10^9 and keeps keys and values", () => {
     const machine = machineWith(put("a", "1"), put("b", "2"), put("a", "3"));
     const restored = restoredFrom(transformed(recordsIn(machine)));
     expect(restored.revision).toBe(1_000_000_003);
     expect(recordsOf(restored.view())).toEqual(recordsOf(machine.view()));
-    // A token made from now on is one that the old cluster never gave out.
+    // The old cluster can never have issued this revision as a fencing token.
     expect(applyNext(restored, put("lock", "me")).revision).toBe(1_000_000_004);
   });
 
-  it("leaves out keys that end with a lease, so that no lock returns (rule R19)", () => {
+  it("drops keys that have a lease, so that no lock comes back", () => {
     const leased = keyRecord("b", { lease: 7 });
     const records = [stateRecord(5), keyRecord("a"), leased, keyRecord("c"), endRecord(3)];
     const restored = restoredFrom(transformed(records));
     expect(recordsOf(restored.view()).map(({ key }) => key)).toEqual(["a", "c"]);
   });
 
-  it("compacts everything older: no event, lease or session passes (rule R19)", () => {
+  it("drops all events, leases and sessions", () => {
     const slab = new Slab();
     const machine = machineWith(put("a", "1"), put("a", "2"), put("b", "1"));
     const grant = { kind: "leaseGrant", id: 7, ttlMs: 1000, session: true } as const;
@@ -384,10 +423,12 @@ describe("KvBackupTransform", () => {
     expect([restored.revision, restored.oldestRevision]).toEqual([revision, revision]);
     expect([restored.oldestEventRevision, restored.leaseCount]).toEqual([revision + 1, 0]);
     expect(() => restored.events(revision, undefined, () => true)).toThrow("is compacted");
-    restored.events(revision + 1, undefined, () => expect.fail("an event of the old cluster"));
+    restored.events(revision + 1, undefined, () =>
+      expect.fail("unexpected event from the old cluster"),
+    );
   });
 
-  it("refuses a backup that was cut short, is no store, or cannot be raised", () => {
+  it("rejects a backup that is truncated, is not a store, or has too high a revision", () => {
     expect(() => transformed(sound.slice(0, 3))).toThrow("cut short");
     expect(() => transformed(sound.slice(1))).toThrow("does not begin with the state");
     const error = thrownBy(() => transformed([stateRecord(Number.MAX_SAFE_INTEGER)]));

@@ -1,6 +1,6 @@
 /**
- * The key-value state machine again, as slow and obvious as it can be: it remembers the operations
- * and works everything out from the first one on, whenever it is asked.
+ * A slow, obviously correct reference model of the state machine. It stores the operations and
+ * replays them all for each query.
  */
 export type Operation =
   | { readonly kind: "put"; readonly key: string; readonly value: string }
@@ -23,9 +23,9 @@ export interface TwinRecord {
 
 export interface TwinState {
   readonly revision: number;
-  /** In byte order of their keys. */
+  /** Sorted by key. */
   readonly records: readonly TwinRecord[];
-  /** What the last operation answered; `undefined` after a skip. */
+  /** The last operation's outcome; `undefined` after a skip. */
   readonly outcome: { succeeded: boolean; revision: number; existed: boolean } | undefined;
 }
 
@@ -64,7 +64,7 @@ function twinStep(state: TwinState, operation: Operation): TwinState {
   return changed([...others, written]);
 }
 
-/** Byte by byte, the shorter first. */
+/** Compares byte by byte, with a prefix sorting first. */
 function compareBytes(a: string, b: string): number {
   for (let i = 0; i < Math.min(a.length, b.length); i++) {
     if (a.charCodeAt(i) !== b.charCodeAt(i)) return a.charCodeAt(i) - b.charCodeAt(i);

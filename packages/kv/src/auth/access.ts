@@ -2,11 +2,11 @@ import type { KeyRange } from "../prefix-range.js";
 import type { AuthPermission } from "./auth-state.js";
 import { KeyRanges } from "./key-ranges.js";
 
-/** What a user may do, as it is asked. */
+/** A user's effective permissions. */
 export interface Access {
-  /** For messages. */
+  /** The user name, for error messages. */
   readonly name: string;
-  /** Whether everything. */
+  /** Whether the user may do everything. */
   readonly root: boolean;
   mayRead(range: KeyRange): boolean;
   mayWrite(range: KeyRange): boolean;
@@ -34,5 +34,5 @@ export class UserAccess implements Access {
   }
 }
 
-/** Of the program that a node runs in: it could open the data directory as well. */
+/** Full access for the program that embeds the node, which could open the data directory anyway. */
 export const LOCAL_ACCESS: Access = new UserAccess("", true, []);

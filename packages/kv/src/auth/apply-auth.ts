@@ -13,19 +13,19 @@ import {
 } from "./auth-state.js";
 import { AUTH_BOUNDS, AUTH_NAME, isEtcdName } from "./bounds.js";
 
-/** The state after a change, or why there is none. */
+/** Applies an auth change. Returns the new state, or the reason the change is rejected. */
 export function changedAuth(auth: AuthState, command: AuthCommand): AuthState | WriteRefusal {
   const problem = problemOf(command);
   if (problem !== undefined) return refuse(problem);
   const next = changed(auth, command);
   if ("code" in next || !next.enabled || hasRoot(next)) return next;
   return refuse(
-    "nobody with the role root could sign in: add a user with a password or a token, " +
-      "and give it that role first",
+    "no user with the root role could sign in: first add a user with a password or a " +
+      "token, and grant it that role",
   );
 }
 
-/** What is wrong with a change by itself, whatever it meets. */
+/** Validates a change independently of the current state. */
 export function problemOf(command: AuthCommand): string | undefined {
   const { change, secret } = command;
   for (const what of namesOf[change]) {
@@ -33,13 +33,13 @@ export function problemOf(command: AuthCommand): string | undefined {
     if (problem !== undefined) return problem;
   }
   if (secret.length > AUTH_BOUNDS.secretBytesMax) {
-    return `a secret has ${secret.length} bytes, at most ${AUTH_BOUNDS.secretBytesMax}`;
+    return `the secret has ${secret.length} bytes; the limit is ${AUTH_BOUNDS.secretBytesMax}`;
   }
   if (change !== "grantPermission" && change !== "revokePermission") return undefined;
   const { from, to } = spanRange(command);
   return from < to && (from !== "" || command.rangeEnd !== undefined)
     ? undefined
-    : "a permission is for a key, or for a range of keys that ends behind its beginning";
+    : "a permission needs a key, or a key range that ends after its start";
 }
 
 function nameProblem(what: Named, command: AuthCommand): string | undefined {
@@ -47,12 +47,12 @@ function nameProblem(what: Named, command: AuthCommand): string | undefined {
   if (command.etcd === true && what !== "token") {
     if (isEtcdName(name)) return undefined;
     const { nameBytesMax } = AUTH_BOUNDS;
-    return `the name of a ${what} has 1 to ${nameBytesMax} bytes and no control characters`;
+    return `a ${what} name must have 1 to ${nameBytesMax} bytes and no control characters`;
   }
   if (AUTH_NAME.test(name)) return undefined;
   return (
-    `the name of a ${what} has 1 to ${AUTH_BOUNDS.nameCharsMax} letters, digits or any of ` +
-    "._@- and begins with a letter or a digit"
+    `a ${what} name must have 1 to ${AUTH_BOUNDS.nameCharsMax} letters, digits or any of ` +
+    "._@- and start with a letter or a digit"
   );
 }
 
@@ -114,7 +114,7 @@ function changed(auth: AuthState, command: AuthCommand): Changed {
 function addUser(auth: AuthState, { user: name, secret }: AuthCommand): Changed {
   if (auth.users.has(name)) return refuse(`user "${name}" already exists`);
   if (auth.users.size >= AUTH_BOUNDS.usersMax) {
-    return refuse(`there are ${auth.users.size} users, and there can be no more`);
+    return refuse(`the limit of ${auth.users.size} users has been reached`);
   }
   const epoch = auth.revision + 1;
   return withUser(auth, { name, epoch, password: secret.slice(), roles: [], tokens: [] });
@@ -122,9 +122,9 @@ function addUser(auth: AuthState, { user: name, secret }: AuthCommand): Changed 
 
 function grantRole(auth: AuthState, user: AuthUser, role: string): Changed {
   if (role !== ROOT_ROLE && !auth.roles.has(role)) return refuse(`role "${role}" does not exist`);
-  if (user.roles.includes(role)) return refuse(`user "${user.name}" has role "${role}" already`);
+  if (user.roles.includes(role)) return refuse(`user "${user.name}" already has role "${role}"`);
   if (user.roles.length >= AUTH_BOUNDS.rolesOfUserMax) {
-    return refuse(`user "${user.name}" has ${user.roles.length} roles, and can have no more`);
+    return refuse(`user "${user.name}" has reached the limit of ${user.roles.length} roles`);
   }
   return withUser(auth, { ...user, roles: [...user.roles, role].sort() });
 }
@@ -134,17 +134,19 @@ function revokeRole(auth: AuthState, user: AuthUser, role: string): Changed {
   return withUser(auth, { ...user, roles: user.roles.filter((one) => one !== role) });
 }
 
-/** Whoever has the role root may do everything, whether or not clients of etcd have added it. */
+/**
+ * The root role always grants everything, whether or not an etcd client has added it explicitly.
+ */
 function addRole(auth: AuthState, { role: name, etcd }: AuthCommand): Changed {
   const isThere = auth.roles.has(name) || (name === ROOT_ROLE && etcd !== true);
   if (isThere) return refuse(`role "${name}" already exists`);
   if (auth.roles.size >= AUTH_BOUNDS.rolesMax) {
-    return refuse(`there are ${auth.roles.size} roles, and there can be no more`);
+    return refuse(`the limit of ${auth.roles.size} roles has been reached`);
   }
   return withRole(auth, { name, permissions: [] });
 }
 
-/** Users lose it with the role: one that is made anew under the name must be granted anew. */
+/** Also revokes the role from all users, so a new role with the same name must be granted again. */
 function deleteRole(auth: AuthState, name: string): Changed {
   const users = [...auth.users].map(([userName, user]) => {
     const roles = user.roles.filter((role) => role !== name);
@@ -156,7 +158,7 @@ function deleteRole(auth: AuthState, name: string): Changed {
 function grantPermission(auth: AuthState, role: AuthRole, command: AuthCommand): Changed {
   const others = otherPermissions(role, command);
   if (others.length >= AUTH_BOUNDS.permissionsOfRoleMax) {
-    return refuse(`role "${role.name}" has ${others.length} permissions, and can have no more`);
+    return refuse(`role "${role.name}" has reached the limit of ${others.length} permissions`);
   }
   const granted = permission(command, command.right);
   const permissions = [...others, granted].sort(comparePermissions);
@@ -166,17 +168,17 @@ function grantPermission(auth: AuthState, role: AuthRole, command: AuthCommand):
 function revokePermission(auth: AuthState, role: AuthRole, command: AuthCommand): Changed {
   const permissions = otherPermissions(role, command);
   if (permissions.length === role.permissions.length) {
-    return refuse(`role "${role.name}" has no permission for just these keys`);
+    return refuse(`role "${role.name}" has no permission for exactly these keys`);
   }
   return withRole(auth, { ...role, permissions });
 }
 
 function addToken(auth: AuthState, user: AuthUser, { token: id, secret }: AuthCommand): Changed {
   if (user.tokens.some((one) => one.id === id)) {
-    return refuse(`user "${user.name}" has a token "${id}" already`);
+    return refuse(`user "${user.name}" already has a token "${id}"`);
   }
   if (user.tokens.length >= AUTH_BOUNDS.tokensOfUserMax) {
-    return refuse(`user "${user.name}" has ${user.tokens.length} tokens, and can have no more`);
+    return refuse(`user "${user.name}" has reached the limit of ${user.tokens.length} tokens`);
   }
   const tokens = [...user.tokens, { id, hash: secret.slice() }].sort(compareTokens);
   return withUser(auth, { ...user, tokens });
@@ -187,7 +189,8 @@ function deleteToken(auth: AuthState, user: AuthUser, id: string): Changed {
   if (tokens.length === user.tokens.length) {
     return refuse(`user "${user.name}" has no token "${id}"`);
   }
-  // What was written on behalf of it can not be told from what was by others of the user.
+  // The epoch stays: writes made with this token cannot be distinguished from the user's other
+  // writes.
   return withUser(auth, { ...user, tokens });
 }
 
@@ -206,7 +209,7 @@ function onRole(
   change: (role: AuthRole) => Changed,
 ): Changed {
   if (name === ROOT_ROLE && etcd !== true) {
-    return refuse("the role root may do everything, and cannot be changed");
+    return refuse("the root role may do everything and cannot be changed");
   }
   const role = auth.roles.get(name);
   return role === undefined ? refuse(`role "${name}" does not exist`) : change(role);
@@ -238,7 +241,7 @@ function without<V>(map: ReadonlyMap<string, V>, key: string): Map<string, V> {
   return rest;
 }
 
-/** Whether anybody could undo it. */
+/** Whether a root user can sign in, and so could turn authentication off again. */
 function hasRoot({ users }: AuthState): boolean {
   for (const { roles, password, tokens } of users.values()) {
     if (roles.includes(ROOT_ROLE) && (password.length > 0 || tokens.length > 0)) return true;

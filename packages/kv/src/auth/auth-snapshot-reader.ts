@@ -12,13 +12,13 @@ import {
 } from "./auth-state.js";
 import { AUTH_BOUNDS, isEtcdName } from "./bounds.js";
 
-/** What one record of a snapshot says about who may do what. */
+/** The contents of one auth record in a snapshot. */
 export type AuthPart =
   | { readonly kind: "authState"; readonly revision: number; readonly enabled: boolean }
   | { readonly kind: "user"; readonly name: string }
   | { readonly kind: "role"; readonly name: string };
 
-/** Reads the records of `AUTH_NAMESPACE` in their order, and lets nothing pass that is not sound. */
+/** Reads and validates the records of `AUTH_NAMESPACE` in order. */
 export class AuthSnapshotReader {
   readonly #users = new Map<string, AuthUser>();
   readonly #roles = new Map<string, AuthRole>();
@@ -28,20 +28,23 @@ export class AuthSnapshotReader {
   /** @throws CodecError, EngineError `VERSION_MISMATCH`, `DATA_CORRUPTION` */
   read({ key, value }: SnapshotRecord): AuthPart {
     const place = keyToString(key);
-    if (place <= this.#lastKey) corruptAuth("has its users and roles out of order, or twice");
+    if (place <= this.#lastKey)
+      corruptAuth("has users or roles that are out of order or duplicated");
     this.#lastKey = place;
     const name = place.slice(1);
     const reader = new Reader(value);
     if (key[0] === AUTH_NAMESPACE.state) {
-      if (name !== "") corruptAuth("has a state of the users whose key goes on");
+      if (name !== "") corruptAuth("has an auth state record with trailing bytes in its key");
       return this.#readState(reader);
     }
-    const revision = this.#state?.revision ?? corruptAuth("has users without their state");
-    if (!isEtcdName(name)) corruptAuth("has a user or a role of a name that none can have");
+    const revision = this.#state?.revision ?? corruptAuth("has users but no auth state record");
+    if (!isEtcdName(name)) corruptAuth("has a user or role with an invalid name");
     if (key[0] === AUTH_NAMESPACE.user) {
       const user = readUser(reader, name);
       if (user.epoch === 0 || user.epoch > revision) {
-        corruptAuth(`has user "${name}" of change ${user.epoch}, of ${revision} in all`);
+        corruptAuth(
+          `has user "${name}" with invalid epoch ${user.epoch} at auth revision ${revision}`,
+        );
       }
       this.#users.set(name, user);
       return { kind: "user", name };
@@ -50,16 +53,18 @@ export class AuthSnapshotReader {
     return { kind: "role", name };
   }
 
-  /** To be called behind the last record. @throws EngineError `DATA_CORRUPTION` */
+  /** Call after the last record. @throws EngineError `DATA_CORRUPTION` */
   finish(): AuthState {
     const { usersMax, rolesMax } = AUTH_BOUNDS;
     if (this.#users.size > usersMax || this.#roles.size > rolesMax) {
-      corruptAuth(`has ${this.#users.size} users and ${this.#roles.size} roles, more than can be`);
+      corruptAuth(
+        `has ${this.#users.size} users and ${this.#roles.size} roles, which exceeds the limit`,
+      );
     }
     for (const { name, roles } of this.#users.values()) {
       for (const role of roles) {
         if (role === ROOT_ROLE || this.#roles.has(role)) continue;
-        corruptAuth(`has user "${name}" with role "${role}", which is missing`);
+        corruptAuth(`has user "${name}" with unknown role "${role}"`);
       }
     }
     return new AuthState({ ...this.#state, users: this.#users, roles: this.#roles });
@@ -76,7 +81,7 @@ export class AuthSnapshotReader {
       else if (tag === 0x1a) tokenKey = reader.byteField("AuthState.token_key").slice();
       else refuseUnknownField(reader, "AuthState", tag, tag >>> 3 <= 3);
     }
-    if (revision === 0) corruptAuth("has a state of the users that nothing has changed");
+    if (revision === 0) corruptAuth("has an auth state record with revision 0");
     this.#state = { revision, enabled, tokenKey };
     return { kind: "authState", revision, enabled };
   }
@@ -134,7 +139,7 @@ function readRole(reader: Reader, name: string): AuthRole {
       one.from > before.from ||
       (one.from === before.from && one.to > before.to);
     if (!isBehind || one.to <= one.from)
-      corruptAuth(`has role "${name}" with its ranges in disorder`);
+      corruptAuth(`has role "${name}" with empty or unsorted ranges`);
   });
   return { name, permissions };
 }
@@ -151,16 +156,16 @@ function readPermission(reader: Reader): AuthPermission {
     else refuseUnknownField(reader, "AuthPermission", tag, tag >>> 3 <= 3);
   }
   const right = authRights[number];
-  if (right === undefined) throw newerVersion(`the snapshot has a permission of right ${number}`);
+  if (right === undefined) throw newerVersion(`the snapshot has unknown permission type ${number}`);
   return { ...spanRange({ key, rangeEnd }), right };
 }
 
 function checkAscending(names: readonly string[], what: string): void {
   names.forEach((name, at) => {
-    if (at > 0 && name <= names[at - 1]!) corruptAuth(`has ${what} out of order, or twice`);
+    if (at > 0 && name <= names[at - 1]!) corruptAuth(`has ${what} out of order or duplicated`);
   });
 }
 
 function corruptAuth(what: string): never {
-  throw new EngineError("DATA_CORRUPTION", `the snapshot of the key-value store ${what}`);
+  throw new EngineError("DATA_CORRUPTION", `the key-value store snapshot ${what}`);
 }

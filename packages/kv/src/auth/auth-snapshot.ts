@@ -3,17 +3,17 @@ import type { SnapshotRecord } from "@d-engine/core";
 import { aboveEveryByte, lowestByte } from "../prefix-range.js";
 import type { AuthPermission, AuthRole, AuthState, AuthUser } from "./auth-state.js";
 
-/** The first bytes of the keys of users and roles in a snapshot, in this order. */
+/** Key prefixes of the auth records in a snapshot, in snapshot order. */
 export const AUTH_NAMESPACE = Object.freeze({
-  /** One record, of the key's first byte alone: `AuthState`. */
+  /** A single `AuthState` record, whose key is just the prefix. */
   state: 0x33,
-  /** Followed by the name: `AuthUser`. */
+  /** One `AuthUser` per user, keyed by the prefix and the name. */
   user: 0x34,
-  /** Followed by the name: `AuthRole`. */
+  /** One `AuthRole` per role, keyed by the prefix and the name. */
   role: 0x35,
 });
 
-/** Who may do what as the records of a snapshot; none where nothing was ever changed. */
+/** Yields the auth state as snapshot records, or nothing if it was never changed. */
 export function* authSnapshotRecords(auth: AuthState): Generator<SnapshotRecord, void> {
   if (auth.revision === 0) return;
   yield { key: Uint8Array.of(AUTH_NAMESPACE.state), value: encodeState(auth) };
@@ -69,16 +69,16 @@ function encodePermission({ from, to, right }: AuthPermission): Uint8Array {
   return fields.finish();
 }
 
-/** Fields with tags of one byte, in as much memory as they need. */
+/** Writes fields with one-byte tags into a growing buffer. */
 class Fields {
   readonly #writer = new Writer(new Uint8Array(64));
 
   number(tag: number, value: number): void {
     this.#writer.ensure(numberBytesMax);
-    this.#writer.uint64Field(tag, value, "a number of the users");
+    this.#writer.uint64Field(tag, value, "an auth state number");
   }
 
-  /** Left out when it is empty. */
+  /** Omits the field if it is empty. */
   bytes(tag: number, value: Uint8Array): void {
     if (value.length > 0) this.present(tag, value);
   }
@@ -95,5 +95,5 @@ class Fields {
   }
 }
 
-/** Of a tag and a varint. */
+/** Maximum size of a tag plus a varint. */
 const numberBytesMax = 11;

@@ -3,18 +3,21 @@ import type { KeyRange } from "../prefix-range.js";
 import type { WriteRefusal } from "../write-outcome.js";
 import { type Access, LOCAL_ACCESS, UserAccess } from "./access.js";
 
-/** The role that may do everything. It is always there, and has no permissions to list. */
+/** The built-in role that may do everything. It always exists and has no permission list. */
 export const ROOT_ROLE = "root";
 
 export interface AuthUser {
   readonly name: string;
-  /** The change that this user, or its password, came with: what was authenticated before ends. */
+  /**
+   * The auth revision at which the user was created or last changed its password. Earlier logins
+   * are invalid.
+   */
   readonly epoch: number;
-  /** What its password is checked by; empty: it has none, and only tokens. */
+  /** The password hash; empty if the user only has tokens. */
   readonly password: Uint8Array;
-  /** In byte order. */
+  /** Sorted in byte order. */
   readonly roles: readonly string[];
-  /** In the order of their ids. */
+  /** Sorted by ID. */
   readonly tokens: readonly AuthToken[];
 }
 
@@ -25,28 +28,28 @@ export interface AuthToken {
 
 export interface AuthRole {
   readonly name: string;
-  /** In the order of their ranges. */
+  /** Sorted by key range. */
   readonly permissions: readonly AuthPermission[];
 }
 
-/** A right over the keys of a range. */
+/** A permission on a key range. */
 export interface AuthPermission extends KeyRange {
   readonly right: AuthRight;
 }
 
 export interface AuthContents {
-  /** How many changes there have been. */
+  /** Counts the changes to users and roles. */
   readonly revision: number;
   readonly enabled: boolean;
-  /** Signs the tokens that nodes give out; empty before it was enabled for the first time. */
+  /** The key that signs login tokens; empty until authentication is first enabled. */
   readonly tokenKey: Uint8Array;
   readonly users: ReadonlyMap<string, AuthUser>;
   readonly roles: ReadonlyMap<string, AuthRole>;
 }
 
 /**
- * Who may do what, between two changes. Immutable (rule R16): a change makes another one. What a
- * user may do is worked out when it is asked for first, and kept for as long as nothing changes.
+ * An immutable set of users and roles; each change creates a new one. A user's effective
+ * permissions are computed on first use and cached.
  */
 export class AuthState implements AuthContents {
   readonly revision: number;
@@ -64,7 +67,7 @@ export class AuthState implements AuthContents {
     this.roles = contents.roles ?? new Map();
   }
 
-  /** Of a user that there is. */
+  /** Returns the effective permissions of an existing user. */
   accessOf(user: AuthUser): Access {
     let access = this.#access.get(user.name);
     if (access === undefined) {
@@ -75,7 +78,10 @@ export class AuthState implements AuthContents {
     return access;
   }
 
-  /** What whoever this is may do, or why it counts as nobody. To be asked while it is enabled. */
+  /**
+   * Returns an identity's permissions, or why it is not authenticated. Only call this while
+   * authentication is enabled.
+   */
   accessFor(identity: Identity | undefined): Access | WriteRefusal {
     if (identity === undefined) return NOBODY;
     if (identity.local) return LOCAL_ACCESS;
@@ -84,13 +90,13 @@ export class AuthState implements AuthContents {
     return {
       code: "UNAUTHENTICATED",
       message:
-        `user "${identity.user}" was removed, or its password changed, after it was ` +
+        `user "${identity.user}" was removed or changed its password after it was ` +
         "authenticated: authenticate again",
     };
   }
 }
 
-/** Why a request without a user is refused. */
+/** The error for a request without a user. */
 export const NOBODY: WriteRefusal = Object.freeze({
   code: "UNAUTHENTICATED",
   message:

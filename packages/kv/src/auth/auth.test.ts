@@ -67,8 +67,8 @@ function restored(records: readonly SnapshotRecord[], lastApplied: number): KvSt
   return machine;
 }
 
-describe("a store that asks for users", () => {
-  it("executes nothing that names none, and what leaders propose for nobody", () => {
+describe("a store with authentication enabled", () => {
+  it("rejects anonymous commands, except the leader's own maintenance", () => {
     const machine = guardedMachine();
     const before = machine.stateHash();
     expect(applyNext(machine, put("b", "1"))).toMatchObject({
@@ -80,7 +80,7 @@ describe("a store that asks for users", () => {
     expect(codeOf(applyNext(machine, kvWrite({ kind: "expire", leases: [] })))).toBeUndefined();
   });
 
-  it("lets root and the program of the node do everything", () => {
+  it("lets root and the embedding program do everything", () => {
     const machine = guardedMachine();
     for (const who of ["root", local]) {
       expect(codeOf(applyAs(machine, who, put("z", "1")))).toBeUndefined();
@@ -92,33 +92,33 @@ describe("a store that asks for users", () => {
 
   it.each<{ name: string; command: Uint8Array; allowed: boolean }>([
     { name: "a put", command: put("b", "1"), allowed: true },
-    { name: "a put of a key that it may only read", command: put("a", "1"), allowed: false },
-    { name: "a put behind the range", command: put("d", "1"), allowed: false },
+    { name: "a put of a read-only key", command: put("a", "1"), allowed: false },
+    { name: "a put past the permitted range", command: put("d", "1"), allowed: false },
     { name: "a delete", command: del("cc"), allowed: true },
-    { name: "a delete elsewhere", command: del("e"), allowed: false },
+    { name: "a delete outside the permitted range", command: del("e"), allowed: false },
     {
-      name: "a swap of what it reads and writes",
+      name: "a swap of a readable and writable key",
       command: cas("b", undefined, "1"),
       allowed: true,
     },
-    { name: "a swap of what it may not read", command: cas("c", undefined, "1"), allowed: false },
-    { name: "a swap of what it may not write", command: cas("a", undefined, "1"), allowed: false },
+    { name: "a swap of an unreadable key", command: cas("c", undefined, "1"), allowed: false },
+    { name: "a swap of a read-only key", command: cas("a", undefined, "1"), allowed: false },
     { name: "a range", command: kvWrite(deleteRange("b", "d")), allowed: true },
     {
-      name: "a range that reaches beyond",
+      name: "a range that extends past the permission",
       command: kvWrite(deleteRange("b", "d\u0000")),
       allowed: false,
     },
-    { name: "a range to the last key", command: kvWrite(deleteRange("b", "")), allowed: false },
+    { name: "an open-ended range", command: kvWrite(deleteRange("b", "")), allowed: false },
     {
-      name: "a transaction over several permissions",
+      name: "a transaction that spans several permissions",
       command: kvWrite(
         txn({ compares: [compare("a", "c")], success: [putCommand("x")], failure: [range("x")] }),
       ),
       allowed: true,
     },
     {
-      name: "a compare of what it may not read",
+      name: "a compare of an unreadable key",
       command: kvWrite(txn({ compares: [compare("c")], success: [putCommand("b")] })),
       allowed: false,
     },
@@ -128,20 +128,24 @@ describe("a store that asks for users", () => {
       allowed: false,
     },
     {
-      name: "a read in a transaction within another",
+      name: "a read in a nested transaction",
       command: kvWrite(txn({ success: [txn({ failure: [range("b", "d")] })] })),
       allowed: false,
     },
     { name: "compaction", command: kvWrite({ kind: "compact", revision: 1 }), allowed: false },
-    { name: "a change of roles", command: change("addRole", { role: "r" }), allowed: false },
-    { name: "its own password", command: change("setPassword", { user: "alice" }), allowed: true },
+    { name: "a role change", command: change("addRole", { role: "r" }), allowed: false },
+    {
+      name: "a change of its own password",
+      command: change("setPassword", { user: "alice" }),
+      allowed: true,
+    },
     {
       name: "another's password",
       command: change("setPassword", { user: "root" }),
       allowed: false,
     },
-    { name: "no users any more", command: change("disable"), allowed: false },
-  ])("decides about $name of a user with rights to some keys", ({ command, allowed }) => {
+    { name: "disabling authentication", command: change("disable"), allowed: false },
+  ])("allows or denies a restricted user: $name", ({ command, allowed }) => {
     const machine = guardedMachine();
     applyAs(machine, "root", put("a", "0"));
     const before = machine.stateHash();
@@ -150,7 +154,7 @@ describe("a store that asks for users", () => {
     if (!allowed) expect(machine.stateHash()).toBe(before);
   });
 
-  it("says who may not do what, and how to go on", () => {
+  it("names the user, the denied keys and the fix in the error", () => {
     const machine = guardedMachine();
     const { refusal } = applyAs(machine, "alice", kvWrite(deleteRange("e\u0001", "f")));
     expect(refusal?.message).toBe(
@@ -159,7 +163,7 @@ describe("a store that asks for users", () => {
     );
   });
 
-  it("refuses what was admitted before a right was taken away, a user removed, a password changed", () => {
+  it("rejects an admitted command if the permission, user or password changed before it was applied", () => {
     const machine = guardedMachine();
     const identity = identityOf(machine, "alice");
     applyAs(machine, "root", change("revokeRole", { user: "alice", role: "team" }));
@@ -174,7 +178,7 @@ describe("a store that asks for users", () => {
     expect(codeOf(applyAs(machine, second, put("b", "1")))).toBe("UNAUTHENTICATED");
   });
 
-  it("keeps those from a lease who may not write its keys", () => {
+  it("denies a lease to users who may not write all its keys", () => {
     const machine = guardedMachine();
     applyAs(machine, "root", kvWrite({ kind: "leaseGrant", id: 7, ttlMs: 9_000, session: false }));
     expect(codeOf(applyAs(machine, "alice", kvWrite(putCommand("b", 7))))).toBeUndefined();
@@ -194,7 +198,7 @@ describe("a store that asks for users", () => {
     ).toBeUndefined();
   });
 
-  it("gives results of a session to whoever began it, and to nobody else", () => {
+  it("returns a session's results only to its owner", () => {
     const machine = guardedMachine();
     const grant = kvWrite({ kind: "leaseGrant", id: 7, ttlMs: 9_000, session: true });
     applyAs(machine, "alice", grant);
@@ -202,7 +206,7 @@ describe("a store that asks for users", () => {
     expect(codeOf(applyAs(machine, "root", marked))).toBe("SESSION_EXPIRED");
     const first = applyAs(machine, "alice", marked);
     expect(first.succeeded).toBe(true);
-    // It was executed, so that a repetition must not say that it had no effect.
+    // The write was applied, so a retry must not report that it had no effect.
     applyAs(machine, "root", change("revokeRole", { user: "alice", role: "team" }));
     expect(applyAs(machine, "alice", marked)).toEqual(first);
     const again = restored(recordsOf(machine), machine.lastApplied);
@@ -211,8 +215,8 @@ describe("a store that asks for users", () => {
   });
 });
 
-describe("changes of users and roles", () => {
-  it("enable only with somebody who could undo it, and keep one", () => {
+describe("user and role changes", () => {
+  it("requires a root user who can sign in, to enable authentication and afterward", () => {
     const machine = new KvStateMachine();
     expect(codeOf(applyNext(machine, change("enable")))).toBe("INVALID_REQUEST");
     applyNext(machine, change("addUser", { user: "admin", secret: bytes("") }));
@@ -225,26 +229,29 @@ describe("changes of users and roles", () => {
       change("revokeRole", { user: "admin", role: "root" }),
       change("deleteToken", { user: "admin", token: "t" }),
     ]) {
-      expect(applyAs(machine, "admin", last).refusal?.message).toContain("role root");
+      expect(applyAs(machine, "admin", last).refusal?.message).toContain("root role");
     }
   });
 
   it.each([
-    { name: "a user twice", command: change("addUser", { user: "alice" }) },
-    { name: "a user that is not there", command: change("setPassword", { user: "bob" }) },
-    { name: "a role twice", command: change("addRole", { role: "team" }) },
-    { name: "the role root anew", command: change("addRole", { role: "root" }) },
-    { name: "permissions of root", command: change("grantPermission", { role: "root", key: "a" }) },
+    { name: "a duplicate user", command: change("addUser", { user: "alice" }) },
+    { name: "an unknown user", command: change("setPassword", { user: "bob" }) },
+    { name: "a duplicate role", command: change("addRole", { role: "team" }) },
+    { name: "a second root role", command: change("addRole", { role: "root" }) },
     {
-      name: "a role that is not there",
+      name: "a permission for the root role",
+      command: change("grantPermission", { role: "root", key: "a" }),
+    },
+    {
+      name: "an unknown role",
       command: change("grantRole", { user: "alice", role: "r" }),
     },
     {
-      name: "a role twice to a user",
+      name: "granting a role twice",
       command: change("grantRole", { user: "alice", role: "team" }),
     },
     {
-      name: "a permission that is not there",
+      name: "revoking an unknown permission",
       command: change("revokePermission", { role: "team", key: "a" }),
     },
     {
@@ -252,24 +259,24 @@ describe("changes of users and roles", () => {
       command: change("grantPermission", { role: "team", key: "b", end: "a" }),
     },
     { name: "an empty key", command: change("grantPermission", { role: "team" }) },
-    { name: "a name with a blank", command: change("addUser", { user: "a b" }) },
+    { name: "a name with a space", command: change("addUser", { user: "a b" }) },
     { name: "an empty name", command: change("addUser") },
     {
-      name: "a token that is not there",
+      name: "an unknown token",
       command: change("deleteToken", { user: "alice", token: "t" }),
     },
     {
-      name: "a secret without end",
+      name: "an oversized secret",
       command: change("setPassword", { user: "alice", secret: new Uint8Array(257) }),
     },
-  ])("refuse $name, and leave everything as it was", ({ command }) => {
+  ])("rejects $name and changes nothing", ({ command }) => {
     const machine = guardedMachine();
     const before = machine.stateHash();
     expect(codeOf(applyAs(machine, "root", command))).toBe("INVALID_REQUEST");
     expect(machine.stateHash()).toBe(before);
   });
 
-  it("replace the right over the same keys, and take a deleted role from its users", () => {
+  it("replaces a permission on the same keys, and revokes a deleted role from its users", () => {
     const machine = guardedMachine();
     applyAs(
       machine,
@@ -283,7 +290,7 @@ describe("changes of users and roles", () => {
     expect(machine.auth.users.get("alice")?.roles).toEqual([]);
   });
 
-  it("tell whoever listens, and take no revision", () => {
+  it("notifies the listener without advancing the revision", () => {
     const machine = guardedMachine();
     let told = 0;
     machine.onAuthChanged = () => told++;
@@ -294,7 +301,7 @@ describe("changes of users and roles", () => {
     expect(machine.revision).toBe(revision);
   });
 
-  it("come from nodes alone, and so does who writes (rule R14)", () => {
+  it("rejects auth changes and identities that a client sends directly", () => {
     const machine = guardedMachine();
     const refused = expect.objectContaining({ code: "INVALID_REQUEST" });
     expect(() => machine.validateClient(change("addRole", { role: "r" }))).toThrow(refused);
@@ -304,10 +311,10 @@ describe("changes of users and roles", () => {
   });
 });
 
-describe("users and roles by the rules of etcd's API", () => {
+describe("users and roles under etcd's rules", () => {
   const etcd = true;
 
-  it("have names of any text, as only members do that know of it", () => {
+  it("allows arbitrary names, which require members with etcd support", () => {
     const machine = new KvStateMachine();
     const user = "system:node/a b";
     expect(codeOf(applyNext(machine, change("addUser", { user })))).toBe("INVALID_REQUEST");
@@ -321,7 +328,7 @@ describe("users and roles by the rules of etcd's API", () => {
     }
   });
 
-  it("have a role root like others, which nobody needs to have its rights", () => {
+  it("treats root as an ordinary role that grants full access even if never added", () => {
     const machine = guardedMachine();
     const asRoot = (command: Uint8Array) => codeOf(applyAs(machine, "root", command));
     expect(asRoot(change("addRole", { role: "root" }))).toBe("INVALID_REQUEST");
@@ -329,7 +336,7 @@ describe("users and roles by the rules of etcd's API", () => {
     expect(asRoot(change("addRole", { role: "root", etcd }))).toBe("INVALID_REQUEST");
     expect(asRoot(change("grantPermission", { role: "root", key: "a", etcd }))).toBeUndefined();
     expect(restored(recordsOf(machine), 1).auth.roles.has("root")).toBe(true);
-    // Nobody else has it.
+    // Deleting the role would leave no root user.
     expect(asRoot(change("deleteRole", { role: "root", etcd }))).toBe("INVALID_REQUEST");
     expect(asRoot(put("a", "1"))).toBeUndefined();
   });
@@ -343,7 +350,7 @@ describe("users and roles in a snapshot", () => {
     return machine;
   }
 
-  it("come back as they were (I12), and frozen (R16)", () => {
+  it("restores them as they were when the snapshot was taken", () => {
     const machine = used();
     const snapshot = machine.snapshot();
     const hash = machine.stateHash();
@@ -360,7 +367,7 @@ describe("users and roles in a snapshot", () => {
     expect(codeOf(applyAs(again, "alice", put("b", "1")))).toBeUndefined();
   });
 
-  it("are in a restored backup", () => {
+  it("includes them in a restored backup", () => {
     const machine = used();
     const transform = new KvBackupTransform();
     const records = recordsOf(machine).flatMap((record) => transform.next(record) ?? []);
@@ -376,26 +383,26 @@ describe("users and roles in a snapshot", () => {
   });
   const end = { key: Uint8Array.of(0x3f), value: new Uint8Array(0) };
   it.each([
-    { name: "users without their state", records: [userRecord("a", 0x08, 1)] },
+    { name: "users without an auth state record", records: [userRecord("a", 0x08, 1)] },
     {
-      name: "a state that nothing changed",
+      name: "an auth state at revision 0",
       records: [{ ...stateRecord, value: new Uint8Array(0) }],
     },
-    { name: "a user of a change to come", records: [stateRecord, userRecord("a", 0x08, 6)] },
+    { name: "a user with a future epoch", records: [stateRecord, userRecord("a", 0x08, 6)] },
     {
-      name: "a user twice",
+      name: "a duplicate user",
       records: [stateRecord, userRecord("a", 0x08, 1), userRecord("a", 0x08, 1)],
     },
     {
-      name: "a role that is missing",
+      name: "a missing role",
       records: [stateRecord, userRecord("a", 0x08, 1, 0x1a, 1, 0x72), end],
     },
-    { name: "a name that none can have", records: [stateRecord, userRecord("\n", 0x08, 1)] },
+    { name: "an invalid name", records: [stateRecord, userRecord("\n", 0x08, 1)] },
     {
-      name: "roles in disorder",
+      name: "unsorted roles",
       records: [stateRecord, userRecord("a", 0x08, 1, 0x1a, 1, 0x72, 0x1a, 1, 0x71)],
     },
-  ])("are refused with DATA_CORRUPTION: $name", ({ records }) => {
+  ])("rejects a corrupt snapshot with DATA_CORRUPTION: $name", ({ records }) => {
     const first = recordsOf(new KvStateMachine())[0]!;
     const corrupt = expect.objectContaining({ code: "DATA_CORRUPTION" });
     expect(() => restored([first, ...records], 1)).toThrow(corrupt);

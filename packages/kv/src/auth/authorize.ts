@@ -7,16 +7,16 @@ import type { WriteRefusal } from "../write-outcome.js";
 import type { Access } from "./access.js";
 import { deniedKeys, deniedLease, deniedRoot } from "./denials.js";
 
-/** Of the store, what decides beside the user. */
+/** The parts of the store that authorization depends on, besides the user. */
 export interface LeaseOwnership {
   readonly leases: LeaseTable;
   readonly sessions: SessionTable;
 }
 
 /**
- * Why a command is not allowed to whoever has this access; `undefined`: it is. Every part of a
- * transaction counts, in the branch that is not taken too: otherwise a compare would tell what may
- * not be read.
+ * Returns why `access` does not allow a command, or `undefined` if it does. Every part of a
+ * transaction is checked, including the branch not taken; otherwise a compare could leak unreadable
+ * data.
  */
 export function denialOf(
   store: LeaseOwnership,
@@ -44,9 +44,9 @@ export function denialOf(
       if (command.change === "setPassword" && command.user === access.name) return undefined;
       return deniedRoot(access, "change users and roles");
     case "leaseGrant":
-    // Changes nothing that anybody could read.
+    // Changes no readable data.
     case "begin":
-    // Never a client's (rule R14).
+    // Clients cannot propose these (rule: validate-before-append).
     case "expire":
     case "time":
       return undefined;
@@ -55,7 +55,7 @@ export function denialOf(
   }
 }
 
-/** As `denialOf`, of a query. The ids of leases are no secret; their keys are. */
+/** Like `denialOf`, for a query. Lease IDs are public, but their keys are not. */
 export function queryDenialOf(
   { leases }: LeaseOwnership,
   query: KvQuery,
@@ -77,12 +77,12 @@ export function queryDenialOf(
   }
 }
 
-/** Why these keys are not to be read by whoever has this access; `undefined`: they are. */
+/** Returns why `access` does not allow reading a range, or `undefined` if it does. */
 export function readDenialOf(access: Access, range: KeyRange): WriteRefusal | undefined {
   return read(access, range);
 }
 
-/** `checked` has the leases checked so far: each check visits all keys of its lease. */
+/** `checked` holds the leases already checked, because each check visits all of a lease's keys. */
 function operation(
   store: LeaseOwnership,
   one: TxnOperation,
@@ -141,7 +141,10 @@ function write(access: Access, range: KeyRange): WriteRefusal | undefined {
   return access.mayWrite(range) ? undefined : deniedKeys(access, "write", range);
 }
 
-/** To end a lease is to delete its keys, and to prolong it to keep them. */
+/**
+ * Using a lease requires write access to its keys: revoking deletes them, and renewing keeps them
+ * alive.
+ */
 function lease(
   { leases, sessions }: LeaseOwnership,
   id: number,

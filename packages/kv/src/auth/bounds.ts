@@ -1,4 +1,4 @@
-/** The same on all nodes, as they are looked at when a change is applied. */
+/** These limits are checked when a change is applied, so they must be identical on all nodes. */
 export const AUTH_BOUNDS = Object.freeze({
   usersMax: 1_024,
   rolesMax: 1_024,
@@ -6,15 +6,20 @@ export const AUTH_BOUNDS = Object.freeze({
   permissionsOfRoleMax: 256,
   tokensOfUserMax: 32,
   nameCharsMax: 64,
-  /** Of a name that etcd's clients have given. */
+  /** Limit for names given through the etcd API. */
   nameBytesMax: 128,
   secretBytesMax: 256,
 });
 
-/** What a user, a role or a token may be called: it goes into tokens, files and command lines. */
+/**
+ * Valid user, role and token names. Restricted because they appear in tokens, files and command
+ * lines.
+ */
 export const AUTH_NAME = /^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$/;
 
-/** Whether etcd's clients may call a user or a role so: UTF-8, a character for each byte. */
+/**
+ * Whether a user or role name is valid in the etcd API. `name` holds UTF-8, one character per byte.
+ */
 export function isEtcdName(name: string): boolean {
   if (name.length === 0 || name.length > AUTH_BOUNDS.nameBytesMax) return false;
   for (const char of name) if (char < " " || char === "\u007f") return false;

@@ -3,7 +3,7 @@ import { shownKey } from "../shown-key.js";
 import type { WriteRefusal } from "../write-outcome.js";
 import type { Access } from "./access.js";
 
-/** Messages of what is not allowed: who, what, and the way out. They name no key that was not asked for. */
+/** Permission errors. Each names the user, the action and the fix, and reveals no other key. */
 
 export function deniedKeys(access: Access, right: "read" | "write", range: KeyRange): WriteRefusal {
   return denied(
@@ -19,7 +19,7 @@ export function deniedLease(access: Access, id: number): WriteRefusal {
   );
 }
 
-/** `undefined` for whoever may do everything. */
+/** Returns a permission error unless the user has the root role. */
 export function deniedRoot(access: Access, what: string): WriteRefusal | undefined {
   if (access.root) return undefined;
   return denied(

@@ -6,20 +6,20 @@ import { KeyRanges } from "./key-ranges.js";
 const alphabet = ["\u0000", "a", "b", "\u00ff"];
 const keyText = fc.string({ unit: fc.constantFrom(...alphabet), maxLength: 3 });
 
-/** As permissions have them. */
+/** The kinds of range that a permission can have. */
 const grantedRange: fc.Arbitrary<KeyRange> = fc.oneof(
   keyText.map((key) => ({ from: key, to: key + lowestByte })),
   keyText.map((key) => ({ from: key, to: aboveEveryByte })),
   fc.tuple(keyText, keyText).map(([from, to]) => ({ from, to })),
 );
 
-/** Scans of a prefix have a bound that no key can be. */
+/** A prefix scan ends at a bound that is not a valid key. */
 const askedRange = fc.oneof(
   grantedRange,
   keyText.map((key) => ({ from: key, to: key + aboveEveryByte })),
 );
 
-/** Every key over the alphabet that is as long as any bound can tell apart. */
+/** All keys over the alphabet, up to the length that any bound can distinguish. */
 function keysUpTo(length: number): string[] {
   if (length === 0) return [""];
   const shorter = keysUpTo(length - 1);
@@ -30,7 +30,7 @@ function keysUpTo(length: number): string[] {
 const allKeys = keysUpTo(5);
 
 describe("KeyRanges", () => {
-  it("covers what its slow twin does, which looks at every key", () => {
+  it("agrees with a brute-force check of every key", () => {
     const seen = { covered: 0, refused: 0 };
     fc.assert(
       fc.property(fc.array(grantedRange, { maxLength: 6 }), askedRange, (granted, asked) => {
@@ -48,9 +48,9 @@ describe("KeyRanges", () => {
   });
 
   it.each([
-    { name: "nothing by no range", granted: [], asked: ["a", "b"], covered: false },
+    { name: "no granted ranges", granted: [], asked: ["a", "b"], covered: false },
     {
-      name: "what two that touch share",
+      name: "a range across two adjacent grants",
       granted: [
         ["a", "c"],
         ["c", "e"],
@@ -59,7 +59,7 @@ describe("KeyRanges", () => {
       covered: true,
     },
     {
-      name: "not what lies in a gap",
+      name: "a range across a gap",
       granted: [
         ["a", "b"],
         ["c", "e"],
@@ -68,12 +68,12 @@ describe("KeyRanges", () => {
       covered: false,
     },
     {
-      name: "an empty range only where it lies within",
+      name: "an empty range outside the grants",
       granted: [["a", "b"]],
       asked: ["c", "c"],
       covered: false,
     },
-  ])("covers $name", ({ granted, asked, covered }) => {
+  ])("decides coverage for $name", ({ granted, asked, covered }) => {
     const rangeOf = ([from, to]: readonly string[]): KeyRange => ({ from: from!, to: to! });
     expect(new KeyRanges(granted.map(rangeOf)).covers(rangeOf(asked))).toBe(covered);
   });

@@ -1,6 +1,9 @@
 import { type KeyRange, lowestByte } from "../prefix-range.js";
 
-/** Ranges of keys, joined where they touch, so that one comparison decides. Never changed. */
+/**
+ * An immutable set of key ranges. Adjacent and overlapping ranges are merged, so a single range
+ * decides each check.
+ */
 export class KeyRanges {
   readonly #ranges: readonly KeyRange[];
 
@@ -8,14 +11,14 @@ export class KeyRanges {
     this.#ranges = joined(ranges);
   }
 
-  /** Whether every key of `range` is in one of these; of an empty range, the key it begins with. */
+  /** Whether every key in `range` is covered. For an empty range, checks its start key. */
   covers({ from: given, to }: KeyRange): boolean {
-    // No key is empty: a range from there begins with the smallest that can be.
+    // Keys are never empty, so an empty start means the smallest possible key.
     const from = given === "" ? lowestByte : given;
     const ranges = this.#ranges;
     let low = 0;
     let high = ranges.length;
-    // The last that begins at `from` or before is the only one that can hold it.
+    // Only the last range that starts at or before `from` can contain it.
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (ranges[middle]!.from <= from) low = middle + 1;

@@ -8,12 +8,12 @@ const step = fc.record({
   who,
   key: fc.constantFrom("a", "b", "bb", "c", "d", "x", "xx"),
   value: fc.constantFrom("", "1", "2".repeat(300)),
-  /** Rights and passwords change in between. */
+  /** Permissions and passwords change between writes. */
   before: fc.constantFrom("nothing", "nothing", "nothing", "revoke", "grant", "password"),
 });
 
-describe("a plain put that says on whose behalf it is", () => {
-  it("comes to what it does the long way, whoever writes and whatever changes", () => {
+describe("a plain put with a user identity", () => {
+  it("gives the same result as the general path for any user and permission changes", () => {
     const counts = { done: 0, refused: 0 };
     fc.assert(
       fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
@@ -37,7 +37,8 @@ describe("a plain put that says on whose behalf it is", () => {
                   ? local
                   : identityOf(machine, one.who);
             const command = put(one.key, one.value);
-            // A second, empty occurrence of the identity means the same, and is not the usual form.
+            // A second, empty identity field does not change the meaning but forces the general
+            // path.
             const twice = Uint8Array.of(0xba, 0x06, 0);
             if (at === 0) return applyAs(machine, identity, command);
             return applyAs(machine, identity, Uint8Array.of(...command, ...twice));
@@ -52,7 +53,7 @@ describe("a plain put that says on whose behalf it is", () => {
     expect(counts.refused).toBeGreaterThan(50);
   });
 
-  it("stops the node where the identity is broken, as any other command", () => {
+  it("stops the node on a corrupt identity, like any other command", () => {
     const machine = guardedMachine();
     const broken = Uint8Array.of(...put("b", "1"), 0xba, 0x06, 2, 0x0a, 5);
     const corrupt = expect.objectContaining({ code: "DATA_CORRUPTION" });

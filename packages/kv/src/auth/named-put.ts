@@ -5,15 +5,15 @@ import type { Access } from "./access.js";
 import type { AuthState } from "./auth-state.js";
 
 /**
- * Finds a plain put that says on whose behalf it is, and whether that is allowed, without making more
- * objects than it must: where users are asked for, nearly all commands are such puts. Anything else,
- * and what is not allowed, goes the long way, which comes to the same.
+ * Fast path that recognizes and authorizes a plain put with a user identity, with minimal
+ * allocation. With authentication on, nearly all commands have this form. Other commands and denied
+ * puts take the general path, which gives the same result.
  *
- * Layout: that of a `PlainPut`; then field 103, with a length of one byte; nothing after it.
+ * Layout: a `PlainPut`, then field 103 with a one-byte length, and nothing else.
  */
 export class NamedPut {
   readonly #plainPut: PlainPut;
-  /** Who wrote last: most commands are by few. */
+  /** Caches the last writer, since most commands come from a few users. */
   #identity: Uint8Array = new Uint8Array(0);
   #auth: AuthState | undefined;
   #access: Access | undefined;
@@ -22,7 +22,10 @@ export class NamedPut {
     this.#plainPut = plainPut;
   }
 
-  /** The put, a view that the `PlainPut` has read, if `bytes` is one that is allowed. */
+  /**
+   * If `bytes` is an allowed plain put, returns a view of the put, which the `PlainPut` has just
+   * read.
+   */
   allowed(bytes: Uint8Array, auth: AuthState): Uint8Array | undefined {
     const end = endOfFirst(bytes);
     const isNamed =
@@ -49,7 +52,10 @@ export class NamedPut {
   }
 }
 
-/** `undefined` for nobody, and for what is no identity: the long way says what is wrong. */
+/**
+ * Returns `undefined` for an unauthenticated or malformed identity; the general path reports the
+ * error.
+ */
 function accessOf(identity: Uint8Array, auth: AuthState): Access | undefined {
   try {
     const found = auth.accessFor(decodeIdentity(identity));
@@ -60,11 +66,14 @@ function accessOf(identity: Uint8Array, auth: AuthState): Access | undefined {
   }
 }
 
-/** Field 103 as bytes. */
+/** The encoded tag of field 103. */
 const identityTag = [0xba, 0x06] as const;
 const insertTag = 0x0a;
 
-/** Where the first field ends, if that is an insert of a length that is one; otherwise nowhere. */
+/**
+ * Returns the end of the first field if it is an insert with a valid length, otherwise
+ * `bytes.length`.
+ */
 function endOfFirst(bytes: Uint8Array): number {
   if (bytes[0] !== insertTag) return bytes.length;
   let length = 0;

@@ -37,7 +37,7 @@ function covers(change: TxnOperation, put: TxnOperation): boolean {
   return from <= key && key < to;
 }
 
-/** Compares all pairs of changes that can run together. */
+/** Reference implementation: compares every pair of changes that can run together. */
 function conflicts(operation: TxnOperation): boolean {
   if (operation.kind !== "txn") return false;
   return [operation.success, operation.failure].some((branch) =>
@@ -48,7 +48,7 @@ function conflicts(operation: TxnOperation): boolean {
   );
 }
 
-it("refuses exactly the transactions in which two changes can meet", () => {
+it("rejects exactly the transactions in which two changes can conflict", () => {
   fc.assert(
     fc.property(txn, (command) => {
       if (conflicts(command)) expect(() => checkChanges(command)).toThrow("twice");

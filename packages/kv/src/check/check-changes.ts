@@ -6,18 +6,21 @@ import { type RankedKey, rankKeys } from "./rank-keys.js";
 /** A put or a delete. */
 interface Change extends RankedKey {
   readonly isPut: boolean;
-  /** `undefined` for a single key. */
+  /** The end of a range delete; `undefined` for a single key. */
   readonly end: RankedKey | undefined;
-  /** In the branch being checked, the first change of the operation that contains this one. */
+  /**
+   * Identifies the operation, in the branch being checked, that contains this change: the index of
+   * its first change.
+   */
   owner: number;
 }
 
-/** For each operation of a branch the index of its first change, and then the end of the last one's. */
+/** The index of each operation's first change, followed by the end index of the last operation. */
 type Branch = readonly number[];
 
 /**
- * Refuses a transaction that could put a key twice, or put and delete it. Sorts the keys once instead
- * of comparing all pairs, of which 10,000 operations have 25 million.
+ * Rejects a transaction that could put a key twice, or both put and delete it. Sorts the keys once,
+ * because 10,000 operations would have 25 million pairs to compare.
  *
  * @throws EngineError `INVALID_REQUEST`
  */
@@ -31,7 +34,9 @@ export function checkChanges(txn: TxnCommand): void {
   for (const branch of branches) checkBranch(branch, changes);
 }
 
-/** Only one of the two branches runs, so they may change the same keys, and are checked apart. */
+/**
+ * Only one of the two branches runs, so they may change the same keys and are checked separately.
+ */
 function collect({ success, failure }: TxnCommand, changes: Change[], branches: Branch[]): void {
   for (const operations of [success, failure]) {
     const branch = [changes.length];
@@ -51,17 +56,20 @@ function changeOf(operation: Extract<TxnOperation, { kind: "put" | "deleteRange"
   return { bytes: operation.key, rank: 0, isPut, end, owner: 0 };
 }
 
-/** Changes with the same owner belong to one inner transaction, whose branches are checked by themselves. */
+/**
+ * Changes with the same owner belong to one nested transaction, whose branches are checked
+ * separately.
+ */
 function checkBranch(branch: Branch, all: readonly Change[]): void {
   for (let at = 1; at < branch.length; at++) {
     const first = branch[at - 1]!;
     for (let index = first; index < branch[at]!; index++) all[index]!.owner = first;
   }
-  // A delete comes before the first put that it covers.
+  // Sort a delete before the first put that it covers.
   const changes = all
     .slice(branch[0], branch.at(-1))
     .sort((a, b) => a.rank - b.rank || Number(a.isPut) - Number(b.isPut));
-  // How far the changes so far reach, whose reach that is, and how far those of all other owners reach.
+  // Track the furthest end so far, its owner, and the furthest end among all other owners.
   let reach = 0;
   let reachOwner = -1;
   let othersReach = 0;
@@ -76,7 +84,9 @@ function checkBranch(branch: Branch, all: readonly Change[]): void {
   }
 }
 
-/** The rank after the last key that a change covers. An empty end means all keys from its first on. */
+/**
+ * Returns the rank just past the last key that a change covers. An empty end means no upper bound.
+ */
 function endRankOf({ rank, end }: Change): number {
   if (end === undefined) return rank + 1;
   return end.bytes.length === 0 ? Number.POSITIVE_INFINITY : end.rank;

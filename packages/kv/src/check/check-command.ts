@@ -10,16 +10,15 @@ import { checkTxn } from "./check-txn.js";
 import { needsStamp } from "./needs-stamp.js";
 
 /**
- * Refuses what this node does not admit to the log, from whomever it comes: sizes and numbers
- * outside the bounds, transactions that contradict themselves, and what lives by the time of the
- * cluster without the leader's stamp. Throws `INVALID_REQUEST`, naming the field, its size and the
- * bound.
+ * Rejects a command that must not enter the log, whatever its source: sizes or numbers out of
+ * range, self-contradictory transactions, and time-dependent commands without the leader's
+ * timestamp. Throws `INVALID_REQUEST` naming the field, its size and the limit.
  */
 export function checkCommand(command: WriteCommand, limits: KvLimits): void {
   if (command.mark !== undefined) checkSessionMark(command.mark);
   checkOperation(command, limits);
   if (command.stampMs === undefined && needsStamp(command)) {
-    refuse(`a command of kind ${command.kind} needs the stamp of the leader here`);
+    refuse(`this ${command.kind} command needs the stamp of the leader's time`);
   }
 }
 
@@ -50,7 +49,7 @@ function checkOperation(command: WriteCommand, limits: KvLimits): void {
       checkNamedLease(command.id, command.alias);
       return;
     case "compact":
-      if (command.revision === 0) refuse("revision 0 cannot be compacted; give 1 or more");
+      if (command.revision === 0) refuse("cannot compact revision 0; use 1 or higher");
       return;
     case "expire":
       checkExpire(command);
@@ -70,5 +69,5 @@ function checkOperation(command: WriteCommand, limits: KvLimits): void {
 
 function checkExpire({ leases }: ExpireCommand): void {
   if (leases.length <= EXPIRE_LEASES_MAX) return;
-  refuse(`an expiry names ${leases.length} leases, more than ${EXPIRE_LEASES_MAX}`);
+  refuse(`the expire command has ${leases.length} leases; the limit is ${EXPIRE_LEASES_MAX}`);
 }

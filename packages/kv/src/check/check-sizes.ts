@@ -2,7 +2,9 @@ import type { KeySpan } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
 import type { KvLimits } from "../limits.js";
 
-/** Each throws `INVALID_REQUEST`, naming the field, its size and the bound. */
+/**
+ * Like the other size checks, throws `INVALID_REQUEST` naming the field, its size and the limit.
+ */
 
 export function checkKey(keyBytes: number, { keyBytesMax }: KvLimits): void {
   if (keyBytes === 0) refuse(`the key is empty; it must have 1 to ${keyBytesMax} bytes`);
@@ -17,13 +19,13 @@ export function checkValue(what: string, valueBytes: number, { valueBytesMax }: 
   }
 }
 
-/** The bounds of a range may be a byte longer than a key: the one right behind the longest key. */
+/** A range bound may be one byte longer than a key, to express the successor of the longest key. */
 export function checkSpan({ key, rangeEnd }: KeySpan, limits: KvLimits): void {
   if (rangeEnd === undefined) return checkKey(key.length, limits);
   const bytesMax = limits.keyBytesMax + 1;
   const longest = Math.max(key.length, rangeEnd.length);
   if (longest <= bytesMax) return;
-  refuse(`a bound of the range has ${longest} bytes, more than keyBytesMax + 1 = ${bytesMax}`);
+  refuse(`a range bound has ${longest} bytes, more than keyBytesMax + 1 = ${bytesMax}`);
 }
 
 export function refuse(message: string): never {

@@ -5,13 +5,13 @@ import { checkChanges } from "./check-changes.js";
 import { checkPut } from "./check-put.js";
 import { checkSpan, checkValue, refuse } from "./check-sizes.js";
 
-/** Transactions within one another: what recurses over them goes no deeper. */
+/** Maximum nesting depth of transactions, which bounds recursion. */
 export const TXN_DEPTH_MAX = 8;
 
 /**
- * Refuses a transaction that is too large or too deep, whose parts are outside the bounds, or that
- * would change a key twice: two puts of it, or a put and a delete, in branches that can both be
- * taken. As all changes are of one revision, such a key would have two states in it.
+ * Rejects a transaction that is too large or too deep, has a part that exceeds a limit, or could
+ * change a key twice (two puts, or a put and a delete, in branches that can both run). All changes
+ * share one revision, in which a key can only have one state.
  */
 export function checkTxn(txn: TxnCommand, limits: KvLimits): void {
   const counts: Counts = { operations: 0, compares: 0 };
@@ -67,7 +67,7 @@ function checkOperation(
 export function checkTxnCount(what: string, count: number, txnOperationsMax: number): void {
   if (count <= txnOperationsMax) return;
   refuse(
-    `the transaction has at least ${count} ${what}, inner ones included, more than ` +
+    `the transaction has at least ${count} ${what}, including nested ones, more than ` +
       `txnOperationsMax = ${txnOperationsMax}`,
   );
 }

@@ -2,7 +2,7 @@ import { EngineError } from "@d-engine/core";
 import type { Access } from "../auth/access.js";
 import { denialOf } from "../auth/authorize.js";
 import type { KvStore } from "../kv-store.js";
-import { checkLeaseRoom } from "../leases/check-lease.js";
+import { checkLeaseLimit } from "../leases/check-lease.js";
 import type { KvLimits } from "../limits.js";
 import { PlainPut } from "../plain-put.js";
 import { mayGrow, putGrows } from "../room/growth.js";
@@ -11,9 +11,12 @@ import { checkCommand } from "./check-command.js";
 import { checkPlainPut } from "./check-put.js";
 import { decodeProposed } from "./decode-command.js";
 import { type CommandDemands, demandsOf, NO_DEMANDS } from "./demands.js";
-import { keysMade } from "./keys-made.js";
+import { keysCreated } from "./keys-made.js";
 
-/** What may enter the log of one node: asked before a command is proposed, never when it is applied. */
+/**
+ * Decides which commands this node admits to the log. Runs before a command is proposed, never when
+ * it is applied.
+ */
 export class CommandAdmission {
   readonly #limits: KvLimits;
   readonly #plainPut = new PlainPut();
@@ -23,8 +26,8 @@ export class CommandAdmission {
   }
 
   /**
-   * Makes all checks of a client's command with one decoding. Throws `INVALID_REQUEST` for what only a
-   * leader may propose, and `PERMISSION_DENIED` for what `access` does not allow.
+   * Runs all checks on a client's command, decoding it only once. Throws `INVALID_REQUEST` for a
+   * leader-only command, and `PERMISSION_DENIED` if `access` does not allow it.
    */
   checkClient(bytes: Uint8Array, store: KvStore, access: Access | undefined): CommandDemands {
     const mayDoAll = access === undefined || access.root;
@@ -42,8 +45,8 @@ export class CommandAdmission {
   }
 
   /**
-   * Throws `INVALID_REQUEST` for what is outside the limits, `RATE_LIMITED` where there are as many
-   * keys or leases as may be, `DISK_FULL` for what would add to a store that has no room.
+   * Throws `INVALID_REQUEST` if a size limit is exceeded, `RATE_LIMITED` at the key or lease limit,
+   * and `DISK_FULL` if the command would grow a store that is out of memory quota.
    */
   check(bytes: Uint8Array, store: KvStore): void {
     const { room } = this.#limits;
@@ -59,8 +62,9 @@ export class CommandAdmission {
     }
     const command = decodeProposed(bytes, this.#limits);
     checkCommand(command, this.#limits);
-    if (command.kind === "leaseGrant") checkLeaseRoom(store.leases, this.#limits.leasesMax);
-    if (this.#hasAllKeys(store)) for (const key of keysMade(command)) this.#checkKeys(store, key);
+    if (command.kind === "leaseGrant") checkLeaseLimit(store.leases, this.#limits.leasesMax);
+    if (this.#hasAllKeys(store))
+      for (const key of keysCreated(command)) this.#checkKeys(store, key);
     if (!hasRoom && mayGrow(command, store)) room?.refuse();
   }
 

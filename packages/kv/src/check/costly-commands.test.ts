@@ -28,7 +28,7 @@ const compare: Compare = {
 const putOf = (at: number, lease = 0) =>
   ({ kind: "put", key: bytes(`k${at}`), value: bytes("v"), lease, ttlMs: 0 }) as const;
 
-/** Applies a command, and returns in how many parts and with what outcome. */
+/** Applies a command and returns its outcome and the number of steps it took. */
 function applyInParts(machine: KvStateMachine, command: Uint8Array) {
   machine.appliesInParts = true;
   const index = (machine.lastApplied + 1) as LogIndex;
@@ -38,17 +38,20 @@ function applyInParts(machine: KvStateMachine, command: Uint8Array) {
   }
 }
 
-describe("a command beyond the decoding limits", () => {
+describe("a command that exceeds the decoding limits", () => {
   it.each([
     ["compares", txn({ compares: times(10_500, () => compare) }), "at least 10001 compares"],
     ["operations", txn({ success: times(10_500, putOf) }), "at least 10001 operations"],
     ["merged fields", Buffer.concat(times(600, () => put("k", "v"))), "more than 1024 fields"],
-  ])("is refused at the first excess of %s, yet applies from the log", (_, command, message) => {
-    const machine = new KvStateMachine();
-    expect(() => machine.validateClient(command)).toThrow(message);
-    expect(() => machine.validate(command)).toThrow(message);
-    expect(applyNext(machine, command).refusal).toBeUndefined();
-  });
+  ])(
+    "rejects too many %s early, but still applies the command from the log",
+    (_, command, message) => {
+      const machine = new KvStateMachine();
+      expect(() => machine.validateClient(command)).toThrow(message);
+      expect(() => machine.validate(command)).toThrow(message);
+      expect(applyNext(machine, command).refusal).toBeUndefined();
+    },
+  );
 });
 
 describe("the largest transaction", () => {
@@ -57,7 +60,7 @@ describe("the largest transaction", () => {
     expect(() => new KvStateMachine({ txnOperationsMax: 10_000 }).validate(command)).not.toThrow();
   });
 
-  it("checks the keys of a lease once, however many puts name it", () => {
+  it("checks a lease's keys once, however many puts use the lease", () => {
     const machine = new KvStateMachine();
     applyNext(machine, encoded({ kind: "leaseGrant", id: 7, ttlMs: 60_000, session: false }));
     const command = txn({ success: times(100, (at) => putOf(at, 7)) });
@@ -73,7 +76,7 @@ describe("the largest transaction", () => {
     expect(checks).toBe(200);
   });
 
-  it("compares ranges in parts, and sees every key", () => {
+  it("compares ranges incrementally without missing a key", () => {
     const machine = new KvStateMachine();
     applyNext(machine, txn({ success: times(5_000, putOf) }));
     const command = txn({ compares: times(8, () => compare) });
@@ -84,7 +87,7 @@ describe("the largest transaction", () => {
     expect(applyInParts(machine, command).outcome.succeeded).toBe(false);
   });
 
-  it("counts each range of a past revision in a part of its own", () => {
+  it("counts each range at a past revision in a separate step", () => {
     const machine = new KvStateMachine();
     for (const key of ["k1", "k2"]) applyNext(machine, put(key, "v"));
     const flags = { limit: 0, keysOnly: false, countOnly: true, descending: false };

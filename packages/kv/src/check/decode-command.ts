@@ -11,7 +11,10 @@ import { KV_LIMIT_BOUNDS, type KvLimits } from "../limits.js";
 import { refuse } from "./check-sizes.js";
 import { checkTxnCount } from "./check-txn.js";
 
-/** Decodes a committed command, whatever its size. Throws `DATA_CORRUPTION` if the bytes are not one. */
+/**
+ * Decodes a committed command of any size. Throws `DATA_CORRUPTION` if the bytes are not a valid
+ * command.
+ */
 export function decodeLogged(bytes: Uint8Array, index: LogIndex): WriteCommand {
   try {
     return known(decodeWriteCommand(bytes), index);
@@ -21,9 +24,9 @@ export function decodeLogged(bytes: Uint8Array, index: LogIndex): WriteCommand {
 }
 
 /**
- * Decodes a command that is to be proposed. Throws `INVALID_REQUEST` if the bytes are not one, and
- * stops early at a size that no node admits. This node's own limit is checked later: a follower must
- * still redirect a transaction that the leader's settings allow.
+ * Decodes a command before it is proposed. Throws `INVALID_REQUEST` if the bytes are not a valid
+ * command, and stops early at a size that no node admits. This node's own limit is checked later,
+ * because a follower must still redirect a transaction that the leader's settings allow.
  */
 export function decodeProposed(bytes: Uint8Array, limits: KvLimits): WriteCommand {
   try {
@@ -37,7 +40,7 @@ export function decodeProposed(bytes: Uint8Array, limits: KvLimits): WriteComman
 
 function known(command: DecodedWriteCommand, index: LogIndex | undefined): WriteCommand {
   if (command.kind !== "none") return command;
-  throw failure("holds no operation that this version knows", index);
+  throw failure("has no operation that this version supports", index);
 }
 
 function undecodable(cause: unknown, index: LogIndex | undefined): unknown {

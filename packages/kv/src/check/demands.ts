@@ -1,13 +1,13 @@
 import type { TxnOperation, WriteCommand } from "@d-engine/codec";
 import { needsStamp } from "./needs-stamp.js";
 
-/** What a command takes beyond being committed. */
+/** The requirements for proposing a command. */
 export interface CommandDemands {
-  /** The leader's stamp, as it lives by the time of the cluster (rule R15). */
+  /** The command depends on cluster time, so it needs the leader's timestamp. */
   readonly stamp: boolean;
-  /** Members that know how a put keeps the lease of its key (rule R14). */
+  /** All members must support puts that keep their key's lease. */
   readonly keepLease: boolean;
-  /** Members that know what is there for etcd's API alone. */
+  /** All members must support the features added for the etcd API. */
   readonly etcd: boolean;
 }
 
@@ -21,11 +21,11 @@ export function demandsOf(command: WriteCommand): CommandDemands {
   return {
     stamp: needsStamp(command),
     keepLease: hasPart(command, (part) => part.kind === "put" && part.keepLease === true),
-    etcd: hasPart(command, isOfEtcd),
+    etcd: hasPart(command, needsEtcdSupport),
   };
 }
 
-function isOfEtcd(part: WriteCommand | TxnOperation): boolean {
+function needsEtcdSupport(part: WriteCommand | TxnOperation): boolean {
   switch (part.kind) {
     case "begin":
       return true;

@@ -1,16 +1,19 @@
 import { keyToString, type TxnOperation, type WriteCommand } from "@d-engine/codec";
 
-/** The keys that a command may make, as one-byte strings: those that need room in the store. */
-export function keysMade(command: WriteCommand | TxnOperation): string[] {
+/**
+ * Returns the keys that a command may create, which count against the key limit, as one-byte
+ * strings.
+ */
+export function keysCreated(command: WriteCommand | TxnOperation): string[] {
   switch (command.kind) {
     case "put":
-      // One that keeps a part of a key makes none.
+      // A put that keeps the existing lease or value never creates a key.
       if (command.keepLease === true || command.keepValue === true) return [];
       return [keyToString(command.key)];
     case "compareAndSwap":
       return [keyToString(command.key)];
     case "txn":
-      return [...command.success, ...command.failure].flatMap(keysMade);
+      return [...command.success, ...command.failure].flatMap(keysCreated);
     default:
       return [];
   }

@@ -1,7 +1,10 @@
 import type { TxnCommand, TxnOperation, WriteCommand } from "@d-engine/codec";
 import { assertNever } from "@d-engine/core";
 
-/** Whether a command lives by the time of the cluster, which the leader's stamp tells (rule R15). */
+/**
+ * Whether a command depends on cluster time and so needs the leader's timestamp
+ * (rule: cluster-time).
+ */
 export function needsStamp(command: WriteCommand): boolean {
   switch (command.kind) {
     case "put":

@@ -5,8 +5,8 @@ export interface RankedKey {
 }
 
 /**
- * Sets the rank of each key. A comparison sort walks the common prefix of two keys again for every
- * comparison, which is slow for thousands of long keys. This radix sort reads a shared prefix once per key.
+ * Sets the rank of each key with a radix sort, which reads a shared prefix once per key. A
+ * comparison sort would reread it on every comparison, which is slow for thousands of long keys.
  */
 export function rankKeys(all: readonly RankedKey[]): void {
   const stack = all.length === 0 ? [] : [{ keys: all, offset: 0 }];
@@ -37,7 +37,10 @@ export function rankKeys(all: readonly RankedKey[]): void {
   }
 }
 
-/** The keys agree before `from`. The window doubles, so little is read beyond the first difference. */
+/**
+ * The keys are known to match before `from`. The window doubles, so little is read past the first
+ * difference.
+ */
 function commonPrefixEnd(keys: readonly RankedKey[], from: number): number {
   const first = keys[0]!.bytes;
   for (let start = from, window = 1; ; start += window, window *= 2) {

@@ -2,8 +2,8 @@ import type { KvStore } from "../kv-store.js";
 import type { WriteOutcome } from "../write-outcome.js";
 
 /**
- * Makes the first change to come the second revision, as it is in etcd. Only of a store in which
- * nothing was ever changed; any other has begun.
+ * Moves an untouched store to revision 1, so that its first write gets revision 2, as in etcd. A
+ * no-op for any other store.
  */
 export function applyBegin(store: KvStore): WriteOutcome {
   store.begin();

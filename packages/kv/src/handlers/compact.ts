@@ -5,8 +5,8 @@ import { refused } from "../leases/lease-store.js";
 import type { WriteOutcome } from "../write-outcome.js";
 
 /**
- * Gives up what was overwritten or deleted before a revision, on every replica at this place of
- * the log (rule R16); takes no revision.
+ * Discards values overwritten or deleted before a revision, at the same log position on every
+ * replica. Does not advance the revision.
  */
 export function applyCompact(store: KvStore, { revision }: CompactCommand): WriteOutcome {
   const { history, leases } = store;

@@ -5,9 +5,9 @@ import { type KvRecord, recordValue } from "../records/record.js";
 import type { WriteOutcome } from "../write-outcome.js";
 
 /**
- * Sets the key if it holds exactly the expected bytes; no expected value asks that it be absent,
- * which a key with an empty value is not. Matched, it is a put in every respect (rule R15);
- * otherwise it changes nothing.
+ * Sets the key if it holds exactly the expected bytes. No expected value means that the key must be
+ * absent; an empty value does not count as absent. A match behaves exactly like a put; a mismatch
+ * changes nothing.
  */
 export function applyCompareAndSwap(store: KvStore, command: CompareAndSwapCommand): WriteOutcome {
   const key = keyToString(command.key);

@@ -2,16 +2,16 @@ import type { DeleteRangeCommand, KeySpan } from "@d-engine/codec";
 import { countWork } from "@d-engine/core";
 import type { KvStore } from "../kv-store.js";
 import { refused } from "../leases/lease-store.js";
-import { type InParts, PART_KEYS, wholeOf } from "../parts.js";
+import { type InParts, PART_KEYS, runToCompletion } from "../parts.js";
 import { type KeyRange, spanRange } from "../prefix-range.js";
 import type { WriteOutcome, WriteRefusal } from "../write-outcome.js";
 
-/** Takes out the keys of a span, in byte order and by one revision; none if there are none. */
+/** Deletes a range of keys in byte order, in one revision. An empty range creates no revision. */
 export function applyDeleteRange(store: KvStore, command: DeleteRangeCommand): WriteOutcome {
-  return wholeOf(deleteRangeInParts(store, command));
+  return runToCompletion(deleteRangeInParts(store, command));
 }
 
-/** The same in parts. */
+/** Like `applyDeleteRange`, but in steps. */
 export function* deleteRangeInParts(
   store: KvStore,
   command: DeleteRangeCommand,
@@ -24,7 +24,7 @@ export function* deleteRangeInParts(
   return { succeeded: true, revision: store.revision, existed: deleted > 0, detail };
 }
 
-/** Takes out the keys of a span as a part of a command, which ends the revision; how many. */
+/** Deletes a range of keys and returns how many. The caller commits the revision. */
 export function* removeSpan(store: KvStore, span: KeySpan): InParts<number> {
   const range = spanRange(span);
   let deleted = 0;
@@ -41,14 +41,14 @@ export function* removeSpan(store: KvStore, span: KeySpan): InParts<number> {
   }
 }
 
-/** Of one part: the index must not change while it is walked. */
+/** Collects one step's keys first, because the index must not change during a walk. */
 function firstKeys({ records }: KvStore, range: KeyRange): readonly string[] {
   const keys: string[] = [];
   records.walk(range, (key) => keys.push(key) < PART_KEYS);
   return keys;
 }
 
-/** Why one command cannot take out all of the spans; `undefined`: it can. */
+/** Returns a refusal if the spans hold more keys than one command may delete. */
 export function deleteRefusal(
   { records }: KvStore,
   spans: readonly KeySpan[],
@@ -65,5 +65,5 @@ export function deleteRefusal(
   return undefined;
 }
 
-/** Keys that one command takes out. A constant, as it is looked at when a command is applied. */
+/** Maximum keys that one command may delete. A constant, because it is checked at apply time. */
 export const DELETE_KEYS_MAX = 100_000;

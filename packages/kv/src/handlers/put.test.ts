@@ -17,11 +17,11 @@ const txn = (...success: TxnCommand["success"]): TxnCommand => {
   return { kind: "txn", compares: [], success, failure: [] };
 };
 
-describe("a put that keeps the lease of its key", () => {
+describe("a put that keeps its key's lease", () => {
   it.each([
     { how: "alone", command: keeping("k", "2") },
     { how: "in a transaction", command: txn(keeping("k", "2")) },
-  ])("leaves what is left of a time to live as it is, $how", ({ command }) => {
+  ])("preserves the remaining time to live, $how", ({ command }) => {
     const machine = machineWith(at(1_000, put("k", "1", 300)));
     expect(applyNext(machine, at(1_200, write(command)))).toMatchObject({
       succeeded: true,
@@ -36,14 +36,14 @@ describe("a put that keeps the lease of its key", () => {
     expect(scanned(machine)).toEqual([]);
   });
 
-  it("leaves the key with the lease that it shares with others", () => {
+  it("keeps the key attached to a shared lease", () => {
     const lease = { ...keeping("k", "1"), keepLease: false, lease: 7 };
     const machine = machineWith(at(1, grant), write(lease), write(keeping("k", "2")));
     applyNext(machine, write({ kind: "leaseRevoke", id: 7 }));
     expect(scanned(machine)).toEqual([]);
   });
 
-  it("lets a key stay that has no end", () => {
+  it("keeps a key without a lease permanent", () => {
     const machine = machineWith(put("k", "1"), write(keeping("k", "2")));
     expect([scanned(machine), machine.leaseCount]).toEqual([["k=2"], 0]);
   });
@@ -51,7 +51,7 @@ describe("a put that keeps the lease of its key", () => {
   it.each([
     { how: "alone", command: keeping("gone", "2") },
     { how: "in a transaction", command: txn(keeping("k", "2"), txn(keeping("gone", "2"))) },
-  ])("makes no key, and then changes nothing at all, $how", ({ command }) => {
+  ])("fails for a missing key and changes nothing, $how", ({ command }) => {
     const machine = machineWith(put("k", "1"));
     const before = machine.stateHash();
     const { succeeded, refusal } = applyNext(machine, write(command));
@@ -62,7 +62,7 @@ describe("a put that keeps the lease of its key", () => {
     expect(machine.stateHash()).toBe(before);
   });
 
-  it("starts a counter in one transaction: with an end of its own where there is none", () => {
+  it("starts a counter with a TTL and increments it without resetting the TTL", () => {
     const machine = new KvStateMachine();
     const target = { target: "version", result: "greater", number: 0 } as const;
     const count: TxnCommand = {
@@ -75,12 +75,15 @@ describe("a put that keeps the lease of its key", () => {
     expect([machine.revision, machine.nextDeadlineMs]).toEqual([3, 110]);
   });
 
-  it.each([{ lease: 7 }, { ttlMs: 5 }])("is refused beside another end: %j", (other) => {
-    const command = at(1, write({ ...keeping("k", "1"), ...other }));
-    expect(() => new KvStateMachine().validate(command)).toThrow(/keeps the lease .* not both/);
-  });
+  it.each([{ lease: 7 }, { ttlMs: 5 }])(
+    "rejects a put that also sets a lease or TTL: %j",
+    (other) => {
+      const command = at(1, write({ ...keeping("k", "1"), ...other }));
+      expect(() => new KvStateMachine().validate(command)).toThrow(/keeps the lease .* not both/);
+    },
+  );
 
-  it("needs no room for another key", () => {
+  it("is admitted at the key limit", () => {
     const machine = new KvStateMachine({ keysMax: 1 });
     applyNext(machine, put("k", "1"));
     machine.validate(write(keeping("other", "1")));

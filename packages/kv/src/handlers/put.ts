@@ -7,8 +7,8 @@ import { shownKey } from "../shown-key.js";
 import type { WriteOutcome, WriteRefusal } from "../write-outcome.js";
 
 /**
- * Sets the key, whatever it held. Always a change, also with the value that was there. A lease that
- * it names must be there, and so must a key that keeps its own.
+ * Sets a key unconditionally. This counts as a change even if the value is the same. The put's
+ * lease must exist, and so must the key if the put keeps its lease or value.
  */
 export function applyPut(store: KvStore, command: PutCommand): WriteOutcome {
   const lease = store.leases.idOf(command.lease ?? 0, command.leaseAlias);
@@ -21,7 +21,7 @@ export function applyPut(store: KvStore, command: PutCommand): WriteOutcome {
   return { succeeded: true, revision: store.revision, existed };
 }
 
-/** The same for the put that `plain` has just read from `bytes`. */
+/** Applies the put that `plain` has just read from `bytes`. */
 export function applyPlainPut(store: KvStore, bytes: Uint8Array, plain: PlainPut): WriteOutcome {
   const key = plain.key(bytes);
   const row = store.find(key);
@@ -31,8 +31,8 @@ export function applyPlainPut(store: KvStore, bytes: Uint8Array, plain: PlainPut
 }
 
 /**
- * Why a put cannot keep the lease or the value of its key; `undefined`: it can, or is not to. Like etcd
- * it makes no key: one that has ended a moment ago would come back without an end.
+ * Returns a refusal if a put keeps the lease or value of a missing key. Like etcd, it does not
+ * create the key: a key that had just expired would come back without an expiry.
  */
 export function keepRefusal(store: KvStore, put: PutCommand): WriteRefusal | undefined {
   if (put.keepLease !== true && put.keepValue !== true) return undefined;
@@ -44,10 +44,9 @@ export function keepRefusal(store: KvStore, put: PutCommand): WriteRefusal | und
 }
 
 /**
- * Sets a key as a part of a command, which ends the revision; whether it existed. With a time to
- * live the key gets a lease of its own; otherwise it keeps the one that it has, if the put says so,
- * or is bound to that of the put, which exists, or to none: a put without one clears the lease that
- * the key had (rule R15).
+ * Sets a key and returns whether it existed. The caller commits the revision. With a TTL, the key
+ * gets its own lease. Otherwise it keeps its lease if the put says so, or gets the put's lease,
+ * which must exist. A put with no lease clears the key's lease.
  */
 export function setKey(store: KvStore, put: PutCommand): boolean {
   const { value, ttlMs } = put;

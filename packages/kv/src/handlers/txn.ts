@@ -17,8 +17,8 @@ import { removeSpan } from "./delete-range.js";
 import { setKey } from "./put.js";
 
 /**
- * Executes one branch of a transaction, in the order of its operations, by one revision for all
- * changes. What cannot be done is refused before anything is done.
+ * Executes one branch of a transaction in order, with all changes in one revision. Any refusal
+ * happens before the first change.
  */
 export function* txnInParts(store: KvStore, txn: TxnCommand): InParts<WriteOutcome> {
   const plan = yield* planInParts(store, txn);
@@ -32,18 +32,20 @@ export function* txnInParts(store: KvStore, txn: TxnCommand): InParts<WriteOutco
   return { succeeded, revision: store.revision, existed: execution.existed, detail };
 }
 
-/** Counting a range at a past revision examines every event since, so it makes a part by itself. */
+/**
+ * Counting a range at a past revision examines every event since then, so it takes a whole step.
+ */
 export function countsHistory({ revision, rangeEnd }: RangeQuery): boolean {
   return revision !== 0 && rangeEnd !== undefined;
 }
 
 class TxnExecution {
-  /** Whether an operation found a key that it put or deleted. */
+  /** Whether any put or delete found an existing key. */
   existed = false;
   readonly #store: KvStore;
-  /** Left for what ranges answer. */
+  /** Remaining byte budget for range results. */
   #bytes = TXN_RESULT_BYTES_MAX;
-  /** Keys of this part. */
+  /** Keys processed in the current step. */
   #keys = 0;
 
   constructor(store: KvStore) {
@@ -92,7 +94,7 @@ class TxnExecution {
 }
 
 /**
- * What the ranges of one transaction answer together; what is beyond it is cut off with `more`. A
- * constant: it decides what replicas remember of a session's writes (rule R17).
+ * Total size limit for one transaction's range results; the rest is cut off with `more`. A
+ * constant, because it determines the results that replicas store for sessions.
  */
 export const TXN_RESULT_BYTES_MAX = 1_048_576;

@@ -2,8 +2,8 @@ import type { KvLimits } from "../limits.js";
 import type { History } from "./history.js";
 
 /**
- * The revision to compact at when the history has outgrown its limits: with it a quarter of the
- * allowance is free again. `undefined`: it has not.
+ * Returns the revision to compact at to free a quarter of the history limit, or `undefined` if the
+ * history is within its limits.
  */
 export function compactionDue(
   history: History,
@@ -17,5 +17,5 @@ export function compactionDue(
   });
 }
 
-/** Of the history, when it is compacted because it has become too large. */
+/** Share of the history limit that an automatic compaction keeps. */
 const keptShare = 0.75;

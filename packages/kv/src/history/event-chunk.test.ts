@@ -10,7 +10,7 @@ function over(previous: KvRecord | undefined, revision: number, lease = 0): KvRe
 }
 
 describe("EventChunk", () => {
-  it("gives back each event as it was added, with whole records", () => {
+  it("returns each event as it was added, with complete records", () => {
     const made = over(undefined, far, 7);
     const changed = over(made, far + 1);
     const bound = over(changed, far + 2, far);
@@ -37,13 +37,13 @@ describe("EventChunk", () => {
     expect(chunk.bytes).toBe(added.reduce((sum, _, at) => sum + chunk.eventBytes(at), 0));
   });
 
-  it("makes no record that holds on to more than the memory of its value", () => {
+  it("returns records that retain only their value's buffer", () => {
     const chunk = new EventChunk();
     chunk.add(1, "k", over(undefined, 1), undefined, 0);
     expect(chunk.event(0).record?.memory).toBe(memory);
   });
 
-  it("is full with its last row, and finds revisions in all of them", () => {
+  it("fills up at its last row and finds revisions in every row", () => {
     const chunk = new EventChunk();
     for (let revision = 1; revision <= chunkEvents; revision++) {
       expect(chunk.isFull).toBe(false);

@@ -4,28 +4,28 @@ import { type KvRecord, nextRecord } from "../records/record.js";
 import { eventBytes, type KvEvent } from "./kv-event.js";
 
 /**
- * A part of the history, in rows of two arrays and not in objects: what is kept of each of a
- * hundred thousand puts is what the collector has to carry along, and one object for each would
- * cost a put as much again as everything else about it. So the records, too, are taken apart, and
- * made again when an event is asked for; of a value the memory that it lies in is kept, which it
- * shares with others.
+ * A chunk of the history, stored as rows in two arrays. One object per event would double the cost
+ * of a put, because the garbage collector must trace each of 100,000 retained events. Records are
+ * therefore flattened too, and rebuilt on demand. A value is kept as a reference to the shared
+ * buffer it lives in.
  *
- * What a key held afterwards follows from what it held before (`nextRecord`), but for its value and
- * its lease. Filled from the front, and never changed otherwise.
+ * A key's new record is derived from its previous one (`nextRecord`), apart from the value and the
+ * lease. Chunks are append-only.
  *
- * Memory is given back by whole chunks, so one is also full when its events hold much of it.
+ * Memory is freed a chunk at a time, so a chunk is also full once its events retain a lot of
+ * memory.
  */
 export class EventChunk {
-  /** How many events there are; their memory. */
+  /** The number of events and the bytes they retain. */
   length = 0;
   bytes = 0;
-  /** How many of them are deletes, and how many made a key. */
+  /** The number of events that deleted a key, and that created one. */
   deletes = 0;
-  makes = 0;
-  /** A row of these is one line of a processor's cache. */
+  creates = 0;
+  /** Each row is one CPU cache line. */
   readonly #numbers = new Float64Array(chunkEvents * numbersPerEvent);
   readonly #references = new Array<Reference>(chunkEvents * referencesPerEvent);
-  /** Of values and of those before them. Most chunks have none. */
+  /** Lease IDs of the new and previous values. Allocated lazily, since most chunks have none. */
   #leases: Float64Array | undefined;
 
   get isFull(): boolean {
@@ -58,7 +58,7 @@ export class EventChunk {
       if (record.lease !== 0) this.#setLease(2 * at, record.lease);
     }
     if (previous === undefined) {
-      this.makes++;
+      this.creates++;
       numbers[row + 5] = deletedRevision;
     } else {
       references[at * referencesPerEvent + 2] = previous.memory;
@@ -84,12 +84,9 @@ export class EventChunk {
     return this.#references[at * referencesPerEvent + 1] === undefined;
   }
 
-  /**
-   * How many more keys of `range` there were before the events from `first` on than there are behind
-   * them.
-   */
+  /** Returns the net number of keys in `range` removed by the events from index `first` on. */
   keysLost({ from, to }: KeyRange, first: number): number {
-    if (this.deletes === 0 && this.makes === 0) return 0;
+    if (this.deletes === 0 && this.creates === 0) return 0;
     const references = this.#references;
     let lost = 0;
     for (let at = first; at < this.length; at++) {
@@ -100,7 +97,7 @@ export class EventChunk {
       const key = references[row] as string;
       if (key >= from && key < to) lost += wasThere ? 1 : -1;
     }
-    // They lie side by side: about so many are looked at in the time of one step.
+    // The rows are contiguous, so about 16 count as one unit of work.
     countWork("reading keys", Math.ceil((this.length - first) / 16));
     return lost;
   }
@@ -131,14 +128,14 @@ export class EventChunk {
     return { revision, key: this.key(at), record, previous, deletedRevision };
   }
 
-  /** Bytes of the values that the event left and found. */
+  /** Total size of the event's new and previous values. */
   valueBytes(at: number): number {
     const row = at * numbersPerEvent;
     const numbers = this.#numbers;
     return numbers[row + 2]! - numbers[row + 1]! + numbers[row + 4]! - numbers[row + 3]!;
   }
 
-  /** The place of the first event of `revision` or later. */
+  /** Returns the index of the first event at or after `revision`. */
   lowerBound(revision: number): number {
     let low = 0;
     let high = this.length;
@@ -176,21 +173,26 @@ export class EventChunk {
   }
 }
 
-/** Of a deleted key, or one that was made, there is none. */
+/**
+ * A value's buffer; `undefined` for the new value of a delete or the previous value of a create.
+ */
 type Memory = ArrayBufferLike | undefined;
-/** The key, the memory of the value, and that of the value before. */
+/** Per event: the key, the new value's buffer, and the previous value's buffer. */
 type Reference = string | Memory;
 const referencesPerEvent = 3;
 
 /**
- * The revision; where the value begins and ends; where the one before begins and ends; the
- * revisions that wrote and made that, and its version. Of a key that is made, the revision that
- * deleted it stands for the one that wrote the value before.
+ * Per event: the revision; the new value's start and end; the previous value's start and end; and
+ * its mod revision, create revision and version. For a create, the mod revision slot holds the
+ * revision that last deleted the key.
  */
 const numbersPerEvent = 8;
 
-/** Few enough that dropping and searching one is nothing, many enough that the list is short. */
+/**
+ * Small enough that dropping or searching a chunk is cheap, large enough to keep the chunk list
+ * short.
+ */
 export const chunkEvents = 1024;
 
-/** Large beside the arrays of a chunk, small beside what the history may hold. */
+/** Large compared with a chunk's arrays, small compared with the history limit. */
 export const chunkBytes = 1_048_576;

@@ -7,19 +7,21 @@ import { type RevisionEvents, StoredRevision } from "./revision-events.js";
 import { RevisionIndex } from "./revision-index.js";
 
 /**
- * Events in the order of their revisions, in chunks: adding one costs a few stores, dropping old
- * ones costs a chunk, and a copy for a view costs the list of chunks and not the events. A chunk is
- * never changed but for the last one, to which events are added: whoever shares it asks for no
- * revision that came later.
+ * Events in revision order, stored in chunks. Appending takes a few stores, old events are dropped
+ * a chunk at a time, and a view copies only the chunk list. Only the last chunk changes, by
+ * appending; views that share it never ask for later revisions.
  */
 export class EventLog {
   readonly #chunks: EventChunk[] = [];
   #last: EventChunk | undefined;
   #events = 0;
   #bytes = 0;
-  /** What `sizeFrom` left out last. It is asked for every few writes, with the same revision. */
-  #leftOut: (EventsSize & { readonly revision: number }) | undefined;
-  /** Of revisions with many events, for `find`. */
+  /**
+   * Caches the size that `sizeFrom` last excluded. It is called every few writes with the same
+   * revision.
+   */
+  #excluded: (EventsSize & { readonly revision: number }) | undefined;
+  /** Key indexes of revisions with many events, used by `find`. */
   readonly #indexes = new Map<number, RevisionIndex>();
 
   add(
@@ -45,18 +47,21 @@ export class EventLog {
     return this.#chunks[0];
   }
 
-  /** Forgets the first chunk. Views keep it. */
+  /** Drops the oldest chunk. Existing views keep it. */
   dropFirst(): void {
     const first = this.#chunks.shift();
     this.#events -= first?.length ?? 0;
     this.#bytes -= first?.bytes ?? 0;
-    this.#leftOut = undefined;
-    // They would keep it.
+    this.#excluded = undefined;
+    // The indexes would keep the dropped chunk alive.
     this.#indexes.clear();
     if (this.#chunks.length === 0) this.#last = undefined;
   }
 
-  /** The events of the newest revision, until one is added or dropped; there must be one. */
+  /**
+   * Returns the events of the latest revision, which must exist. Valid until an event is added or
+   * dropped.
+   */
   latest(): RevisionEvents {
     const chunks = this.#chunks;
     let at = chunks.length - 1;
@@ -68,7 +73,7 @@ export class EventLog {
     return new StoredRevision(chunks, at, chunks[at]!.lowerBound(revision));
   }
 
-  /** Of all events. */
+  /** Total size of all events. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -78,8 +83,8 @@ export class EventLog {
   }
 
   /**
-   * The revision of the newest event that, with all behind it, is more than so many events or so
-   * many bytes; `undefined` if all together are not. Looks into one chunk only.
+   * Walks back from the newest event and returns the revision at which the count or size limit is
+   * first exceeded, or `undefined` if everything fits. Scans the events of only one chunk.
    */
   excessAt(eventsMax: number, bytesMax: number): number | undefined {
     let events = eventsMax;
@@ -100,7 +105,9 @@ export class EventLog {
     return undefined;
   }
 
-  /** The event of `key` at `revision`. Of a revision with many events the first search makes an index. */
+  /**
+   * Finds the event for `key` at `revision`. The first search in a large revision builds an index.
+   */
   find(revision: number, key: string): KvEvent | undefined {
     const index = this.#indexes.get(revision);
     if (index !== undefined) return index.find(key);
@@ -119,8 +126,8 @@ export class EventLog {
   }
 
   /**
-   * How many more keys of `range` there were at `revision` than there are now. Looks at every event
-   * that made or deleted a key since.
+   * Returns how many more keys `range` had at `revision` than it has now. Scans every create and
+   * delete since then.
    */
   keysLostSince(revision: number, range: KeyRange): number {
     const chunks = this.#chunks;
@@ -133,8 +140,8 @@ export class EventLog {
   }
 
   /**
-   * Visits keys that were put in the revisions [`from`, `to`], the newest first. Gives up after
-   * `eventsMax` events; whether it did not.
+   * Visits the keys put in revisions [`from`, `to`], newest first. Returns false if it gave up
+   * after `eventsMax` events.
    */
   visitPutsBack(from: number, to: number, eventsMax: number, visit: PutVisitor): boolean {
     const chunks = this.#chunks;
@@ -152,25 +159,22 @@ export class EventLog {
     return left >= 0;
   }
 
-  /** Visits the events of the revisions [`from`, `to`), except for the first `skipped`. */
+  /** Visits the events of revisions [`from`, `to`), skipping the first `skipped`. */
   visit(from: number, to: number, visit: EventVisitor, skipped = 0): void {
     visitEvents(this.#chunks, from, to, visit, skipped);
   }
 
-  /** How many events there are from `revision` on, and their bytes. */
+  /** Returns the count and size of the events from `revision` on. */
   sizeFrom(revision: number): EventsSize {
     if (revision > (this.lastRevision ?? 0)) return { events: 0, bytes: 0 };
-    if (this.#leftOut?.revision !== revision) {
-      this.#leftOut = { revision, ...sizeBefore(this.#chunks, revision) };
+    if (this.#excluded?.revision !== revision) {
+      this.#excluded = { revision, ...sizeBefore(this.#chunks, revision) };
     }
-    const { events, bytes } = this.#leftOut;
+    const { events, bytes } = this.#excluded;
     return { events: this.#events - events, bytes: this.#bytes - bytes };
   }
 
-  /**
-   * The chunks as they are now, for ever, whatever is dropped. Events may still be added to the
-   * last one.
-   */
+  /** Returns a copy of the chunk list, unaffected by later drops. The last chunk may still grow. */
   chunks(): readonly EventChunk[] {
     return [...this.#chunks];
   }
@@ -205,16 +209,18 @@ function sizeBefore(chunks: readonly EventChunk[], revision: number): EventsSize
   return { events, bytes };
 }
 
-/** Called with keys that were put and the revisions of that; `false` ends the visit. */
+/** Called with each put key and its revision. Return `false` to stop. */
 export type PutVisitor = (key: string, revision: number) => boolean;
 
-/** Events of one revision that are looked through for a key before an index is made. */
+/** Events of a revision to search linearly before building an index. */
 const searchedMax = 16;
 
-/** Indexes that are kept. An index takes four bytes for an event. */
+/** Maximum number of cached indexes. An index takes four bytes per event. */
 const indexesMax = 256;
 
-/** Visits the events of the revisions [`from`, `to`), except for the first `skipped`, which are not looked at. */
+/**
+ * Visits the events of revisions [`from`, `to`), skipping the first `skipped` without reading them.
+ */
 export function visitEvents(
   chunks: readonly EventChunk[],
   from: number,
@@ -233,7 +239,7 @@ export function visitEvents(
   }
 }
 
-/** The first chunk that may have an event of `revision` or later. */
+/** Returns the index of the first chunk that may hold an event at or after `revision`. */
 function chunkOf(chunks: readonly EventChunk[], revision: number): number {
   let low = 0;
   let high = chunks.length;

@@ -6,7 +6,7 @@ import { History } from "./history.js";
 
 const record = (revision: number) => nextRecord(undefined, new ArrayBuffer(10), 0, 10, revision, 0);
 
-/** Revisions from 1 on: each makes a key and the next one deletes it. */
+/** Builds a history from revision 1 in which odd revisions create a key and even ones delete it. */
 function historyOf(revisions: number, keyAt: (revision: number) => string): History {
   const history = new History();
   for (let revision = 1; revision <= revisions; revision++) {
@@ -31,7 +31,7 @@ const count = 2 * chunkEvents + 10;
 const pairKey = (revision: number) => String(Math.ceil(revision / 2)).padStart(6, "0");
 
 describe("History", () => {
-  it("moves the boundary at once, and gives memory back in bounded steps", () => {
+  it("moves the compaction boundary immediately and frees memory in bounded steps", () => {
     const history = historyOf(count, pairKey);
     history.compact(2 * chunkEvents + 1);
     expect(history.size.events).toBe(10);
@@ -39,12 +39,12 @@ describe("History", () => {
     history.sweep(100);
     expect(tombstones(history)).toHaveLength(count / 2 - 50);
     for (let i = 0; i < 50; i++) history.sweep(100);
-    // Those of the chunks that are compacted as a whole.
+    // Only the tombstones in fully compacted chunks are swept.
     expect(tombstones(history)).toHaveLength(5);
     expect(history.find(count, pairKey(count))?.previous?.modRevision).toBe(count - 1);
   });
 
-  it("holds little more than what can be read, however large the values are", () => {
+  it("retains little more than the readable history, even with large values", () => {
     const history = new History();
     const large = nextRecord(undefined, new ArrayBuffer(0), 0, 300_000, 1, 0);
     let held = 0;
@@ -55,12 +55,12 @@ describe("History", () => {
       held = Math.max(held, history.heldBytes);
     }
     expect(held).toBeLessThan(chunkBytes + 2 * 300_000);
-    // The newest revision is always there.
+    // The latest revision is always kept.
     expect(history.find(999, "k")?.record?.to).toBe(300_000);
     expect(history.size).toEqual({ events: 1, bytes: 300_129 });
   });
 
-  it("has the newest revision whole, whatever chunks it lies in", () => {
+  it("returns the whole latest revision even if it spans chunks", () => {
     const history = new History();
     const large = nextRecord(undefined, new ArrayBuffer(0), 0, 300_000, 1, 0);
     const keys = Array.from({ length: 3_000 }, (_, at) => String(at));
@@ -79,7 +79,7 @@ describe("History", () => {
     expect(history.find(1, "none")).toBeUndefined();
   });
 
-  it("sweeps nothing that can be read: not a chunk that reaches over the boundary", () => {
+  it("does not sweep a chunk that straddles the compaction boundary", () => {
     const history = historyOf(count, pairKey);
     history.compact(chunkEvents);
     for (let i = 0; i < 50; i++) history.sweep(100);
@@ -91,14 +91,14 @@ describe("History", () => {
     ]);
   });
 
-  it("keeps the tombstone of a key that was made and deleted again since", () => {
+  it("keeps the tombstone of a key that was recreated and deleted again", () => {
     const history = historyOf(count, () => "k");
     history.compact(chunkEvents + 1);
     for (let i = 0; i < 50; i++) history.sweep(100);
     expect(tombstones(history)).toEqual([count]);
   });
 
-  it("takes nothing from a view, and adds nothing to what it is asked for (rule R16)", () => {
+  it("isolates a view from later compactions and writes", () => {
     const history = historyOf(count, pairKey);
     const view = history.view();
     history.compact(count);
@@ -112,14 +112,18 @@ describe("History", () => {
     { name: "events", kept: { events: 100, bytes: 1e9 }, boundary: count - 99 },
     { name: "bytes", kept: { events: 1e9, bytes: 1490 }, boundary: count - 9 },
     {
-      name: "events of several chunks",
+      name: "events across several chunks",
       kept: { events: 1500, bytes: 1e9 },
       boundary: count - 1499,
     },
-    { name: "nothing: but the newest", kept: { events: 0, bytes: 0 }, boundary: count },
+    {
+      name: "zero, which keeps the latest revision",
+      kept: { events: 0, bytes: 0 },
+      boundary: count,
+    },
     { name: "everything", kept: { events: count, bytes: 1e9 }, boundary: undefined },
-  ])("finds the boundary that keeps so many $name", ({ kept, boundary }) => {
-    // Per two events: 128 + 6 bytes each, and 10 of the value that was deleted.
+  ])("finds the compaction boundary for a limit of $name", ({ kept, boundary }) => {
+    // Each pair of events takes 2 × (128 + 6) bytes, plus 10 for the deleted value.
     expect(historyOf(count, pairKey).boundaryFor(kept)).toBe(boundary);
   });
 });

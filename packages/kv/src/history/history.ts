@@ -8,49 +8,49 @@ import type { EventVisitor, KvEvent } from "./kv-event.js";
 import { PageCounts } from "./page-counts.js";
 import type { RevisionEvents } from "./revision-events.js";
 
-/** How far back the store remembers. */
+/** How far back the history goes. */
 export interface HistoryBounds {
   /** The oldest revision that can be read; older ones are compacted. */
   readonly oldestRevision: number;
   /**
-   * The oldest revision whose events are there. That is `oldestRevision`, but behind a snapshot
-   * without history: its own state can be read, and what made it is not known.
+   * The oldest revision whose events are available. Equals `oldestRevision`, except after a
+   * snapshot without history, whose state is readable but whose events are unknown.
    */
   readonly oldestEventRevision: number;
 }
 
-/** The events of a history as it is, or as it was when a view was taken. */
+/** The events of a live history or of a frozen view. */
 export interface HistoryEvents extends HistoryBounds {
-  /** Visits the events of the revisions [`from`, `to`), which are not compacted. */
+  /** Visits the events of revisions [`from`, `to`), which must not be compacted. */
   visit(from: number, to: number, visit: EventVisitor, skipped?: number): void;
 }
 
-/** A key that is gone, and the revision that deleted it. */
+/** A deleted key and the revision that deleted it. */
 export type Tombstone = readonly [key: string, revision: number];
 
-/** What the history keeps in memory. */
+/** The history's memory use. */
 export interface HistorySize {
   readonly events: number;
   readonly bytes: number;
 }
 
 /**
- * What the revisions of the store did, back to a boundary that only commands of the log move
- * (rule R16).
+ * The changes made by each revision, back to a compaction boundary that only logged commands can
+ * move (rule: history-retention).
  *
- * Keys that are gone are found by the revision that deleted them, as long as one can be read in
- * which they were there. Compaction moves the boundary, and no more; memory is given back
- * by `sweep`, in bounded steps. How far that has come is no part of the state.
+ * A deleted key keeps a tombstone while any revision in which it existed is readable. Compaction
+ * only moves the boundary; `sweep` frees memory in bounded steps. Sweep progress is not part of the
+ * replicated state.
  */
 export class History implements HistoryEvents {
   readonly #log = new EventLog();
-  /** Keys that are gone, and the revisions that deleted them. */
+  /** Maps each deleted key to the revision that deleted it. */
   readonly #tombstones = new BTree<string, number>(undefined, compareKeys);
   #oldestRevision: number;
   #oldestEventRevision: number;
-  /** What ranges held at past revisions, for the pages that follow. No part of the state. */
+  /** Cached key counts for paged reads of past revisions. Not part of the replicated state. */
   readonly counts = new PageCounts();
-  /** How many events of the first chunk were swept. */
+  /** Number of events already swept in the first chunk. */
   #swept = 0;
 
   constructor(bounds: HistoryBounds = { oldestRevision: 0, oldestEventRevision: 1 }) {
@@ -66,35 +66,38 @@ export class History implements HistoryEvents {
     return this.#oldestEventRevision;
   }
 
-  /** The oldest revision from which no event is missing: that of a `begin` has none. */
+  /**
+   * The oldest revision from which no event is missing. The revision created by `begin` has no
+   * events.
+   */
   get wholeSince(): number {
     return this.#oldestRevision === 0 ? 1 : this.#oldestEventRevision;
   }
 
-  /** Adds what a revision, the newest, does to a key. */
+  /** Records a change to a key in the newest revision. */
   add(
     revision: number,
     key: string,
     record: KvRecord | undefined,
     previous: KvRecord | undefined,
   ): void {
-    const deletedRevision = previous === undefined ? this.#unbury(key) : 0;
+    const deletedRevision = previous === undefined ? this.#takeTombstone(key) : 0;
     this.#log.add(revision, key, record, previous, deletedRevision);
     if (record === undefined) this.#tombstones.set(key, revision);
   }
 
-  /** Takes it that revision 1 has no events, before there are any. */
+  /** Marks revision 1 as having no events. Call before adding any. */
   begin(): void {
     this.#oldestEventRevision = 2;
   }
 
-  /** Makes `revision`, at most the present one, the oldest that can be read. */
+  /** Makes `revision` the oldest readable one. It must not exceed the current revision. */
   compact(revision: number): void {
     this.#oldestRevision = revision;
     this.#oldestEventRevision = Math.max(this.#oldestEventRevision, revision);
   }
 
-  /** Gives back the memory of what is compacted, in at most about `steps` steps. */
+  /** Frees the memory of compacted events, in at most about `steps` steps. */
   sweep(steps: number): void {
     for (let left = steps; left > 0; left--) {
       const chunk = this.#log.first;
@@ -108,24 +111,27 @@ export class History implements HistoryEvents {
     }
   }
 
-  /** What can be read; `heldBytes` is at most about a chunk more when the sweep is done. */
+  /**
+   * Size of the readable history. After a complete sweep, `heldBytes` exceeds it by about one chunk
+   * at most.
+   */
   get size(): HistorySize {
     return this.#log.sizeFrom(this.#oldestEventRevision);
   }
 
-  /** Whether there are any, compacted ones among them. */
+  /** Whether any events are held, including compacted ones. */
   get hasEvents(): boolean {
     return this.#log.first !== undefined;
   }
 
-  /** What takes memory: with what is compacted and not given back yet. */
+  /** Bytes held in memory, including compacted events that have not been swept. */
   get heldBytes(): number {
     return this.#log.bytes;
   }
 
   /**
-   * The revision to compact at so that no more is kept than `kept`, but for the newest revision,
-   * which is always kept whole; `undefined` when that is so already.
+   * Returns the revision to compact at so that at most `kept` remains, or `undefined` if the
+   * history already fits. The latest revision is always kept whole.
    */
   boundaryFor(kept: HistorySize): number | undefined {
     const newest = this.#log.lastRevision;
@@ -135,7 +141,7 @@ export class History implements HistoryEvents {
     return boundary > this.#oldestRevision ? boundary : undefined;
   }
 
-  /** The event of a key at a revision that `oldestEventRevision` does not exceed. */
+  /** Finds a key's event at a revision, which must be at least `oldestEventRevision`. */
   find(revision: number, key: string): KvEvent | undefined {
     return this.#log.find(revision, key);
   }
@@ -144,19 +150,19 @@ export class History implements HistoryEvents {
     this.#log.visit(from, to, visit, skipped);
   }
 
-  /** The events of the newest revision, until the next is made; there must be one. */
+  /** Returns the events of the latest revision, which must exist. Valid until the next revision. */
   latest(): RevisionEvents {
     return this.#log.latest();
   }
 
-  /** The revision that deleted a key, which is not there. */
+  /** Returns the revision that deleted a currently absent key. */
   tombstone(key: string): number | undefined {
     return this.#tombstones.get(key);
   }
 
   /**
-   * Keys that are not there, with the revisions that deleted them: in byte order, or from the last one
-   * back. Each is looked for when it is asked for; nothing may be added meanwhile.
+   * Lazily yields the tombstones in a range, in ascending or descending key order. No events may be
+   * added during iteration.
    */
   *tombstones({ from, to }: KeyRange, descending: boolean): Generator<Tombstone> {
     const tombstones = this.#tombstones;
@@ -170,14 +176,14 @@ export class History implements HistoryEvents {
     }
   }
 
-  /** How many more keys of `range` there were at `revision` than there are now. */
+  /** Returns how many more keys `range` had at `revision` than it has now. */
   keysLostSince(revision: number, range: KeyRange): number {
     return this.#log.keysLostSince(revision, range);
   }
 
   /**
-   * Visits keys that were put in the revisions [`from`, `to`], the newest first, unless that takes more
-   * than `eventsMax` events or some of them are compacted; whether it did not.
+   * Visits the keys put in revisions [`from`, `to`], newest first. Returns false if that takes more
+   * than `eventsMax` events or reaches compacted ones.
    */
   visitPutsBack(from: number, to: number, eventsMax: number, visit: PutVisitor): boolean {
     const oldest = Math.max(from, this.#oldestEventRevision);
@@ -189,7 +195,7 @@ export class History implements HistoryEvents {
     return isEnded || (isDone && oldest === from);
   }
 
-  /** The events as they are now, for ever: compaction takes nothing from them (rule R16). */
+  /** Returns a frozen view of the events, unaffected by later compaction. */
   view(): HistoryEvents {
     const chunks = this.#log.chunks();
     return {
@@ -199,8 +205,11 @@ export class History implements HistoryEvents {
     };
   }
 
-  /** A key is made again; the revision that deleted it, if that is known. */
-  #unbury(key: string): number {
+  /**
+   * Removes the tombstone of a recreated key. Returns the revision that deleted it, or 0 if
+   * unknown.
+   */
+  #takeTombstone(key: string): number {
     if (this.#tombstones.size === 0) return 0;
     const revision = this.#tombstones.get(key);
     if (revision === undefined) return 0;
@@ -208,7 +217,7 @@ export class History implements HistoryEvents {
     return revision;
   }
 
-  /** Only if the key was not made and deleted again since. */
+  /** Drops a delete's tombstone, unless the key has been recreated and deleted again since. */
   #dropTombstone(chunk: EventChunk, at: number): void {
     if (!chunk.isDelete(at)) return;
     const key = chunk.key(at);

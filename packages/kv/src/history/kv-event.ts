@@ -1,37 +1,37 @@
 import type { KvRecord } from "../records/record.js";
 
 /**
- * What one revision did to one key. Immutable, as records are (rule R16).
+ * An immutable record of one revision's change to one key.
  *
- * Invariant: a revision has one event for a key at most, and events are in the order of their
- * revisions; those of one revision are in the order in which its command made them.
+ * Invariant: a revision has at most one event per key. Events are ordered by revision, and within a
+ * revision in the order that the command produced them.
  */
 export interface KvEvent {
   readonly revision: number;
-  /** A one-byte string. */
+  /** The key, one character per byte. */
   readonly key: string;
-  /** What the key held afterwards; `undefined`: it was deleted. */
+  /** The key's new record; `undefined` for a delete. */
   readonly record: KvRecord | undefined;
-  /** What it held before; `undefined`: nothing. */
+  /** The key's previous record; `undefined` if it did not exist. */
   readonly previous: KvRecord | undefined;
   /**
-   * Of a put that made the key: the revision that deleted it before, as far as the history knows;
-   * otherwise 0. Reads of the past go on there. A number and no reference, which would keep what
-   * was compacted in memory, life by life.
+   * For a put that created the key: the revision that last deleted it, or 0 if unknown. Reads of
+   * past revisions continue from there. It is a number because a reference would keep compacted
+   * events in memory.
    */
   readonly deletedRevision: number;
 }
 
-/** Called with events in their order; `false` ends the visit. */
+/** Called with each event in order. Return `false` to stop. */
 export type EventVisitor = (event: KvEvent) => boolean;
 
 /**
- * Bytes that the history keeps in memory for an event, by the lengths of its key and of the value
- * before, which is nowhere else.
+ * Returns the bytes that the history retains for an event: its key and its previous value, which
+ * nothing else holds.
  */
 export function eventBytes(keyBytes: number, previousBytes: number): number {
   return eventAllowance + keyBytes + previousBytes;
 }
 
-/** Counts for what is kept even of the event of an empty value. */
+/** Fixed overhead per event, counted even for an empty value. */
 const eventAllowance = 128;

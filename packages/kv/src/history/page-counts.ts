@@ -1,9 +1,9 @@
 import type { KeyRange } from "../prefix-range.js";
 
 /**
- * How many keys some ranges held at some revisions, for whoever reads them next: a program that goes
- * through a past revision by pages asks for what is left of its range, whose count follows from the
- * page before. What a revision held never changes, so nothing here grows old.
+ * Caches how many keys a range had at a past revision. A client paging through a past revision next
+ * asks for the rest of its range, whose count follows from the previous page. Past revisions never
+ * change, so entries never go stale.
  */
 export class PageCounts {
   readonly #counts = new Map<string, number>();
@@ -19,7 +19,10 @@ export class PageCounts {
   }
 }
 
-/** Programs that page at the same time. Beyond it the oldest is forgotten, and counted again. */
+/**
+ * Number of concurrent paging clients supported. Beyond it, the oldest entry is evicted and
+ * recounted if needed.
+ */
 const countsMax = 256;
 
 function nameOf(revision: number, { from, to }: KeyRange): string {

@@ -12,9 +12,9 @@ import type { KvRecord } from "../records/record.js";
 import type { History, Tombstone } from "./history.js";
 
 /**
- * The records as they were at a revision that is not compacted: those of today, walked back along
- * their events, and those of keys that are gone by now. What it costs grows with what is read and
- * with how often that was written since.
+ * The records at a past, uncompacted revision: current records walked back through their events,
+ * plus keys deleted since. The cost grows with the number of keys read and how often they were
+ * written since.
  */
 export class PastRecords implements RecordReader {
   readonly #present: RecordReader;
@@ -35,7 +35,7 @@ export class PastRecords implements RecordReader {
   }
 
   /**
-   * What there is now, and what the events since have taken from it: remembered, as each page of a
+   * Adjusts the current count by the events since the revision. Cached, because every page of a
    * range asks for it.
    */
   count(range: KeyRange): number {
@@ -71,17 +71,20 @@ export class PastRecords implements RecordReader {
     }
   }
 
-  /** What the key held, which holds `record` now. */
+  /** Returns the past record of a key whose current record is `record`. */
   #walkedBack(key: string, record: KvRecord): KvRecord | undefined {
     return record.modRevision <= this.#revision ? record : this.#before(key, record.modRevision);
   }
 
-  /** What the key held, which changed in the revision `changed`. */
+  /** Returns the past record of a key that changed in revision `changed`. */
   #before(key: string, changed: number): KvRecord | undefined {
     let revision = changed;
     while (revision > this.#revision) {
       const event = this.#history.find(revision, key);
-      invariant(event !== undefined, () => `the history lacks revision ${revision} of a key`);
+      invariant(
+        event !== undefined,
+        () => `the history is missing a key's event at revision ${revision}`,
+      );
       const { previous, deletedRevision } = event;
       if (previous === undefined) revision = deletedRevision;
       else if (previous.modRevision <= this.#revision) return previous;

@@ -2,31 +2,30 @@ import type { EventChunk } from "./event-chunk.js";
 import type { KvEvent } from "./kv-event.js";
 
 /**
- * All events of one revision, in their order. They become objects when they are asked for: whoever
- * has use for few of them, by their keys, pays for those. Good for as long as it is held: events never
- * change, and those of compacted revisions stay for who has them.
+ * All events of one revision, in order. Event objects are created on demand, so a reader that
+ * filters by key pays only for those it uses. Stays valid while referenced, even after compaction.
  */
 export interface RevisionEvents extends Iterable<KvEvent> {
   readonly revision: number;
   readonly length: number;
-  /** The key of an event, a one-byte string; `at` is less than `length`. */
+  /** Returns an event's key as a one-byte string. `at` must be less than `length`. */
   key(at: number): string;
   event(at: number): KvEvent;
-  /** Bytes of the values that the event left and found. */
+  /** Total size of the event's new and previous values. */
   valueBytes?(at: number): number;
 }
 
-/** The events of one revision, read where they lie: in one chunk, or in some that follow each other. */
+/** The events of one revision, read in place from one or more consecutive chunks. */
 export class StoredRevision implements RevisionEvents {
   readonly revision: number;
   readonly length: number;
   readonly #first: EventChunk;
-  /** The place of the first event in the first chunk. */
+  /** Index of the first event in the first chunk. */
   readonly #from: number;
-  /** What does not lie in the first chunk. */
+  /** The events that spill over into later chunks. */
   readonly #rest: Rest | undefined;
 
-  /** `from` is the place of the first event of its revision in `chunks[at]`. */
+  /** `from` is the index in `chunks[at]` of the revision's first event. */
   constructor(chunks: readonly EventChunk[], at: number, from: number) {
     const first = chunks[at]!;
     this.revision = first.revision(from);
@@ -64,16 +63,16 @@ export class StoredRevision implements RevisionEvents {
   }
 }
 
-/** The events of a revision behind the first chunk with some. */
+/** The events of a revision that come after its first chunk. */
 interface Rest {
-  /** How many there are before them. */
+  /** Number of the revision's events in the first chunk. */
   readonly begin: number;
   readonly chunks: readonly EventChunk[];
-  /** How many events of the revision there are up to the end of each chunk. */
+  /** Cumulative number of the revision's events at the end of each chunk. */
   readonly ends: readonly number[];
 }
 
-/** `at` is the first chunk, which has the first `begin` events. */
+/** `chunks[at]` is the revision's first chunk and holds its first `begin` events. */
 function restOf(chunks: readonly EventChunk[], at: number, begin: number): Rest | undefined {
   const { lastRevision } = chunks[at]!;
   const others: EventChunk[] = [];
@@ -89,7 +88,7 @@ function restOf(chunks: readonly EventChunk[], at: number, begin: number): Rest 
   return others.length === 0 ? undefined : { begin, chunks: others, ends };
 }
 
-/** Which of the chunks has the event `at`. */
+/** Returns the index of the chunk that holds event `at`. */
 function chunkWith({ ends }: Rest, at: number): number {
   let low = 0;
   let high = ends.length - 1;

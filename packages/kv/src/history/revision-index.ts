@@ -2,24 +2,24 @@ import { countWork } from "@d-engine/core";
 import type { KvEvent } from "./kv-event.js";
 import type { RevisionEvents } from "./revision-events.js";
 
-/** Finds the events of one revision by their keys. Made once for a revision that has many. */
+/** Looks up one revision's events by key. Built once for a revision with many events. */
 export class RevisionIndex {
   readonly #events: RevisionEvents;
-  /** The places of the events, in the order of their keys; `undefined` if they are in that order. */
-  readonly #places: Int32Array | undefined;
+  /** Event indexes sorted by key; `undefined` if the events are already in key order. */
+  readonly #order: Int32Array | undefined;
 
   constructor(events: RevisionEvents) {
     this.#events = events;
-    // As a range is deleted they are in order already.
+    // The events of a range delete are already sorted.
     if (!isSorted(events)) {
       const keys = Array.from({ length: events.length }, (_, at) => events.key(at));
-      this.#places = Int32Array.from(keys.keys()).sort((a, b) => (keys[a]! < keys[b]! ? -1 : 1));
+      this.#order = Int32Array.from(keys.keys()).sort((a, b) => (keys[a]! < keys[b]! ? -1 : 1));
     }
     countWork("reading keys", events.length);
   }
 
   find(key: string): KvEvent | undefined {
-    const places = this.#places;
+    const places = this.#order;
     let low = 0;
     let high = this.#events.length;
     while (low < high) {

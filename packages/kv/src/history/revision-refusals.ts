@@ -12,13 +12,15 @@ export function futureRevision(revision: number, present: number): WriteRefusal 
   return { code: "INVALID_REQUEST", message };
 }
 
-/** What can be read of a store. */
+/** The range of revisions that a store can read. */
 export interface ReadableRevisions {
   readonly revision: number;
   readonly history: { readonly oldestRevision: number };
 }
 
-/** Why a revision cannot be read; `undefined`: it can, or 0 stands for the present one. */
+/**
+ * Returns why a revision cannot be read, or `undefined` if it can. 0 means the current revision.
+ */
 export function revisionRefusal(
   { revision: present, history }: ReadableRevisions,
   revision: number,

@@ -1,21 +1,24 @@
-/** Ten years: more is a mistake in the unit, and no sum with a time of the cluster overflows. */
+/**
+ * Ten years. A larger value is probably a unit mistake, and this one cannot overflow when added to
+ * cluster time.
+ */
 export const LEASE_TTL_MS_MAX = 10 * 365 * 24 * 3_600_000;
 
-/** Shorter, a session would end between two keep-alives of a busy client. */
+/** With a shorter TTL, a busy client's session could expire between keep-alives. */
 export const SESSION_TTL_MS_MIN = 1_000;
 
 /**
- * Keys of one lease. Looked at when a command is applied, so it is the same on all nodes; it lets
- * the keys of any lease end in one command (rule R15).
+ * Default key limit per lease, so that any lease's keys can expire in one command. It is checked at
+ * apply time, so it must be identical on all nodes.
  */
 export const LEASE_KEYS_MAX = 1_000;
 
-/** The same of a lease that was granted with a bound of its own: more hold up an expiry for long. */
+/** Upper bound for a lease's custom key limit. More keys would make an expiry too slow. */
 export const LEASE_KEYS_MOST = 10_000;
 
-/** Leases that are gone and whose aliases are remembered: forgotten in one turn when compacted. */
+/** Maximum aliases kept for ended leases. Compaction drops them all in one event-loop iteration. */
 export const ENDED_ALIASES_MAX = 20_000;
 
-/** What one `expire` ends at most (rule R15): it holds up the commands behind it no longer. */
+/** Limits for one `expire` command, so that it does not hold up later commands for long. */
 export const EXPIRE_LEASES_MAX = 256;
 export const EXPIRE_KEYS_MAX = 1_000;

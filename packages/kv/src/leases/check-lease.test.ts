@@ -1,14 +1,14 @@
 import { isEngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { LEASE_TTL_MS_MAX } from "./bounds.js";
-import { checkLeaseGrant, checkLeaseId, checkLeaseRoom, checkSessionMark } from "./check-lease.js";
+import { checkLeaseGrant, checkLeaseId, checkLeaseLimit, checkSessionMark } from "./check-lease.js";
 import { LeaseTable } from "./lease-table.js";
 
 const grant = { kind: "leaseGrant", id: 0, ttlMs: 1, session: false } as const;
 const mark = { id: 1, sequence: 2, acknowledged: 1 };
 
-describe("what may enter the log (rule R14)", () => {
-  it("is any grant, id and mark within the bounds", () => {
+describe("lease validation", () => {
+  it("accepts grants, IDs and session marks within the limits", () => {
     checkLeaseGrant(grant);
     checkLeaseGrant({ ...grant, id: 2 ** 52 - 1, ttlMs: LEASE_TTL_MS_MAX });
     checkLeaseGrant({ ...grant, session: true, ttlMs: 1_000 });
@@ -25,19 +25,22 @@ describe("what may enter the log (rule R14)", () => {
     { run: () => checkLeaseId(0), says: "0 is not a lease id" },
     { run: () => checkSessionMark({ ...mark, id: 0 }), says: "0 is not a lease id" },
     { run: () => checkSessionMark({ ...mark, sequence: 0 }), says: "counted from 1" },
-    { run: () => checkSessionMark({ ...mark, acknowledged: 2 }), says: "cannot be among them" },
-  ])("is nothing else: $says", ({ run, says }) => {
+    {
+      run: () => checkSessionMark({ ...mark, acknowledged: 2 }),
+      says: "only acknowledge earlier writes",
+    },
+  ])("rejects an invalid value: $says", ({ run, says }) => {
     expect(run).toThrow(says);
     expect(codeOf(run)).toBe("INVALID_REQUEST");
   });
 
-  it("is no lease beyond their number; those of puts do not count", () => {
+  it("enforces the lease limit, not counting the implicit leases of puts", () => {
     const table = new LeaseTable();
     table.grant(1, 10, false);
     table.grantOwn(10);
-    checkLeaseRoom(table, 2);
-    expect(() => checkLeaseRoom(table, 1)).toThrow("there are 1 leases, leasesMax = 1");
-    expect(codeOf(() => checkLeaseRoom(table, 1))).toBe("RATE_LIMITED");
+    checkLeaseLimit(table, 2);
+    expect(() => checkLeaseLimit(table, 1)).toThrow("there are 1 leases, leasesMax = 1");
+    expect(codeOf(() => checkLeaseLimit(table, 1))).toBe("RATE_LIMITED");
   });
 });
 

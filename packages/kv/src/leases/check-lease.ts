@@ -4,7 +4,7 @@ import { LEASE_KEYS_MOST, LEASE_TTL_MS_MAX, SESSION_TTL_MS_MIN } from "./bounds.
 import { isAlias, OWN_LEASE_IDS_FROM } from "./lease.js";
 import type { LeaseTable } from "./lease-table.js";
 
-/** Refuses a grant that must not enter the log (rule R14), naming the bound. */
+/** Rejects an invalid grant before it enters the log, naming the violated limit. */
 export function checkLeaseGrant({ id, ttlMs, session, ...others }: LeaseGrantCommand): void {
   const { alias, keysMax = 1 } = others;
   if (id !== 0 || alias !== undefined) checkNamedLease(id, alias);
@@ -17,41 +17,41 @@ export function checkLeaseGrant({ id, ttlMs, session, ...others }: LeaseGrantCom
   }
 }
 
-/** The same for a lease that a command names, by its id or by an alias in its place. */
+/** Validates a command's lease reference: an ID or an alias. */
 export function checkNamedLease(id: number, alias: bigint | undefined): void {
   if (alias === undefined) return checkLeaseId(id);
-  if (id !== 0) refuse(`a lease is named by its id, ${id}, or by an alias, ${alias}, not by both`);
-  if (!isAlias(alias)) refuse(`${alias} is no alias of a lease: an id of ours is none`);
+  if (id !== 0) refuse(`a lease is named by its id (${id}) or by an alias (${alias}), not by both`);
+  if (!isAlias(alias)) refuse(`invalid lease alias ${alias}: must be negative or at least 2^52`);
 }
 
-/** The same for the id of a lease that a client names. */
+/** Validates a lease ID given by a client. */
 export function checkLeaseId(id: number): void {
   if (Number.isInteger(id) && id >= 1 && id < OWN_LEASE_IDS_FROM) return;
-  refuse(`${id} is not a lease id; these are from 1 to 2^52 - 1`);
+  refuse(`${id} is not a lease id; ids range from 1 to 2^52 - 1`);
 }
 
-/** The same for a time to live, of a lease or of a put; a put's 0, for ever, is not one. */
+/** Validates the TTL of a lease or put. A put's TTL of 0 (no expiry) must not be passed here. */
 export function checkTtl(ttlMs: number): void {
   if (Number.isInteger(ttlMs) && ttlMs >= 1 && ttlMs <= LEASE_TTL_MS_MAX) return;
   refuse(`a time to live must be from 1 to ${LEASE_TTL_MS_MAX} ms (ten years), got ${ttlMs}`);
 }
 
-/** The same for the mark that makes a write repeatable. */
+/** Validates the session mark that makes a write safe to retry. */
 export function checkSessionMark({ id, sequence, acknowledged }: SessionMark): void {
   checkLeaseId(id);
-  if (sequence < 1) refuse("the writes of a session are counted from 1, this one has sequence 0");
+  if (sequence < 1) refuse("session writes are counted from 1, but this one has sequence 0");
   if (acknowledged < sequence) return;
   refuse(
-    `write ${sequence} of session ${id} acknowledges results up to ${acknowledged}: ` +
-      "its own cannot be among them",
+    `write ${sequence} of session ${id} acknowledges results up to ${acknowledged}, but it ` +
+      "can only acknowledge earlier writes",
   );
 }
 
 /**
- * Refuses another lease with `RATE_LIMITED` where there are `leasesMax`. Leases of puts do not
- * count: there is never more than one for a key.
+ * Throws `RATE_LIMITED` if there are already `leasesMax` leases. The implicit leases of puts do not
+ * count, since each key has at most one.
  */
-export function checkLeaseRoom(leases: LeaseTable, leasesMax: number): void {
+export function checkLeaseLimit(leases: LeaseTable, leasesMax: number): void {
   if (leases.grantedCount < leasesMax) return;
   throw new EngineError(
     "RATE_LIMITED",

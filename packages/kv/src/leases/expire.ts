@@ -5,11 +5,12 @@ import { EXPIRE_KEYS_MAX } from "./bounds.js";
 import { endLeases, type LeaseStore } from "./lease-store.js";
 
 /**
- * Ends the leases whose deadline is still the one named and is reached: whoever was renewed since
- * the command was proposed, perhaps by a leader of the past, lives on (rule R15, scenario 65), and
- * none ends early, whatever the leader's clock said (T1). One revision for all their keys.
+ * Expires the listed leases whose deadline is unchanged and has passed, deleting all their keys in
+ * one revision. A lease renewed since the command was proposed, perhaps by an earlier leader,
+ * survives. No lease expires early, whatever the leader's clock said (rule: cluster-time).
  *
- * Keys may have been bound since then: beyond the bound of a command, leases are left for the next.
+ * Keys may have been attached since the proposal, so leases that exceed the per-command key limit
+ * are left for the next command.
  */
 export function* expireInParts(store: LeaseStore, command: ExpireCommand): InParts<WriteOutcome> {
   const { leases } = store;

@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { ENDED_ALIASES_MAX } from "./bounds.js";
 import { LeaseAliases } from "./lease-aliases.js";
 
-it("remembers only so many leases that are gone: the latest", () => {
+it("keeps only the most recent aliases of ended leases", () => {
   const aliases = new LeaseAliases();
   for (let id = 1; id <= ENDED_ALIASES_MAX + 1; id++) {
     aliases.end({ revision: 7, id, alias: BigInt(-id) });

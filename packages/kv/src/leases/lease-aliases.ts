@@ -1,36 +1,36 @@
 import { BTree } from "../btree.js";
 import { ENDED_ALIASES_MAX } from "./bounds.js";
 
-/** A lease with an alias that is gone. */
+/** An ended lease that had an alias. */
 export interface EndedLease {
-  /** Of the store when it ended: no later event names it. */
+  /** The store revision when the lease ended. No later event refers to it. */
   readonly revision: number;
   readonly id: number;
   readonly alias: bigint;
 }
 
 /**
- * What clients of etcd call the leases that they have given a number of their own: any of 64 bits with
- * a sign, while the store has ids from 1 to 2^52 - 1. Records and events name leases by their ids, so an
- * alias is kept behind the end of its lease, until the events that may name it are compacted.
+ * Maps the lease IDs chosen by etcd clients (any signed 64-bit number) to native IDs (1 to 2^52 -
+ * 1). Records and events use native IDs, so an alias outlives its lease until the events that may
+ * refer to it are compacted.
  */
 export class LeaseAliases {
-  /** Of the leases that are there. */
+  /** Native IDs of the live leases, by alias. */
   readonly #ids = new Map<bigint, number>();
   readonly #ended = new BTree<Omit<EndedLease, "alias">, EndedLease>(undefined, compareEnded);
   readonly #endedById = new Map<number, bigint>();
 
-  /** Whether there are any. */
+  /** Whether there are no aliases, live or ended. */
   get isEmpty(): boolean {
     return this.#ids.size === 0 && this.#endedById.size === 0;
   }
 
-  /** The lease that is there by this alias. */
+  /** Returns the ID of the live lease with this alias. */
   idOf(alias: bigint): number | undefined {
     return this.#ids.get(alias);
   }
 
-  /** What a lease was called that is gone. */
+  /** Returns the alias of an ended lease. */
   endedAlias(id: number): bigint | undefined {
     return this.#endedById.get(id);
   }
@@ -39,7 +39,10 @@ export class LeaseAliases {
     this.#ids.set(alias, id);
   }
 
-  /** Of so many the oldest are forgotten: their events then show ids of ours. */
+  /**
+   * Marks a lease as ended. Above the limit, the oldest alias is dropped and its events show the
+   * native ID instead.
+   */
   end(ended: EndedLease): void {
     this.#ids.delete(ended.alias);
     this.addEnded(ended);
@@ -52,7 +55,7 @@ export class LeaseAliases {
     this.#endedById.set(ended.id, ended.alias);
   }
 
-  /** Forgets what only events before this revision may name. */
+  /** Drops the aliases that only events before this revision can refer to. */
   compact(oldestEventRevision: number): void {
     let oldest = this.#ended.minKey();
     while (oldest !== undefined && oldest.revision < oldestEventRevision) {
@@ -61,7 +64,7 @@ export class LeaseAliases {
     }
   }
 
-  /** The leases that are gone, as they are now, for ever. */
+  /** Returns an immutable view of the ended leases. */
   view(): () => Iterable<EndedLease> {
     const tree = this.#ended.clone();
     return () => tree.values();

@@ -8,9 +8,9 @@ import {
 } from "@d-engine/codec";
 import type { LeaseClock } from "./lease-table.js";
 
-/** The values of leases in a snapshot: messages of `d_engine.kv.v1`. */
+/** Encodes lease records in snapshots as `d_engine.kv.v1` messages. */
 
-/** `LeaseRecord`; the id stands in the key. */
+/** A `LeaseRecord`. The ID is in the record's key. */
 export interface StoredLease {
   readonly ttlMs: number;
   readonly deadlineMs: number;
@@ -26,7 +26,7 @@ const aliasTag = 0x21;
 const keysMaxTag = 0x28;
 const endedAliasTag = 0x09;
 
-/** `LeaseState`; empty when it says nothing. */
+/** Encodes a `LeaseState`. The result is empty if both fields are 0. */
 export function encodeLeaseState({ nowMs, ownLeases }: LeaseClock): Uint8Array {
   const writer = new Writer(new Uint8Array(numberSize(nowMs) + numberSize(ownLeases)));
   writer.uint64Field(firstTag, nowMs, "LeaseState.now_ms");
@@ -47,7 +47,7 @@ export function readLeaseState(reader: Reader): LeaseClock {
   return { nowMs, ownLeases };
 }
 
-/** `LeaseRecord`. */
+/** Encodes a `LeaseRecord`. */
 export function encodeLease(lease: StoredLease): Uint8Array {
   const { ttlMs, deadlineMs, session, alias, keysMax = 0 } = lease;
   const size = numberSize(ttlMs) + numberSize(deadlineMs) + (session ? 2 : 0);
@@ -80,7 +80,7 @@ export function readLease(reader: Reader): StoredLease {
   return { ttlMs, deadlineMs, session, ...others };
 }
 
-/** `EndedLease`. */
+/** Encodes an `EndedLease`. */
 export function encodeEndedLease(alias: bigint): Uint8Array {
   const writer = new Writer(new Uint8Array(aliasSize(alias)));
   writeAlias(writer, endedAliasTag, alias);

@@ -6,7 +6,7 @@ import { applyTime } from "./time.js";
 const second = 1_000;
 
 describe("applyLeaseGrant", () => {
-  it("grants from the time of the machine on, without a revision", () => {
+  it("starts the lease at the machine's time without advancing the revision", () => {
     const store = new LeaseStoreTwin().at(500);
     expect(store.grant(second, { id: 7 })).toEqual({
       succeeded: true,
@@ -18,7 +18,7 @@ describe("applyLeaseGrant", () => {
     expect(store.leases.get(7)).toEqual(lease);
   });
 
-  it("chooses the index of the entry, or the next id that is free", () => {
+  it("uses the entry's index as the ID, or the next free ID", () => {
     const store = new LeaseStoreTwin();
     for (const id of [2, 3]) store.grant(second, { id });
     store.index = 0;
@@ -26,7 +26,7 @@ describe("applyLeaseGrant", () => {
     expect(chosen.map((detail) => detail?.kind === "lease" && detail.id)).toEqual([1, 4, 5]);
   });
 
-  it("refuses an id that is taken, and leaves the lease as it is", () => {
+  it("rejects an ID in use and leaves that lease unchanged", () => {
     const store = new LeaseStoreTwin();
     store.grant(second, { id: 7 });
     const before = store.leases.get(7);
@@ -38,7 +38,7 @@ describe("applyLeaseGrant", () => {
     expect(store.sessions.size).toBe(0);
   });
 
-  it("begins a session only where one is asked for (rule R17)", () => {
+  it("starts a session only on request", () => {
     const store = new LeaseStoreTwin();
     store.grant(second, { id: 1 });
     store.grant(second, { id: 2, session: true });
@@ -47,7 +47,7 @@ describe("applyLeaseGrant", () => {
 });
 
 describe("applyLeaseKeepAlive", () => {
-  it("gives the lease its whole time anew, from the time of the machine", () => {
+  it("renews the full TTL from the machine's time", () => {
     const store = new LeaseStoreTwin();
     store.grant(second, { id: 7, session: true });
     const before = store.leases.get(7);
@@ -63,7 +63,7 @@ describe("applyLeaseKeepAlive", () => {
   it.each([
     { name: "was never granted", id: 8 },
     { name: "belongs to a put", id: OWN_LEASE_IDS_FROM },
-  ])("knows no lease that $name", ({ id }) => {
+  ])("reports LEASE_NOT_FOUND for a lease that $name", ({ id }) => {
     const store = new LeaseStoreTwin();
     store.putWithTtl("k", second);
     const before = store.leases.get(id);
@@ -73,7 +73,7 @@ describe("applyLeaseKeepAlive", () => {
     expect(store.leases.get(id)).toBe(before);
   });
 
-  it("renews a lease past its deadline that nothing has ended; it outlives the expiry (65)", () => {
+  it("renews an overdue lease that has not expired yet, so that it survives the pending expiry", () => {
     const store = new LeaseStoreTwin();
     store.grant(second, { id: 7 });
     store.put("k", 7);
@@ -83,7 +83,7 @@ describe("applyLeaseKeepAlive", () => {
     expect([...store.bound]).toEqual([["k", 7]]);
   });
 
-  it("cannot bring back a lease that an expiry before it in the log has ended (65, T5)", () => {
+  it("cannot revive a lease that expired earlier in the log", () => {
     const store = new LeaseStoreTwin().at(0);
     store.grant(second, { id: 7 });
     store.put("k", 7);
@@ -94,7 +94,7 @@ describe("applyLeaseKeepAlive", () => {
 });
 
 describe("applyLeaseRevoke", () => {
-  it("ends the lease, its session and its keys, in byte order, by one revision (T4)", () => {
+  it("ends the lease and its session, and deletes its keys in byte order in one revision", () => {
     const store = new LeaseStoreTwin();
     store.grant(second, { id: 7, session: true });
     for (const key of ["b", "\xff", "a"]) store.put(key, 7);
@@ -110,7 +110,7 @@ describe("applyLeaseRevoke", () => {
     expect([store.leases.size, store.sessions.size]).toEqual([0, 0]);
   });
 
-  it("takes no revision where there are no keys", () => {
+  it("does not advance the revision if the lease has no keys", () => {
     const store = new LeaseStoreTwin();
     store.grant(second, { id: 7 });
     expect(store.revoke(7)).toMatchObject({ succeeded: true, revision: 0 });
@@ -119,7 +119,7 @@ describe("applyLeaseRevoke", () => {
 });
 
 describe("applyExpire", () => {
-  it("is never early, whatever time the leader believed in (T1)", () => {
+  it("never expires a lease early, whatever the leader's clock said", () => {
     const store = new LeaseStoreTwin();
     store.grant(second, { id: 7 });
     const proposed = { id: 7, deadlineMs: second };
@@ -129,7 +129,7 @@ describe("applyExpire", () => {
     expect(store.leases.size).toBe(0);
   });
 
-  it("ends leases and own leases with one delete of each key, by one revision (T4)", () => {
+  it("expires granted and implicit leases in one revision, deleting each key once", () => {
     const store = new LeaseStoreTwin();
     store.grant(second, { id: 7, session: true });
     for (const key of ["z", "b"]) store.put(key, 7);
@@ -141,7 +141,7 @@ describe("applyExpire", () => {
     expect([store.leases.size, store.sessions.size, store.bound.size]).toEqual([0, 0, 0]);
   });
 
-  it("does nothing a second time, nor to a lease named twice", () => {
+  it("ignores a repeated expiry and a lease listed twice", () => {
     const store = new LeaseStoreTwin();
     store.grant(second, { id: 7 });
     store.put("k", 7);
@@ -151,7 +151,7 @@ describe("applyExpire", () => {
     expect(store.removals).toEqual([["k"]]);
   });
 
-  it("leaves leases for the next command where keys were bound since it was proposed (R15)", () => {
+  it("defers leases to the next command if keys were attached after the proposal", () => {
     const store = new LeaseStoreTwin();
     for (const id of [1, 2]) {
       store.grant(second, { id });
@@ -170,14 +170,17 @@ describe("applyExpire", () => {
   it.each([
     { name: "a plain put or a swap", over: (store: LeaseStoreTwin) => store.put("k") },
     {
-      name: "a delete, and the key made anew",
+      name: "a delete and recreate",
       over: (store: LeaseStoreTwin) => {
         store.removeKeys(["k"]);
         store.commit();
         store.put("k");
       },
     },
-    { name: "a longer time", over: (store: LeaseStoreTwin) => store.putWithTtl("k", 9 * second) },
+    {
+      name: "a put with a longer TTL",
+      over: (store: LeaseStoreTwin) => store.putWithTtl("k", 9 * second),
+    },
     {
       name: "a lease",
       over: (store: LeaseStoreTwin) => {
@@ -185,7 +188,7 @@ describe("applyExpire", () => {
         store.put("k", 7);
       },
     },
-  ])("never hits the life that a key has after $name (66)", ({ over }) => {
+  ])("does not expire a key by its old TTL after $name", ({ over }) => {
     const store = new LeaseStoreTwin();
     const id = store.putWithTtl("k", second);
     over(store);
@@ -197,7 +200,7 @@ describe("applyExpire", () => {
 });
 
 describe("applyTime", () => {
-  it("moves no deadline and takes no revision (64)", () => {
+  it("changes no deadline and does not advance the revision", () => {
     const store = new LeaseStoreTwin();
     store.grant(second, { id: 7 });
     expect(applyTime(store.at(900))).toEqual({ succeeded: true, revision: 0, existed: false });

@@ -6,10 +6,10 @@ import { type LeaseStore, refused } from "./lease-store.js";
 import type { LeaseTable } from "./lease-table.js";
 
 /**
- * Grants a lease that lives from the time of the machine on, which the stamp of the command has
- * just advanced; takes no revision. The store's own choice of an id is the index of the entry,
- * which no other entry has, or the next id that is free. For a lease with an alias it is counted from
- * the highest id down, where a client of etcd hardly wants to have one.
+ * Grants a lease starting at the machine's time, which the command's timestamp has just advanced.
+ * Does not advance the revision. A store-chosen ID is the entry's log index, or the next free ID.
+ * For an aliased lease it counts down from the highest ID, where etcd clients are unlikely to pick
+ * one.
  */
 export function applyLeaseGrant(
   store: LeaseStore,

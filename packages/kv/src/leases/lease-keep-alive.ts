@@ -4,9 +4,9 @@ import { type LeaseStore, refused } from "./lease-store.js";
 import { leaseNotFound } from "./lease-table.js";
 
 /**
- * Gives a lease its whole time from now on; takes no revision. A lease whose deadline has passed
- * is renewed as long as no command has ended it: then the expiry that was proposed meanwhile names
- * a deadline that is no longer its own, and the order in the log decides (scenario 65).
+ * Renews a lease for its full TTL, without advancing the revision. An overdue lease can be renewed
+ * until a command expires it. Log order decides: an expiry that comes after the renewal names a
+ * stale deadline and is ignored.
  */
 export function applyLeaseKeepAlive(
   store: LeaseStore,

@@ -1,8 +1,8 @@
 import { invariant } from "@d-engine/core";
 
 /**
- * The keys of each lease, derived from the records. Most leases are those of one put, so a single
- * key is held as itself and not in a set, which saves some hundred bytes for each.
+ * The keys of each lease, derived from the records. Most leases belong to a single put, so a lone
+ * key is stored without a set, saving a few hundred bytes.
  */
 export class LeaseKeys {
   readonly #keys = new Map<number, string | Set<string>>();
@@ -18,7 +18,7 @@ export class LeaseKeys {
     return typeof keys === "string" ? keys === key : keys?.has(key) === true;
   }
 
-  /** Whether `holds` of every key, in no order. */
+  /** Whether `holds` is true for every key, checked in no particular order. */
   every(id: number, holds: (key: string) => boolean): boolean {
     const keys = this.#keys.get(id);
     if (keys === undefined) return true;
@@ -27,14 +27,14 @@ export class LeaseKeys {
     return true;
   }
 
-  /** In byte order: the order of insertion is another one on a replica that was restored. */
+  /** Returns the keys in byte order, because insertion order differs on a restored replica. */
   sorted(id: number): string[] {
     const keys = this.#keys.get(id);
     if (keys === undefined) return [];
     return typeof keys === "string" ? [keys] : [...keys].sort();
   }
 
-  /** Does nothing if the lease has the key. */
+  /** Does nothing if the lease already has the key. */
   add(id: number, key: string): void {
     const keys = this.#keys.get(id);
     if (keys === undefined) this.#keys.set(id, key);
@@ -43,7 +43,7 @@ export class LeaseKeys {
   }
 
   delete(id: number, key: string): void {
-    invariant(this.has(id, key), () => `a key leaves lease ${id}, which does not have it`);
+    invariant(this.has(id, key), () => `detaching a key that lease ${id} does not have`);
     const keys = this.#keys.get(id);
     if (typeof keys !== "string" && keys!.size > 1) keys!.delete(key);
     else this.#keys.delete(id);

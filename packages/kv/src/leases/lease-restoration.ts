@@ -7,24 +7,24 @@ import { corruptLeases, type LeasePart } from "./lease-snapshot-reader.js";
 import { LeaseTable } from "./lease-table.js";
 
 /**
- * Leases and sessions that are built from a snapshot. Which keys end with a lease is said by their
- * records, which come first.
+ * Rebuilds leases and sessions from a snapshot. Key records come first and say which lease each key
+ * belongs to.
  */
 export class LeaseRestoration {
   readonly #keys = new LeaseKeys();
   readonly #aliases = new LeaseAliases();
   readonly #sessions = new SessionTable();
   #leases: LeaseTable | undefined;
-  /** Keys whose lease has not come yet. */
+  /** Number of keys whose lease has not been read yet. */
   #unbound = 0;
 
-  /** A record names this lease. */
+  /** Notes that a key's record refers to this lease. */
   bind(id: number, key: string): void {
     this.#keys.add(id, key);
     this.#unbound++;
   }
 
-  /** Takes what the reader has found sound. @throws EngineError `DATA_CORRUPTION` */
+  /** Adds a record that the reader has validated. @throws EngineError `DATA_CORRUPTION` */
   add(part: LeasePart): void {
     switch (part.kind) {
       case "leaseState":
@@ -45,7 +45,7 @@ export class LeaseRestoration {
     }
   }
 
-  /** @throws EngineError `DATA_CORRUPTION` when a key would outlive a lease that is missing */
+  /** @throws EngineError `DATA_CORRUPTION` if a key refers to a missing lease */
   finish(): { readonly leases: LeaseTable; readonly sessions: SessionTable } {
     if (this.#unbound !== 0) corruptLeases(`has ${this.#unbound} keys whose lease is missing`);
     return { leases: this.#table(), sessions: this.#sessions };
@@ -54,7 +54,7 @@ export class LeaseRestoration {
   #addLease(lease: Lease): void {
     const keys = this.#keys.count(lease.id);
     if (keys > keysMaxOf(lease) || (lease.own && keys !== 1)) {
-      corruptLeases(`has ${keys} keys that name lease ${lease.id}, which cannot have as many`);
+      corruptLeases(`has an invalid number of keys (${keys}) for lease ${lease.id}`);
     }
     if (lease.alias !== undefined && this.#aliases.idOf(lease.alias) !== undefined) {
       corruptLeases(`has two leases with the alias ${lease.alias}`);

@@ -4,7 +4,9 @@ import type { WriteOutcome } from "../write-outcome.js";
 import { endLeases, type LeaseStore, refused } from "./lease-store.js";
 import { leaseNotFound } from "./lease-table.js";
 
-/** Ends a lease now, its keys by one revision; takes none if it has no keys. */
+/**
+ * Revokes a lease and deletes its keys in one revision. A lease without keys creates no revision.
+ */
 export function* leaseRevokeInParts(
   store: LeaseStore,
   command: LeaseRevokeCommand,

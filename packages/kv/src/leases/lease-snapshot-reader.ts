@@ -9,9 +9,12 @@ import { LEASE_NAMESPACE } from "./lease-snapshot.js";
 import type { LeaseClock } from "./lease-table.js";
 import { numberedKey, numbersOf } from "./numbered-key.js";
 
-/** What one record of a snapshot says about leases and sessions. */
+/** The contents of one lease or session record in a snapshot. */
 export type LeasePart =
-  /** `ended`: a lease that is gone, which is told before the state. The clock says nothing then. */
+  /**
+   * With `ended`, this is an ended lease, which precedes the state record; `clock` is then
+   * meaningless.
+   */
   | { readonly kind: "leaseState"; readonly clock: LeaseClock; readonly ended?: EndedLease }
   | { readonly kind: "lease"; readonly lease: Lease }
   | ({ readonly kind: "session"; readonly id: number } & StoredSession)
@@ -22,10 +25,7 @@ export type LeasePart =
       readonly outcome: StoredOutcome;
     };
 
-/**
- * Reads the records of `LEASE_NAMESPACE` in their order, and lets nothing pass that no store can
- * have written.
- */
+/** Reads and validates the records of `LEASE_NAMESPACE` in order. */
 export class LeaseSnapshotReader {
   #clock: LeaseClock = { nowMs: 0, ownLeases: 0 };
   #lastKey = noKey;
@@ -35,9 +35,9 @@ export class LeaseSnapshotReader {
   /** @throws CodecError, EngineError `VERSION_MISMATCH`, `DATA_CORRUPTION` */
   read({ key, value }: SnapshotRecord): LeasePart {
     const numbers = numbersOf(key);
-    if (numbers === undefined) corruptLeases("has a record of leases whose key has no such form");
+    if (numbers === undefined) corruptLeases("has a lease record with a malformed key");
     if (compareBytes(key, this.#lastKey) <= 0) {
-      corruptLeases("has records of leases out of order, or twice");
+      corruptLeases("has lease records that are out of order or duplicated");
     }
     this.#lastKey = key.slice();
     const [id = 0, sequence] = numbers;
@@ -51,15 +51,15 @@ export class LeaseSnapshotReader {
     return corruptLeases(`has a key of ${key.length} bytes in namespace ${key[0]}`);
   }
 
-  /** To be called behind the last record. @throws EngineError `DATA_CORRUPTION` */
+  /** Call after the last record. @throws EngineError `DATA_CORRUPTION` */
   checkComplete(): void {
     const [id] = this.#sessionLeases;
-    if (id !== undefined) corruptLeases(`lacks the session of lease ${id}`);
+    if (id !== undefined) corruptLeases(`is missing the session of lease ${id}`);
   }
 
   #readEnded(reader: Reader, revision: number, id: number): LeasePart {
     const alias = readEndedLease(reader);
-    if (!isAlias(alias)) corruptLeases(`has alias ${alias}, which is none, of lease ${id}`);
+    if (!isAlias(alias)) corruptLeases(`has invalid alias ${alias} for lease ${id}`);
     return { kind: "leaseState", clock: this.#clock, ended: { revision, id, alias } };
   }
 
@@ -82,8 +82,8 @@ export class LeaseSnapshotReader {
       (!own || (!session && id - OWN_LEASE_IDS_FROM < ownLeases));
     if (!isSound) {
       corruptLeases(
-        `has lease ${id} of ${ttlMs} ms until ${deadlineMs}, in a store whose time is ${nowMs} ` +
-          `and which has had ${ownLeases} leases of its own`,
+        `has invalid lease ${id} (TTL ${ttlMs} ms, deadline ${deadlineMs}) for a store at time ` +
+          `${nowMs} with ${ownLeases} implicit leases`,
       );
     }
     if (session) this.#sessionLeases.add(id);
@@ -99,7 +99,7 @@ export class LeaseSnapshotReader {
 
   #readOutcome(reader: Reader, session: number, sequence: number): LeasePart {
     if (session !== this.#session.id || sequence <= this.#session.acknowledged) {
-      corruptLeases(`has result ${sequence} of session ${session}, which that cannot have`);
+      corruptLeases(`has unexpected result ${sequence} for session ${session}`);
     }
     return { kind: "outcome", session, sequence, outcome: readOutcome(reader) };
   }
@@ -113,7 +113,7 @@ const outcomeForm = `${LEASE_NAMESPACE.session}/2`;
 const noKey = numberedKey(0);
 
 export function corruptLeases(what: string): never {
-  throw new EngineError("DATA_CORRUPTION", `the snapshot of the key-value store ${what}`);
+  throw new EngineError("DATA_CORRUPTION", `the key-value store snapshot ${what}`);
 }
 
 function compareBytes(a: Uint8Array, b: Uint8Array): number {

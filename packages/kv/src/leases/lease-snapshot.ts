@@ -6,23 +6,26 @@ import type { LeaseView } from "./lease-table.js";
 import { numberedKey } from "./numbered-key.js";
 
 /**
- * The first bytes of the keys of leases and sessions in a snapshot, in this order: leases that are gone
- * and had an alias, the state, a record for each lease, each session followed by its outcomes.
+ * Key prefixes of the lease and session records in a snapshot, in order: ended leases with an
+ * alias, the lease state, the leases, then each session followed by its outcomes.
  */
 export const LEASE_NAMESPACE = Object.freeze({
-  /** Followed by the revision at which it ended, and its id: `EndedLease`. */
+  /** An `EndedLease`, keyed by the prefix, the revision at which it ended, and its ID. */
   endedLease: 0x2f,
-  /** One record, of the key's first byte alone: `LeaseState`. */
+  /** A single `LeaseState` record, whose key is just the prefix. */
   leaseState: 0x30,
-  /** Followed by the id: `LeaseRecord`. */
+  /** A `LeaseRecord`, keyed by the prefix and the ID. */
   lease: 0x31,
-  /** Followed by the id, `SessionRecord`; by the id and a sequence, `SessionOutcome`. */
+  /**
+   * A `SessionRecord`, keyed by the prefix and the ID; or a `SessionOutcome`, with a sequence
+   * number appended.
+   */
   session: 0x32,
 });
 
 /**
- * Leases and sessions as the records of a snapshot, one at a time. A store that never had any
- * writes none, so that older versions read its snapshots.
+ * Yields leases and sessions as snapshot records. A store that never had any yields none, so that
+ * older versions can read its snapshots.
  */
 export function* leaseSnapshotRecords(
   leases: LeaseView,

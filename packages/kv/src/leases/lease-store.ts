@@ -4,23 +4,23 @@ import type { SessionTable } from "../sessions/session-table.js";
 import type { WriteOutcome, WriteRefusal } from "../write-outcome.js";
 import type { LeaseTable } from "./lease-table.js";
 
-/** What the commands of leases need of the store. */
+/** The parts of the store that lease commands use. */
 export interface LeaseStore {
   readonly leases: LeaseTable;
   readonly sessions: SessionTable;
   readonly revision: number;
   /**
-   * Takes out `keys`, which are there, as a part of a command: a delete event for each in this order, and
-   * each freed from its lease (`LeaseTable.detach`).
+   * Deletes existing `keys` within the current command, emitting a delete event for each in order
+   * and detaching it from its lease (`LeaseTable.detach`).
    */
   removeKeys(keys: readonly string[]): void;
-  /** Ends a command: what it has changed is one revision, and nothing is none. */
+  /** Ends a command, advancing the revision if it changed anything. */
   commit(): void;
 }
 
 /**
- * Ends leases with their keys and sessions, by one revision for all keys. They go lease by lease, and in
- * byte order within each, so that the events are the same on every replica (T3, T4).
+ * Ends leases with their sessions and deletes all their keys in one revision. Keys are deleted
+ * lease by lease and in byte order, so that every replica emits the same events.
  */
 export function* endLeases(store: LeaseStore, ids: Iterable<number>): InParts<void> {
   const { leases, sessions } = store;
@@ -33,13 +33,13 @@ export function* endLeases(store: LeaseStore, ids: Iterable<number>): InParts<vo
   }
   store.commit();
   for (const id of ended) {
-    // An own lease is gone with its key.
+    // An implicit lease was already removed with its key.
     if (leases.get(id) !== undefined) leases.remove(id, store.revision);
     sessions.end(id);
   }
 }
 
-/** The outcome of a command that was refused when it was applied, and changed nothing. */
+/** Builds the outcome of a command that was rejected at apply time and changed nothing. */
 export function refused(store: LeaseStore, refusal: WriteRefusal): WriteOutcome {
   return { succeeded: false, revision: store.revision, existed: false, refusal };
 }

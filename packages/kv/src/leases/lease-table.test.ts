@@ -5,7 +5,7 @@ import { type Lease, OWN_LEASE_IDS_FROM } from "./lease.js";
 import { LeaseTable } from "./lease-table.js";
 
 describe("LeaseTable", () => {
-  it("hides own leases from clients, and counts them apart", () => {
+  it("hides implicit leases from clients and counts them separately", () => {
     const table = new LeaseTable();
     table.grant(9, 10, false);
     table.grant(3, 10, false);
@@ -24,7 +24,7 @@ describe("LeaseTable", () => {
     expect(table.grantOwn(10).id).toBe(OWN_LEASE_IDS_FROM + 1);
   });
 
-  it("says why keys cannot be bound: no such lease, an own one, too many keys", () => {
+  it("refuses to attach keys to a missing, implicit or full lease", () => {
     const table = new LeaseTable();
     table.grant(1, 10, false);
     const own = table.grantOwn(10).id;
@@ -43,7 +43,7 @@ describe("LeaseTable", () => {
     expect(table.attachRefusal(1, ["x"])).toBeUndefined();
   });
 
-  it("names what has reached its deadline by deadline, then by id", () => {
+  it("lists due leases by deadline, then by ID", () => {
     const table = new LeaseTable();
     for (const [id, ttlMs] of [
       [5, 20],
@@ -68,11 +68,11 @@ describe("LeaseTable", () => {
     for (const [at, { id, deadlineMs }] of all.entries()) {
       expect(behind(id, deadlineMs) ?? []).toEqual(all.slice(at + 1));
     }
-    // The one named may be gone, or renewed.
+    // The cursor's lease may have ended or been renewed.
     expect(behind(0, all[1]?.deadlineMs ?? 0)).toEqual(all.slice(1));
   });
 
-  it("keeps within the bound of keys, but always names one lease", () => {
+  it("respects the key limit but always lists at least one lease", () => {
     const table = new LeaseTable();
     for (const id of [1, 2, 3]) {
       table.grant(id, id, false);
@@ -83,7 +83,7 @@ describe("LeaseTable", () => {
     expect(table.expiredAt(3, 256, 1)?.leases.map(({ id }) => id)).toEqual([1]);
   });
 
-  it("lists keys in byte order, whatever order they were bound in (T3)", () => {
+  it("lists keys in byte order regardless of attach order", () => {
     const table = new LeaseTable();
     table.grant(1, 10, false);
     for (const key of ["b", "\xff", "a", "B", "b\0"]) table.attach(1, key);
@@ -92,7 +92,7 @@ describe("LeaseTable", () => {
     expect(table.keyCount(1)).toBe(5);
   });
 
-  it("never changes a view (rule R16)", () => {
+  it("never changes a view", () => {
     const table = new LeaseTable({ nowMs: 5, ownLeases: 2 });
     table.grant(1, 10, false);
     table.grant(2, 10, true);
@@ -112,13 +112,22 @@ describe("LeaseTable", () => {
   });
 
   it.each([
-    { name: "a second grant", run: (table: LeaseTable) => table.grant(1, 10, false) },
-    { name: "a client's id among own ones", run: (t: LeaseTable) => t.grant(2 ** 52, 1, false) },
-    { name: "the end of a lease with keys", run: (table: LeaseTable) => table.remove(1, 0) },
-    { name: "the end of no lease", run: (table: LeaseTable) => table.remove(2, 0) },
-    { name: "a key for no lease", run: (table: LeaseTable) => table.attach(2, "x") },
-    { name: "a key that was not bound", run: (table: LeaseTable) => table.detach(1, "x") },
-  ])("takes $name for the bug that it is", ({ run }) => {
+    { name: "a duplicate grant", run: (table: LeaseTable) => table.grant(1, 10, false) },
+    {
+      name: "a client ID in the implicit range",
+      run: (t: LeaseTable) => t.grant(2 ** 52, 1, false),
+    },
+    { name: "removing a lease that has keys", run: (table: LeaseTable) => table.remove(1, 0) },
+    { name: "removing a missing lease", run: (table: LeaseTable) => table.remove(2, 0) },
+    {
+      name: "attaching a key to a missing lease",
+      run: (table: LeaseTable) => table.attach(2, "x"),
+    },
+    {
+      name: "detaching a key that is not attached",
+      run: (table: LeaseTable) => table.detach(1, "x"),
+    },
+  ])("treats $name as a bug", ({ run }) => {
     const table = new LeaseTable();
     table.grant(1, 10, false);
     table.attach(1, "k");
@@ -126,7 +135,7 @@ describe("LeaseTable", () => {
     expect([...table.grantedIds()]).toEqual([1]);
   });
 
-  it("ends very many leases of one second with a bounded number of looks at each (70)", () => {
+  it("expires many leases due within one second with bounded work per lease", () => {
     let looks = 0;
     const table = new LeaseTable({ nowMs: 1_000, ownLeases: 0 });
     const count = repeats(100_000);
@@ -145,7 +154,7 @@ describe("LeaseTable", () => {
   });
 });
 
-/** A lease that counts how often its deadline is looked at: every comparison does. */
+/** A lease that counts reads of its deadline, which every comparison makes. */
 function countingLease(id: number, look: () => void): Lease {
   const deadlineMs = (id * 7_919) % 1_000;
   return {

@@ -14,38 +14,37 @@ import {
 import { type EndedLease, LeaseAliases } from "./lease-aliases.js";
 import { LeaseKeys } from "./lease-keys.js";
 
-/** What of the table is neither a lease nor derived. */
+/** The table's state other than the leases and derived data. */
 export interface LeaseClock {
-  /** The latest stamp that was applied: the time of the machine. */
+  /** The machine's time: the latest applied timestamp. */
   readonly nowMs: number;
-  /** How many own leases there have been. */
+  /** Number of implicit (`own`) leases ever created. */
   readonly ownLeases: number;
 }
 
-/** Leases as they were once, for ever. */
+/** An immutable view of the leases. */
 export interface LeaseView {
   readonly clock: LeaseClock;
-  /** In the order of their ids, own ones among them. */
+  /** All leases in ID order, including implicit ones. */
   leases(): Iterable<Lease>;
-  /** Those that are gone, had an alias, and may be named by events. */
+  /** Ended leases that had an alias and that events may still refer to. */
   endedLeases?(): Iterable<EndedLease>;
-  /** What clients of etcd call a lease that is there, if that is not its id. */
+  /** Returns a live lease's alias, if it has one. */
   aliasOf?(id: number): bigint | undefined;
 }
 
 /**
- * The leases of the store, the time that they live by, and which keys end with which.
+ * The store's leases, their clock, and the keys attached to each.
  *
- * A lease lives until a command ends it, never by time alone: what the log says is the same on
- * every replica (T3). Nothing but a keep-alive moves a deadline, so that neither a new leader nor
- * a restart makes a lease longer or shorter (scenario 64).
+ * A lease ends only through a command, never by time alone, so all replicas agree. Only a
+ * keep-alive moves a deadline; a leader change or restart never lengthens or shortens a lease.
  *
- * The leases by id are a B+tree whose clones share its nodes, and its values are never changed: a
- * view costs microseconds, and later changes pay for the nodes that they touch. Keys and the order
- * of the deadlines are derived, and in no view.
+ * Leases are immutable values in a copy-on-write B+tree, so a view takes microseconds and later
+ * writes copy only the nodes they touch. Keys and the deadline order are derived and are not part
+ * of a view.
  *
- * Invariant: both trees hold the same leases; own leases have one key, but for the moment between
- * `grantOwn` and `attach`.
+ * Invariant: both trees hold the same leases. An implicit (`own`) lease has exactly one key, except
+ * between `grantOwn` and `attach`.
  */
 export class LeaseTable {
   readonly #byId = new BTree<number, Lease>(undefined, compareIds);
@@ -56,7 +55,7 @@ export class LeaseTable {
   #ownLeases: number;
   #ownCount = 0;
 
-  /** Empty, or for leases to be added whose keys are known already. */
+  /** Creates an empty table. A restore passes in the keys of the leases that it is about to add. */
   constructor(
     clock: LeaseClock = { nowMs: 0, ownLeases: 0 },
     keys = new LeaseKeys(),
@@ -68,22 +67,22 @@ export class LeaseTable {
     this.#aliases = aliases;
   }
 
-  /** The highest stamp so far. Cluster time is at least this (rule R15). */
+  /** The highest timestamp so far, which is a lower bound on cluster time. */
   get nowMs(): number {
     return this.#nowMs;
   }
 
-  /** How many leases there are, own ones among them. */
+  /** The number of leases, including implicit ones. */
   get size(): number {
     return this.#byId.size;
   }
 
-  /** How many leases clients were granted. */
+  /** The number of leases granted to clients. */
   get grantedCount(): number {
     return this.#byId.size - this.#ownCount;
   }
 
-  /** Takes over the stamp of a command; an older one than the last moves nothing (rule R15). */
+  /** Advances the clock to a command's timestamp. An older timestamp is ignored. */
   advance(stampMs: number): void {
     if (stampMs > this.#nowMs) this.#nowMs = stampMs;
   }
@@ -92,19 +91,19 @@ export class LeaseTable {
     return this.#byId.get(id);
   }
 
-  /** As `get`, for clients: own leases are not theirs. */
+  /** Like `get`, but hides implicit leases, which clients cannot use. */
   granted(id: number): Lease | undefined {
     return id < OWN_LEASE_IDS_FROM ? this.#byId.get(id) : undefined;
   }
 
-  /** The id of a lease that a command names by it, or by an alias in its place. */
+  /** Resolves a command's lease reference, an ID or an alias, to an ID. */
   idOf(id: number, alias: bigint | undefined): number {
     return alias === undefined ? id : (this.#aliases.idOf(alias) ?? NO_LEASE);
   }
 
   /**
-   * What clients of etcd call the lease that a record or an event names by its id, also when it is gone;
-   * 0 for one that is hidden, and for none.
+   * Returns the ID that etcd clients use for a lease, even after it has ended. Returns 0 for an
+   * implicit lease or none.
    */
   aliasOf(id: number): bigint {
     const visible = BigInt(visibleLease(id));
@@ -113,17 +112,17 @@ export class LeaseTable {
     return (lease === undefined ? this.#aliases.endedAlias(id) : lease.alias) ?? visible;
   }
 
-  /** Whether all leases are known to clients of etcd by their ids. */
+  /** Whether etcd clients know every lease by its native ID. */
   get hasNoAliases(): boolean {
     return this.#aliases.isEmpty;
   }
 
-  /** Forgets the aliases of leases that are gone, and that only events before this revision name. */
+  /** Drops the aliases of ended leases that only events before this revision refer to. */
   compact(oldestEventRevision: number): void {
     this.#aliases.compact(oldestEventRevision);
   }
 
-  /** Ids of the leases that clients were granted, ascending. */
+  /** Yields the IDs of client leases in ascending order. */
   *grantedIds(): Generator<number> {
     for (const id of this.#byId.keys()) {
       if (id >= OWN_LEASE_IDS_FROM) return;
@@ -131,7 +130,7 @@ export class LeaseTable {
     }
   }
 
-  /** Adds a lease that `get` does not know, living from now on. */
+  /** Adds a new lease whose TTL starts now. The ID must be unused. */
   grant(id: number, ttlMs: number, session: boolean, others: LeaseOptions = {}): Lease {
     invariant(id >= 1 && id < OWN_LEASE_IDS_FROM, () => `granting lease ${id}`);
     const deadlineMs = this.#deadline(ttlMs);
@@ -140,7 +139,7 @@ export class LeaseTable {
     return lease;
   }
 
-  /** Adds the lease of one put, whose key `attach` must name next. */
+  /** Adds the implicit lease of a put with a TTL. The caller must `attach` its key next. */
   grantOwn(ttlMs: number): Lease {
     const id = OWN_LEASE_IDS_FROM + this.#ownLeases++;
     const lease = { id, ttlMs, deadlineMs: this.#deadline(ttlMs), session: false, own: true };
@@ -148,7 +147,7 @@ export class LeaseTable {
     return lease;
   }
 
-  /** Adds a lease as it is, from a snapshot. */
+  /** Adds a lease unchanged, as when restoring a snapshot. */
   add(lease: Lease): void {
     invariant(this.#byId.set(lease.id, lease), () => `lease ${lease.id} was added twice`);
     this.#byDeadline.set(lease, undefined);
@@ -156,7 +155,7 @@ export class LeaseTable {
     if (lease.alias !== undefined) this.#aliases.add(lease.alias, lease.id);
   }
 
-  /** The lease anew, living its whole time from now on: also when the deadline has passed. */
+  /** Renews a lease for its full TTL from now, even if its deadline has passed. */
   keepAlive(lease: Lease): Lease {
     const renewed = { ...lease, deadlineMs: this.#deadline(lease.ttlMs) };
     this.#byDeadline.delete(lease);
@@ -165,10 +164,10 @@ export class LeaseTable {
     return renewed;
   }
 
-  /** Ends a lease whose keys are gone; `revision` is that of the store then. */
+  /** Removes a lease that has no keys left. `revision` is the current store revision. */
   remove(id: number, revision: number): void {
     const lease = this.#byId.get(id);
-    invariant(lease !== undefined, () => `removing lease ${id}, which is not there`);
+    invariant(lease !== undefined, () => `removing lease ${id}, which does not exist`);
     invariant(this.keyCount(id) === 0, () => `removing lease ${id}, which has keys`);
     this.#byId.delete(id);
     this.#byDeadline.delete(lease);
@@ -177,17 +176,17 @@ export class LeaseTable {
     if (alias !== undefined) this.#aliases.end({ revision, id, alias });
   }
 
-  /** Binds a key, whose record says so. Does nothing if it is bound to this lease already. */
+  /** Attaches a key to the lease that its record names. Does nothing if it is already attached. */
   attach(id: number, key: string): void {
     const lease = this.#byId.get(id);
-    invariant(lease !== undefined, () => `binding a key to lease ${id}, which is not there`);
+    invariant(lease !== undefined, () => `attaching a key to lease ${id}, which does not exist`);
     this.#keys.add(id, key);
     invariant(this.keyCount(id) <= keysMaxOf(lease), "a lease has too many keys");
   }
 
   /**
-   * Frees a key that was bound: its record names another lease now, or none, or is gone. An own
-   * lease goes with its key, so that its deadline never hits a later life of it (scenario 66).
+   * Detaches a key that was deleted or whose lease changed. An implicit lease is removed with its
+   * key, so that its deadline cannot expire a later value of that key.
    */
   detach(id: number, key: string): void {
     this.#keys.delete(id, key);
@@ -198,26 +197,26 @@ export class LeaseTable {
     return this.#keys.count(id);
   }
 
-  /** Whether `holds` of every key of the lease, in no order. */
+  /** Whether `holds` is true for every key of the lease, checked in no particular order. */
   everyKey(id: number, holds: (key: string) => boolean): boolean {
     return this.#keys.every(id, holds);
   }
 
-  /** In byte order. */
+  /** Returns a lease's keys in byte order. */
   keysOf(id: number): readonly string[] {
     return this.#keys.sorted(id);
   }
 
   /**
-   * Why `keys` cannot all be bound to the lease that a client names; `undefined`: they can. To be
-   * asked before anything of the command is done.
+   * Returns why `keys` cannot all be attached to a client's lease, or `undefined` if they can. Call
+   * this before the command changes anything.
    */
   attachRefusal(id: number, keys: readonly string[]): WriteRefusal | undefined {
     const lease = this.granted(id);
     if (lease === undefined) return leaseNotFound(id);
     const keysMax = keysMaxOf(lease);
     const count = this.keyCount(id);
-    // Most leases are far from it, and then nothing needs to be looked up.
+    // Most leases are far below the limit, so the lookups can be skipped.
     if (count + keys.length <= keysMax) return undefined;
     const added = new Set(keys.filter((key) => !this.#keys.has(id, key))).size;
     if (count + added <= keysMax) return undefined;
@@ -227,15 +226,15 @@ export class LeaseTable {
     return { code: "INVALID_REQUEST", message };
   }
 
-  /** When the next lease ends; `undefined`: there is none. */
+  /** The earliest lease deadline; `undefined` if there are no leases. */
   get nextDeadlineMs(): number | undefined {
     return this.#byDeadline.minKey()?.deadlineMs;
   }
 
   /**
-   * The command that ends the leases whose deadline is reached at `nowMs`, earliest first and by
-   * id, as many as the bounds allow; at least one, however many keys it has. What is left has to be
-   * asked for again: at once behind `after`, the last of those that are being ended already.
+   * Builds the command that expires the leases due at `nowMs`, in (deadline, ID) order. It lists as
+   * many as the limits allow, and at least one, however many keys it has. To get the rest without
+   * waiting, call again with the last listed lease as `after`.
    */
   expiredAt(
     nowMs: number,
@@ -255,7 +254,7 @@ export class LeaseTable {
     return leases.length === 0 ? undefined : { kind: "expire", leases };
   }
 
-  /** The leases as they are now, for ever. */
+  /** Returns an immutable view of the leases. */
   view(): LeaseView {
     const tree = this.#byId.clone();
     const endedLeases = this.#aliases.view();
@@ -269,15 +268,15 @@ export class LeaseTable {
 
   #deadline(ttlMs: number): number {
     const deadlineMs = this.#nowMs + ttlMs;
-    invariant(Number.isSafeInteger(deadlineMs), () => `a deadline of ${deadlineMs}`);
+    invariant(Number.isSafeInteger(deadlineMs), () => `invalid deadline ${deadlineMs}`);
     return deadlineMs;
   }
 }
 
-/** The id of no lease that clients can name. */
+/** An ID that never matches a client's lease. */
 const NO_LEASE = Number.MAX_SAFE_INTEGER;
 
-/** Also for leases that were, and for those that are hidden. */
+/** The refusal for an unknown lease, including ended and implicit ones. */
 export function leaseNotFound(id: number): WriteRefusal {
   return {
     code: "LEASE_NOT_FOUND",

@@ -2,48 +2,55 @@ import type { LeaseDeadline } from "@d-engine/codec";
 import { LEASE_KEYS_MAX } from "./bounds.js";
 
 /**
- * A time to live that keys are bound to: when it ends, they end. Immutable (rule R16): a
- * keep-alive makes another lease of the same id, so that whoever holds the older one (a snapshot)
- * never sees the later deadline.
+ * A time to live shared by keys, which are deleted when it ends. Immutable: a keep-alive creates a
+ * new object with the same ID, so a snapshot never sees the later deadline.
  */
 export interface Lease extends LeaseOptions {
   readonly id: number;
   readonly ttlMs: number;
-  /** Cluster time from which on it may be ended, never before (T1). */
+  /** The earliest cluster time at which the lease may expire. */
   readonly deadlineMs: number;
-  /** Whether writes can be repeated in it (rule R17). */
+  /** Whether the lease is an exactly-once session. */
   readonly session: boolean;
-  /** Of one put with a time to live: hidden from clients, and gone with its key. */
+  /**
+   * True for the implicit lease of a put with a TTL, which is hidden from clients and ends with its
+   * key.
+   */
   readonly own: boolean;
 }
 
-/** What few leases have. */
+/** Optional lease properties. */
 export interface LeaseOptions {
-  /** What clients of etcd call it; absent: they know it by its id. */
+  /** The ID that etcd clients use; absent if they use the native ID. */
   readonly alias?: bigint;
-  /** Keys that it may have, if not `LEASE_KEYS_MAX`. */
+  /** The lease's key limit, if it differs from `LEASE_KEYS_MAX`. */
   readonly keysMax?: number;
 }
 
-/** Ids of own leases begin here, clients' end before it. */
+/** The first ID of the implicit leases. Client lease IDs are below it. */
 export const OWN_LEASE_IDS_FROM = 2 ** 52;
 
-/** Whether a number can be an alias: a client of etcd means our lease by a number that is an id. */
+/**
+ * Whether an etcd lease ID needs an alias. An ID in the native range refers to that lease directly.
+ */
 export function isAlias(alias: bigint): boolean {
   return alias < 0n || alias >= BigInt(OWN_LEASE_IDS_FROM);
 }
 
-/** The lease of a record as clients see it: of a hidden one they know the time to live alone. */
+/**
+ * Returns a record's lease ID as clients see it: 0 for an implicit lease, of which they know only
+ * the TTL.
+ */
 export function visibleLease(id: number): number {
   return id < OWN_LEASE_IDS_FROM ? id : 0;
 }
 
-/** Keys that a lease may have. */
+/** Returns a lease's key limit. */
 export function keysMaxOf({ own, keysMax = LEASE_KEYS_MAX }: Lease): number {
   return own ? 1 : keysMax;
 }
 
-/** The order in which leases end. */
+/** Orders leases by deadline, then by ID. */
 export function compareDeadlines(a: LeaseDeadline, b: LeaseDeadline): number {
   return a.deadlineMs - b.deadlineMs || a.id - b.id;
 }

@@ -1,22 +1,28 @@
 import { invariant } from "@d-engine/core";
 
 /**
- * The key of a snapshot's record: a namespace, then each number in 8 bytes, the most significant
- * first, so that the order of the bytes is that of the numbers.
+ * Builds a snapshot record key: a namespace byte, then each number as 8 big-endian bytes, so that
+ * byte order matches numeric order.
  */
 export function numberedKey(namespace: number, ...numbers: readonly number[]): Uint8Array {
   const key = new Uint8Array(1 + 8 * numbers.length);
   const view = new DataView(key.buffer);
   view.setUint8(0, namespace);
   numbers.forEach((number, i) => {
-    invariant(Number.isSafeInteger(number) && number >= 0, () => `${number} in a key`);
+    invariant(
+      Number.isSafeInteger(number) && number >= 0,
+      () => `invalid number ${number} in a snapshot key`,
+    );
     view.setUint32(1 + 8 * i, Math.floor(number / 2 ** 32));
     view.setUint32(5 + 8 * i, number >>> 0);
   });
   return key;
 }
 
-/** The numbers of such a key; `undefined` for one that has other lengths, or greater numbers. */
+/**
+ * Parses a key built by `numberedKey`. Returns `undefined` for a wrong length or a number above
+ * 2^53 - 1.
+ */
 export function numbersOf(key: Uint8Array): readonly number[] | undefined {
   if (key.length % 8 !== 1) return undefined;
   const view = new DataView(key.buffer, key.byteOffset, key.length);

@@ -1,7 +1,7 @@
 import type { WriteOutcome } from "../write-outcome.js";
 import type { LeaseStore } from "./lease-store.js";
 
-/** Nothing but its stamp, which is taken over before any command is executed (rule R15). */
+/** A time command only carries a timestamp, which was applied before execution. */
 export function applyTime({ revision }: LeaseStore): WriteOutcome {
   return { succeeded: true, revision, existed: false };
 }

@@ -24,7 +24,7 @@ const all: SelectiveRangeQuery = {
   descending: false,
 };
 
-/** Each key is made by a revision of its own, in no order of the keys. */
+/** Builds a store in which each key has its own revision, created in shuffled order. */
 function storeOf(keys: number): KvStore {
   const store = new KvStore();
   for (let at = 0; at < keys; at++) put(store, keyOf((at * 7_919) % keys));
@@ -42,30 +42,30 @@ function ask(store: KvStore, query: Partial<SelectiveRangeQuery>) {
 }
 
 function rangeOf(result: KvQueryResult) {
-  if (result.kind !== "range") throw new Error(`answered by a ${result.kind}`);
+  if (result.kind !== "range") throw new Error(`expected a range result, got ${result.kind}`);
   return result;
 }
 
-/** The keys and events that were looked at. */
+/** Counts the keys and events that `run` examines. */
 function stepsOf(run: () => void): number {
   const before = workDone();
   run();
   return workSince(before).reduce((sum, [, steps]) => sum + steps, 0);
 }
 
-describe("what an answer costs", () => {
+describe("query cost", () => {
   const few = storeOf(1_000);
   const many = storeOf(100_000);
 
   it.each([
     { name: "ten keys", query: { limit: 10 }, steps: 10 },
-    { name: "the last ten", query: { limit: 10, descending: true }, steps: 10 },
+    { name: "the last ten keys", query: { limit: 10, descending: true }, steps: 10 },
     { name: "a count", query: { countOnly: true }, steps: 0 },
-  ])("is the same among 1,000 keys and 100,000: $name", ({ query, steps }) => {
+  ])("does the same work for 1,000 and 100,000 keys: $name", ({ query, steps }) => {
     for (const store of [few, many]) expect(stepsOf(() => ask(store, query))).toBe(steps);
   });
 
-  it("is the same for the key made before another, however long the queue is", () => {
+  it("finds a queue entry's predecessor with the same work for any queue length", () => {
     for (const store of [few, many]) {
       const mine = store.revision - 500;
       const query = {
@@ -81,7 +81,7 @@ describe("what an answer costs", () => {
     }
   });
 
-  it("is no reason to miss a key of a revision with several", () => {
+  it("misses no key of a revision that wrote several", () => {
     const store = storeOf(100);
     for (const key of ["p/z", "p/x", "p/y"]) store.set(key, undefined, value, 0, 1);
     store.commit();
@@ -93,7 +93,7 @@ describe("what an answer costs", () => {
     }
   });
 
-  it("is that of the page for a program that goes on through what was deleted meanwhile", () => {
+  it("costs only one page when paging through keys that were deleted since", () => {
     for (const keys of [1_000, 50_000]) {
       const store = storeOf(keys);
       const { revision } = ask(store, { limit: 10 });
@@ -115,7 +115,7 @@ describe("what an answer costs", () => {
 });
 
 describe("a range at a past revision", () => {
-  it("finds events in revisions with many, in whatever order these have their keys", () => {
+  it("finds events in large revisions regardless of key order", () => {
     const store = new KvStore();
     const keys = Array.from({ length: 100 }, (_, at) => keyOf((at * 37) % 100));
     for (const key of keys) store.set(key, undefined, value, 0, 1);

@@ -22,9 +22,9 @@ import { readRange } from "./read-range.js";
 import { selectRange } from "./select-range.js";
 
 /**
- * Answers a query. `nowMs` is the time of the cluster, for what is left of a lease.
+ * Runs a query. `nowMs` is the cluster time, used for remaining lease times.
  *
- * @throws EngineError as `KvStateMachine.query` says
+ * @throws EngineError as documented on `KvStateMachine.query`
  */
 export function answerQuery(
   store: KvStore,
@@ -44,7 +44,7 @@ export function answerQuery(
   }
 }
 
-/** Answers a range by itself. @throws EngineError as `answerQuery` */
+/** Runs a range query. @throws EngineError like `answerQuery` */
 export function answerRange(
   store: ReadSource,
   query: SelectiveRangeQuery,
@@ -65,7 +65,7 @@ export function answerRange(
   return page;
 }
 
-/** Whoever goes on behind the page, on the same revision, asks for the count of what is left. */
+/** Caches the count of the remaining range, which a request for the next page will need. */
 function rememberRest(
   { counts }: History,
   query: RangeQuery,
@@ -79,7 +79,7 @@ function rememberRest(
   counts.add(revision, rest, count - entries.length);
 }
 
-/** @throws EngineError `COMPACTED`, or `INVALID_REQUEST` for a revision that is still to come */
+/** @throws EngineError `COMPACTED`, or `INVALID_REQUEST` for a future revision */
 export function recordsAt(store: ReadSource, revision: number): RecordReader {
   if (revision === store.revision) return store.records;
   const refusal = revisionRefusal(store, revision);

@@ -11,9 +11,9 @@ import type { RecordReader, RecordVisitor } from "../records/ordered-index.js";
 import { type KvRecord, recordValue, valueBytes } from "../records/record.js";
 
 /**
- * Answers a range over the records of one revision. `count` is of the whole range; `more` says that
- * the limit cut the entries off, or `bytesMax`, of which the last entry may exceed what was left.
- * Looks at no more keys than it answers. Values are views of the state.
+ * Reads a range from the records of one revision, visiting only the keys it returns. `count` covers
+ * the whole range. `more` is set if the limit or `bytesMax` truncated the result; the last entry
+ * may exceed `bytesMax`. Values are views into the state.
  */
 export function readRange(
   records: RecordReader,
@@ -41,7 +41,7 @@ export function readRange(
   return { entries, count, more: entries.length < count, revision };
 }
 
-/** The same of a range of one key, which is found without the order. */
+/** Reads a single key by direct lookup. */
 function readKey(
   records: RecordReader,
   revision: number,
@@ -55,15 +55,15 @@ function readKey(
   return { entries: [pairOf(name, record, keysOnly)], count: 1, more: false, revision };
 }
 
-/** What an entry counts for in the bound of an answer. */
+/** Returns an entry's size for the purpose of the result size limit. */
 export function entryBytes({ key, value }: KvPair): number {
   return key.length + value.length + entryAllowance;
 }
 
-/** The numbers of an entry and the frames around it, at most. */
+/** Upper bound on an entry's numeric fields and framing. */
 const entryAllowance = 48;
 
-/** What is answered of a record. */
+/** Converts a record to the key-value pair that queries return. */
 export function pairOf(key: string, record: KvRecord, keysOnly: boolean): KvPair {
   const { createRevision, modRevision, version } = record;
   const lease = visibleLease(record.lease);

@@ -12,13 +12,16 @@ import type { RecordReader, RecordVisitor } from "../records/ordered-index.js";
 import { entryBytes, pairOf } from "./read-range.js";
 import { isSelected } from "./select-range.js";
 
-/** Keys of one part: some milliseconds of work. */
+/** Keys to read per step, a few milliseconds of work. */
 export const QUERY_PART_KEYS = 1_000;
 
-/** Pairs that are put in order in one part. */
+/** Pairs to merge per step. */
 const mergedPerPart = 10 * QUERY_PART_KEYS;
 
-/** The records of one revision. Asked for anew in each part: those of the past are read from those of now. */
+/**
+ * The records of one revision. Call `records` again in each step, because past records are derived
+ * from the current ones.
+ */
 export interface RecordsInParts {
   readonly revision: number;
   records(): RecordReader;
@@ -26,7 +29,7 @@ export interface RecordsInParts {
 
 type Answer = SelectedRangeResult & { readonly kind: "range" };
 
-/** Answers a range whose keys have all to be looked at, as `selectRange` does. */
+/** Like `selectRange`, but incremental, for a range that needs a full scan. */
 export function* selectInParts(
   source: RecordsInParts,
   query: SelectiveRangeQuery,
@@ -35,7 +38,7 @@ export function* selectInParts(
 ): InParts<Answer> {
   const best = new BestPairs(query, selection, bytesMax);
   let { from, to } = spanRange(query);
-  // Values are needed for their order, also when they are not answered.
+  // Sorting by value needs the values even if they are not returned.
   const keysOnly = query.keysOnly && selection.sortTarget !== "value";
   const walksBack = selection.sortTarget === "key" && query.descending;
   for (let isLast = false; !isLast && !best.isComplete; ) {
@@ -63,20 +66,20 @@ export function* selectInParts(
 }
 
 /**
- * The first pairs by an order, as many as an answer may have. Whatever is among the first of all is so
- * among those that came with it too: so of each part the first are kept, in runs that are put together
- * when they are about as long as each other.
+ * Keeps the top pairs in a sort order, as many as fit in a result. A pair in the overall top is
+ * also in the top of its own batch, so each batch is trimmed to a sorted run, and runs of similar
+ * length are merged.
  */
 class BestPairs {
   readonly #limit: number;
   readonly #bytesMax: number;
   readonly #keysOnly: boolean;
-  /** `undefined`: that in which the pairs come. */
+  /** `undefined` if the pairs already arrive in order. */
   readonly #order: ((a: KvPair, b: KvPair) => number) | undefined;
   readonly #runs: (readonly KvPair[])[] = [];
-  /** How many there were, whether they are kept or not. */
+  /** Number of pairs added, including discarded ones. */
   #added = 0;
-  /** Those that are kept, where they come in their order. */
+  /** The pairs kept when they arrive in order. */
   readonly #first: KvPair[] = [];
   #firstBytes = 0;
 
@@ -93,7 +96,7 @@ class BestPairs {
     this.#order = query.descending ? (a, b) => ascending(b, a) : ascending;
   }
 
-  /** Whether no later pair can be among them, and it is known that there are others. */
+  /** Whether the result is full and more pairs are known to exist, so that the scan can stop. */
   get isComplete(): boolean {
     return this.#order === undefined && this.#added > this.#first.length;
   }
@@ -123,7 +126,7 @@ class BestPairs {
     return { entries, more: this.#added > entries.length };
   }
 
-  /** Makes one run of the last two. */
+  /** Merges the last two runs. */
   *#joinLast(): InParts<void> {
     const [a = [], b = []] = this.#runs.splice(-2);
     const joined: KvPair[] = [];
@@ -135,7 +138,7 @@ class BestPairs {
     this.#runs.push(this.#cut(joined));
   }
 
-  /** The first ones of a run, which fill an answer by themselves. */
+  /** Trims a run to the pairs that fit in a result. */
   #cut(pairs: readonly KvPair[]): readonly KvPair[] {
     let bytes = 0;
     let kept = 0;

@@ -11,15 +11,15 @@ import type { RecordReader } from "../records/ordered-index.js";
 import { type KvRecord, recordValue } from "../records/record.js";
 import { entryBytes, pairOf, readRange } from "./read-range.js";
 
-/** The records that are read, and at which revision. */
+/** The records to read and their revision. */
 export interface SelectionSource {
   readonly records: RecordReader;
   readonly revision: number;
-  /** What led to them, if they are the present ones. */
+  /** The history, only if the records are the current ones. */
   readonly history: History | undefined;
 }
 
-/** Answers a range of either kind, over the records that it is given. */
+/** Runs a plain, filtered or sorted range query on the given records. */
 export function readRecords(
   source: SelectionSource,
   query: SelectiveRangeQuery,
@@ -32,9 +32,9 @@ export function readRecords(
 }
 
 /**
- * Answers a range of which only some keys are wanted, or in another order than that of the keys. The
- * newest few are found along the history, so that whoever waits behind another finds it at once. What
- * else is asked for takes a look at each key of the range.
+ * Runs a range query that filters or sorts its keys. The newest few keys are found through the
+ * history, so that a lock waiter finds its predecessor quickly. Any other query scans the whole
+ * range.
  */
 export function selectRange(
   source: SelectionSource,
@@ -50,7 +50,7 @@ export function selectRange(
   const limit = query.limit === 0 ? count : Math.min(count, query.limit);
   const order = orderOf(selection, query.descending);
   const newest = query.descending ? newestOf(source, range, selection, limit + 1) : undefined;
-  // One more than is answered shows whether there is more.
+  // Fetch one extra record to know whether there are more.
   const found = newest?.sort(order) ?? bestOf(records, range, selection, order, limit + 1);
   let bytes = 0;
   for (const [key, record] of found) {
@@ -65,8 +65,8 @@ export function selectRange(
 type Found = readonly [key: string, record: KvRecord];
 
 /**
- * The first records by `order`, so many of them if there are. What is not among them is thrown away
- * now and then, however large the range is.
+ * Returns the first `wanted` records in `order`. Periodically discards the rest, so memory stays
+ * bounded for any range.
  */
 function bestOf(
   records: RecordReader,
@@ -79,19 +79,19 @@ function bestOf(
   records.walk(range, (key, record) => {
     if (!isSelected(record, selection)) return true;
     found.push([key, record]);
-    if (found.length >= 2 * wanted + gatheredMin) found.sort(order).length = wanted;
+    if (found.length >= 2 * wanted + surplusMin) found.sort(order).length = wanted;
     return true;
   });
   found.sort(order);
   return found.slice(0, wanted);
 }
 
-/** Records beyond those wanted that are worth a sort. */
-const gatheredMin = 1_000;
+/** Minimum number of surplus records that justifies a sort. */
+const surplusMin = 1_000;
 
 /**
- * The newest records, found from the newest event back; `undefined` if the order is another, or if
- * that would take longer than to look at each key.
+ * Finds the newest records by walking the history backward. Returns `undefined` for other sort
+ * orders, or if a full scan would be faster.
  */
 function newestOf(
   { records, revision, history }: SelectionSource,
@@ -108,11 +108,11 @@ function newestOf(
   const found: Found[] = [];
   let last = 0;
   const isDone = history.visitPutsBack(from, to, records.count(range), (key, put) => {
-    // Keys that one revision has put are in no order: all of them are needed.
+    // Keys within one revision are unordered, so read the whole revision.
     if (found.length >= wanted && put < last) return false;
     if (key < range.from || key >= range.to) return true;
     const record = records.get(key);
-    // Otherwise it was deleted, put or made again since.
+    // Skip keys that were deleted, overwritten or recreated since.
     if (record?.[sortTarget] !== put || !isSelected(record, selection)) return true;
     last = put;
     found.push([key, record]);
@@ -133,7 +133,7 @@ export function isSelected(
   );
 }
 
-/** What is equal is in the order of the keys, and all of it the other way round if `descending`. */
+/** Builds the comparator. Ties are broken by key, and `descending` reverses the whole order. */
 function orderOf({ sortTarget }: RangeSelection, descending: boolean) {
   const ascending = (a: Found, b: Found): number => {
     if (sortTarget === "key") return compareKeys(a[0], b[0]);

@@ -20,12 +20,12 @@ function keysIn(rows: OrderedRows, range = everything): string[] {
 }
 
 describe("KeyOrder", () => {
-  it("has the keys in their order while they come and go, and so has each view (rule R16)", () => {
+  it("keeps keys ordered across inserts and removals, in the index and in every view", () => {
     const order = new KeyOrder();
     const views: (readonly [OrderedRows, readonly string[]])[] = [];
     const there = new Set<number>();
     for (let step = 0; step < 24_000; step++) {
-      // Grows to thousands, shrinks to few, and so on.
+      // Alternate between growing to thousands of keys and shrinking to a few.
       const row = (step * 31 + (step >> 4)) % 10_000;
       const isGrowing = Math.floor(step / 8_000) % 2 === 0;
       if (isGrowing && !there.has(row)) order.add(keyOf(row), row);
@@ -34,14 +34,14 @@ describe("KeyOrder", () => {
       else there.delete(row);
       if (step % 2_000 > 0) continue;
       const expected = [...there].map(keyOf).sort();
-      // As one text: thousands of elements are slow to compare.
+      // Compare as one string: comparing thousands of elements is slow.
       expect(keysIn(order.present).join()).toBe(expected.join());
       views.push([order.view(), expected]);
     }
     for (const [view, expected] of views) expect(keysIn(view).join()).toBe(expected.join());
   });
 
-  it("walks what is in a range, also between leaves and beyond both ends", () => {
+  it("walks a range, including across leaves and past both ends", () => {
     const order = new KeyOrder();
     expect(keysIn(order.present)).toEqual([]);
     const all = Array.from({ length: 2_000 }, (_, row) => keyOf(row)).sort();
@@ -65,7 +65,7 @@ describe("KeyOrder", () => {
     ]);
   });
 
-  it("takes few leaves for few keys, and full ones for keys in their order", () => {
+  it("uses few leaves for few keys, and fills leaves for sorted inserts", () => {
     const order = new KeyOrder();
     const sorted = Array.from({ length: 10_000 }, (_, row) => row).sort((a, b) =>
       keyOf(a) < keyOf(b) ? -1 : 1,
@@ -81,13 +81,13 @@ describe("KeyOrder", () => {
 });
 
 describe("OrderedRows.count", () => {
-  it("is what is in a range, now and in each view, while branches split and join (rule R16)", () => {
+  it("counts a range correctly, in the index and in every view, as branches split and merge", () => {
     const order = new KeyOrder();
     const there = new Set<number>();
     const views: (readonly [OrderedRows, Set<number>])[] = [];
     expectRows(order.present, there);
     for (let step = 0; step < 160_000; step++) {
-      // In no order first, then in theirs.
+      // Insert in shuffled order first, then in sorted order.
       const row = step < 80_000 ? (step * 7_919) % 100_003 : step + 40_000;
       order.add(longKeyOf(row), row);
       there.add(row);
@@ -105,7 +105,7 @@ describe("OrderedRows.count", () => {
     for (const [view, rows] of views) expectRows(view, rows);
   });
 
-  it("looks at no key, and a walk at those that it answers", () => {
+  it("counts without visiting keys, and walks only the keys it returns", () => {
     const order = new KeyOrder();
     for (let row = 0; row < 10_000; row++) order.add(keyOf(row), row);
     const before = workDone();
@@ -116,7 +116,7 @@ describe("OrderedRows.count", () => {
     expect(workSince(before)).toEqual([["reading keys", 10]]);
   });
 
-  it("leaves a view alone when one of its leaves takes in the next one", () => {
+  it("leaves a view unchanged when two of its leaves merge", () => {
     const order = new KeyOrder();
     const inOrder = (row: number) => String(row).padStart(5, "0");
     const keysOf = (rows: OrderedRows): string[] => {
@@ -125,7 +125,7 @@ describe("OrderedRows.count", () => {
       return keys;
     };
     for (let row = 0; row < 512; row++) order.add(inOrder(row), row);
-    // Two leaves that are nearly sparse enough to become one.
+    // Set up two leaves that are almost sparse enough to merge.
     for (let row = 0; row < 512; row++) {
       if ((row >= 60 && row < 256) || row >= 320) order.remove(inOrder(row));
     }
@@ -140,7 +140,7 @@ describe("OrderedRows.count", () => {
 
 const longKeyOf = (row: number) => String(row).padStart(6, "0");
 
-/** Compares whole walks, both ways, and the counts between some bounds. */
+/** Checks full walks in both directions, and the counts between several bounds. */
 function expectRows(rows: OrderedRows, expected: ReadonlySet<number>): void {
   const sorted = [...expected].sort((a, b) => a - b);
   const walked: number[] = [];

@@ -3,24 +3,24 @@ import type { Row } from "./record-rows.js";
 import { branchFor, RowBranch } from "./row-branch.js";
 
 /**
- * The byte order of the keys, as a list of branches with leaves. A view shares them, for the price of
- * the list; the first change to a branch or leaf that a view may see copies it.
+ * Keeps the keys in byte order, as a list of branches of leaves. A view copies only the list; a
+ * shared branch or leaf is copied on its first change.
  *
- * Invariant: no branch is empty, and of two neighbours one is at least a quarter full.
+ * Invariant: no branch is empty, and of any two neighbors one is at least a quarter full.
  */
 export class KeyOrder {
   readonly #branches: RowBranch[] = [];
-  /** The rows in their order, as that is now. */
+  /** The live rows in key order. */
   readonly present = new OrderedRows(this.#branches);
-  /** Views so far. */
+  /** The number of views taken so far. */
   #epoch = 0;
 
-  /** How many there are: what the order takes of memory. */
+  /** The number of leaves, which determines memory use. */
   get leaves(): number {
     return this.#branches.reduce((sum, { leaves }) => sum + leaves.length, 0);
   }
 
-  /** Adds the row of `key`, which has no other. */
+  /** Adds the row of a new `key`. */
   add(key: string, row: Row): void {
     if (this.#branches.length === 0) this.#branches.push(new RowBranch(this.#epoch));
     const at = this.#branches.length === 1 ? 0 : branchFor(this.#branches, key);
@@ -29,7 +29,7 @@ export class KeyOrder {
     if (branch.isFull) this.#branches.splice(at + 1, 0, branch.split());
   }
 
-  /** Takes out the row of `key`, which has one. */
+  /** Removes the row of an existing `key`. */
   remove(key: string): void {
     const at = branchFor(this.#branches, key);
     const branch = this.#writable(at);
@@ -39,16 +39,16 @@ export class KeyOrder {
     if (branch.size === 0) this.#branches.splice(at, 1);
   }
 
-  /** The order as it is now, for ever. */
+  /** Returns an immutable view of the current order. */
   view(): OrderedRows {
     this.#epoch++;
     return new OrderedRows(this.#branches.slice());
   }
 
-  /** Makes one branch of the one at `at` and the next, if it is half empty then. */
+  /** Merges the branch at `at` with the next one if the result is at most half full. */
   #merge(at: number): boolean {
     const next = this.#branches[at + 1];
-    if (next === undefined || !this.#writable(at).takeIn(next)) return false;
+    if (next === undefined || !this.#writable(at).absorb(next)) return false;
     this.#branches.splice(at + 1, 1);
     return true;
   }

@@ -1,24 +1,30 @@
 import type { RecordVisitor } from "./ordered-index.js";
 import type { KvRecord } from "./record.js";
 
-/** A state that differs from the present one, in the order in which it is visited. */
+/** Describes another state as a difference from the current one, in visiting order. */
 export interface MergedRecords {
-  /** Visits the records of now. */
+  /** Visits the current records. */
   readonly present: (visit: RecordVisitor) => void;
-  /** What a key holds in the other state that holds `record` now; `undefined`: it is not there. */
+  /**
+   * Maps a key's current record to its record in the other state; `undefined` if it is absent
+   * there.
+   */
   readonly instead: (key: string, record: KvRecord) => KvRecord | undefined;
-  /** Keys that are not there now, and may be in the other state: never the same as those that are. */
+  /** Keys that are absent now but may exist in the other state. Never overlaps the current keys. */
   readonly gone: Iterator<Gone, void>;
   readonly isBefore: (a: string, b: string) => boolean;
 }
 
 export interface Gone {
   readonly key: string;
-  /** Looked at when it is its turn; `undefined`: it is not there either. */
+  /** Evaluated lazily; `undefined` if the key is absent in the other state too. */
   readonly record: () => KvRecord | undefined;
 }
 
-/** Goes along both as far as `visit` wants. Returns how many keys that are gone it looked at. */
+/**
+ * Merges the current and deleted keys in order until `visit` stops. Returns the number of deleted
+ * keys examined.
+ */
 export function visitMerged(merged: MergedRecords, visit: RecordVisitor): number {
   const { present, instead, isBefore } = merged;
   let gone = merged.gone.next().value;

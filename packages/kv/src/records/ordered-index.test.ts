@@ -9,7 +9,7 @@ import { type KvRecord, nextRecord } from "./record.js";
 const record = (revision: number): KvRecord =>
   nextRecord(undefined, new ArrayBuffer(0), 0, 0, revision, 0);
 
-/** Writes as the store does. */
+/** Inserts or replaces a key, like the store. */
 function set(index: OrderedIndex, key: string, revision: number): void {
   const row = index.find(key);
   if (row === undefined) index.insert(key, record(revision));
@@ -28,7 +28,7 @@ function contents(source: RecordSource): Map<string, number> {
 }
 
 describe("OrderedIndex", () => {
-  it("shows each write to point reads and to walks, first and later ones", () => {
+  it("shows inserts and overwrites in both lookups and walks", () => {
     const index = new OrderedIndex();
     set(index, "k", 1);
     set(index, "k", 2);
@@ -39,7 +39,7 @@ describe("OrderedIndex", () => {
     expect(contents(index)).toEqual(new Map([["k", 4]]));
   });
 
-  it("never changes a snapshot: overwritten, removed, returned and new keys (rule R16)", () => {
+  it("never changes a snapshot when keys are overwritten, removed, recreated or added", () => {
     const index = new OrderedIndex();
     for (const key of ["over", "gone", "back"]) set(index, key, 1);
     const first = index.snapshot();
@@ -56,7 +56,7 @@ describe("OrderedIndex", () => {
     expect(contents(index)).toEqual(new Map(Object.entries({ over: 4, back: 5, new: 6 })));
   });
 
-  it("keeps every snapshot of a large index under random writes (rule R16)", () => {
+  it("preserves every snapshot of a large index under random writes", () => {
     const index = new OrderedIndex();
     const twin = new Map<string, number>();
     const kept: { snapshot: RecordSource; expected: Map<string, number> }[] = [];
@@ -74,7 +74,7 @@ describe("OrderedIndex", () => {
     for (const { snapshot, expected } of kept) expect(contents(snapshot)).toEqual(expected);
   });
 
-  it("keeps an old snapshot when those after it are gone, and nothing for those (rule R16)", async () => {
+  it("preserves an old snapshot after later ones are collected, and retains nothing for them", async () => {
     const index = new OrderedIndex();
     set(index, "k", 1);
     let first: RecordSource | undefined = index.snapshot();
@@ -98,7 +98,7 @@ describe("OrderedIndex", () => {
     expect(contents(index.snapshot())).toEqual(new Map([["k", 6]]));
   });
 
-  it("walks in byte order within the range alone, and stops when told", () => {
+  it("walks only the range, in byte order, and stops on request", () => {
     const index = new OrderedIndex();
     for (const key of ["b\xff", "a", "b", "c", "b\0", "ba"]) set(index, key, 1);
     const visited: string[] = [];
@@ -110,7 +110,7 @@ describe("OrderedIndex", () => {
   });
 });
 
-/** A small generator of positive integers, the same for the same seed. */
+/** A small seeded generator of positive integers. */
 function lehmer(seed: number): () => number {
   let state = seed;
   return () => {
@@ -119,7 +119,10 @@ function lehmer(seed: number): () => number {
   };
 }
 
-/** In a turn of its own: what a turn has read through a weak reference stays until its end. */
+/**
+ * Runs in a fresh event-loop iteration, because a dereferenced WeakRef target stays alive until the
+ * current one ends.
+ */
 async function collectGarbage(): Promise<void> {
   setFlagsFromString("--expose-gc");
   const collect = runInNewContext("gc") as () => void;

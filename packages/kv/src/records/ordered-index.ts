@@ -5,42 +5,41 @@ import type { KvRecord } from "./record.js";
 import { RecordRows, type Row, type RowReader } from "./record-rows.js";
 import { RowMap } from "./row-map.js";
 
-/** Called with each record in byte order of its key; `false` ends the walk. */
+/** Called with each record in key order. Return `false` to stop. */
 export type RecordVisitor = (key: string, record: KvRecord) => boolean;
 
-/** Records that can be found and visited. */
+/** Records that support lookups and ordered walks. */
 export interface VisitedRecords {
   get(key: string): KvRecord | undefined;
-  /** Visits the records of `range` in byte order. The source must not change meanwhile. */
+  /** Visits the records of `range` in byte order. The source must not change during the walk. */
   walk(range: KeyRange, visit: RecordVisitor): void;
-  /** The same from the last one back. */
+  /** Like `walk`, in descending order. */
   walkBack(range: KeyRange, visit: RecordVisitor): void;
 }
 
-/** The records of one revision, present or past. */
+/** The records of one revision, current or past. */
 export interface RecordReader extends VisitedRecords {
-  /** How many records there are in `range`. */
+  /** Counts the records in `range`. */
   count(range: KeyRange): number;
 }
 
-/** Records of which it is known how many there are. */
+/** Records with a known total count. */
 export interface RecordSource extends VisitedRecords {
   readonly size: number;
 }
 
-/** What can be read from the index and from its snapshots alike. */
+/** The read interface shared by the index and its snapshots. */
 export interface IndexedRecords extends RecordSource, RecordReader {}
 
 /**
- * Records by key, for point reads and for ordered ranges: the records in rows, a hash map and an
- * order over the same rows.
+ * Indexes records by key for point reads and ordered ranges. Records are stored in rows, with a
+ * hash map and an ordered index over them.
  *
- * Overwriting a key is the most frequent write, and costs a look-up in the map and a row. Only a key
- * that comes or goes changes the order. A snapshot costs a list of some thousand pages, and is paid
- * for by the writes that come while they are still shared: each page is copied once. So it never
- * changes, and needs no closing.
+ * Overwrites, the most common write, cost one map lookup and one row update. Only inserts and
+ * deletes touch the ordered index. A snapshot copies a list of a few thousand pages, and each
+ * shared page is copied on its first write. Snapshots therefore never change and need no closing.
  *
- * Invariant: map and order hold the same rows, each under its key.
+ * Invariant: the map and the ordered index hold the same rows under the same keys.
  */
 export class OrderedIndex implements IndexedRecords {
   readonly #rows = new RecordRows();
@@ -56,12 +55,12 @@ export class OrderedIndex implements IndexedRecords {
     return row === undefined ? undefined : this.#rows.record(row);
   }
 
-  /** The row of `key`, which is its own until it is removed. */
+  /** Returns the row of `key`, which stays the same until the key is removed. */
   find(key: string): Row | undefined {
     return this.#map.get(key);
   }
 
-  /** The one string for the key: whoever keeps it does not keep one for each write. */
+  /** Returns the key's canonical string, so that callers do not retain a copy per write. */
   keyAt(row: Row): string {
     return this.#rows.key(row);
   }
@@ -70,7 +69,7 @@ export class OrderedIndex implements IndexedRecords {
     return this.#rows.record(row);
   }
 
-  /** Adds a key that `find` does not know. */
+  /** Adds a key that does not exist yet. */
   insert(key: string, record: KvRecord): void {
     const row = this.#rows.add(key, record);
     this.#map.add(key, row);
@@ -100,7 +99,7 @@ export class OrderedIndex implements IndexedRecords {
     this.#order.present.walkBack(range, visitorOf(this.#rows, visit));
   }
 
-  /** The records as they are now, for ever. */
+  /** Returns an immutable view of the current records. */
   snapshot(): IndexedRecords {
     const rows = this.#rows.view();
     return new IndexSnapshot(this.size, rows, this.#order.view());

@@ -4,10 +4,10 @@ import type { Row } from "./record-rows.js";
 import { branchFor, type RowBranch } from "./row-branch.js";
 import { leafFor } from "./row-leaf.js";
 
-/** Called with one row after the other; `false` ends the walk. */
+/** Called with each row in order. Return `false` to stop. */
 export type RowVisitor = (key: string, row: Row) => boolean;
 
-/** Reads rows in the byte order of their keys, from branches in that order. */
+/** Reads rows in key order from a sorted list of branches. */
 export class OrderedRows {
   readonly #branches: readonly RowBranch[];
 
@@ -24,22 +24,22 @@ export class OrderedRows {
     return leaf.key(place) === key ? row : undefined;
   }
 
-  /** How many rows there are in `range`, without a look at them. */
+  /** Counts the rows in `range` without visiting them. */
   count({ from, to }: KeyRange): number {
     return Math.max(0, this.#rowsBefore(to) - this.#rowsBefore(from));
   }
 
-  /** The branches must not change meanwhile. */
+  /** The branches must not change during the walk. */
   walk(range: KeyRange, visit: RowVisitor): void {
     countWork("reading keys", this.#walk(range, visit));
   }
 
-  /** The same from the last row back. */
+  /** Like `walk`, in descending order. */
   walkBack(range: KeyRange, visit: RowVisitor): void {
     countWork("reading keys", this.#walkBack(range, visit));
   }
 
-  /** How many rows were looked at. */
+  /** Returns the number of rows visited. */
   #walk({ from, to }: KeyRange, visit: RowVisitor): number {
     const branches = this.#branches;
     let rows = 0;

@@ -1,18 +1,18 @@
 import type { KvRecord } from "./record.js";
 
-/** The rows of one page: keys and records, each taken apart into arrays. */
+/** One page of rows, with keys and record fields stored in parallel arrays. */
 export class RecordPage {
-  /** How many views of the records there were when the page was made: later ones share it. */
+  /** The number of views that existed when the page was created. Later views share the page. */
   readonly epoch: number;
   readonly #keys: string[];
   readonly #memories: ArrayBufferLike[];
   readonly #numbers: Float64Array;
-  /** How many rows are taken. */
+  /** The number of rows in use. */
   size = 0;
-  /** The first free row. Each names the next one, in the place of its first number. */
+  /** Head of the free list. Each free row stores the next one in its first number. */
   #free = 0;
 
-  /** Empty, unless it is given the arrays of another. */
+  /** Creates an empty page, or one that uses the given arrays. */
   constructor(
     epoch: number,
     keys = new Array<string>(pageRows).fill(""),
@@ -55,7 +55,7 @@ export class RecordPage {
     };
   }
 
-  /** Takes a free row, of which there is one. */
+  /** Stores a record in a free row. The page must not be full. */
   add(key: string, record: KvRecord): number {
     const at = this.#free;
     this.#free = this.#numbers[at * numbersPerRow]!;
@@ -86,11 +86,14 @@ export class RecordPage {
   }
 }
 
-/** The rows of a page are 2 to the power of this: few enough that a copy is nothing, and a short list. */
+/**
+ * Log2 of the rows per page: small enough that a copy is cheap, large enough to keep the page list
+ * short.
+ */
 export const pageBits = 8;
 export const pageRows = 1 << pageBits;
 
-/** Where the value begins and ends; the revisions that made and wrote the record; version, lease. */
+/** Per row: the value's start and end, create revision, mod revision, version and lease. */
 const numbersPerRow = 6;
 const noMemory = new ArrayBuffer(0);
 const freeNumbers = new Float64Array(pageRows * numbersPerRow);

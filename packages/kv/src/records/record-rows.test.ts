@@ -6,7 +6,7 @@ const record = (revision: number): KvRecord =>
   nextRecord(undefined, new ArrayBuffer(1), 0, 1, revision, 0);
 
 describe("RecordRows", () => {
-  it("uses rows again, of one page and of pages that were given back", () => {
+  it("reuses freed rows and freed pages", () => {
     const rows = new RecordRows();
     let highest = 0;
     for (let round = 0; round < 20; round++) {
@@ -16,13 +16,13 @@ describe("RecordRows", () => {
         expect([rows.key(row), rows.record(row)]).toEqual([`${at}`, record(at + 1)]);
         highest = Math.max(highest, row);
       }
-      // In another order each time.
+      // Remove in a different order each round.
       for (let at = 0; at < 1_000; at++) rows.remove(taken[(at * (10 * round + 3)) % 1_000]!);
     }
     expect(highest).toBeLessThan(1_024);
   });
 
-  it("uses the rows of a page again while others of it stay", () => {
+  it("reuses a page's freed rows while its other rows stay in use", () => {
     const rows = new RecordRows();
     const taken = Array.from({ length: 256 }, (_, at) => rows.add(`${at}`, record(1)));
     for (const row of taken.slice(0, 100)) rows.remove(row);
@@ -33,7 +33,7 @@ describe("RecordRows", () => {
     );
   });
 
-  it("keeps what a view saw, whatever becomes of its rows (rule R16)", () => {
+  it("keeps a view unchanged when its rows are overwritten or reused", () => {
     const rows = new RecordRows();
     const taken = Array.from({ length: 600 }, (_, at) => rows.add(`${at}`, record(1)));
     const first = rows.view();

@@ -1,37 +1,37 @@
 import type { KvRecord } from "./record.js";
 import { pageBits, pageRows, RecordPage } from "./record-page.js";
 
-/** The place of a key and its record, until the key is taken out. */
+/** The slot of a key and its record, stable until the key is removed. */
 export type Row = number;
 
-/** Keys and records by their rows. */
+/** Reads keys and records by row. */
 export interface RowReader {
   key(row: Row): string;
   record(row: Row): KvRecord;
 }
 
 /**
- * The records of all keys, in rows and not in objects: a collection of garbage visits every object
- * there is, and three for each of a million keys took it half a second each time.
- * A B+tree of slots and records also took twice the memory.
+ * Stores all records in rows instead of objects. The garbage collector visits every object, and
+ * with three objects for each of a million keys, a collection took half a second. A B+tree of slots
+ * and records also used twice the memory.
  *
- * Rows lie in pages. A view shares them, for the price of their list; the first write to a page that
- * a view may see copies it, which takes microseconds, whoever else is written there.
+ * Rows are grouped in pages. A view copies only the page list; the first write to a shared page
+ * copies that page, which takes microseconds.
  */
 export class RecordRows implements RowReader {
-  /** A page without a key is given back, and made anew when it is needed. */
+  /** An empty page is freed, and recreated when needed. */
   readonly #pages: (RecordPage | undefined)[] = [];
   /** The pages with free rows. The last one is filled first. */
   readonly #open: number[] = [];
-  /** Views so far. */
+  /** The number of views taken so far. */
   #epoch = 0;
 
   key(row: Row): string {
-    return this.#pages[pageOf(row)]!.key(placeOf(row));
+    return this.#pages[pageOf(row)]!.key(slotOf(row));
   }
 
   record(row: Row): KvRecord {
-    return this.#pages[pageOf(row)]!.record(placeOf(row));
+    return this.#pages[pageOf(row)]!.record(slotOf(row));
   }
 
   add(key: string, record: KvRecord): Row {
@@ -44,24 +44,24 @@ export class RecordRows implements RowReader {
   }
 
   set(row: Row, record: KvRecord): void {
-    this.#writable(pageOf(row)).set(placeOf(row), record);
+    this.#writable(pageOf(row)).set(slotOf(row), record);
   }
 
   remove(row: Row): void {
     const at = pageOf(row);
     const page = this.#writable(at);
     if (page.isFull) this.#open.push(at);
-    page.remove(placeOf(row));
+    page.remove(slotOf(row));
     if (page.size === 0) this.#pages[at] = undefined;
   }
 
-  /** The rows as they are now, for ever. */
+  /** Returns an immutable view of the current rows. */
   view(): RowReader {
     this.#epoch++;
     const pages = this.#pages.slice();
     return {
-      key: (row) => pages[pageOf(row)]!.key(placeOf(row)),
-      record: (row) => pages[pageOf(row)]!.record(placeOf(row)),
+      key: (row) => pages[pageOf(row)]!.key(slotOf(row)),
+      record: (row) => pages[pageOf(row)]!.record(slotOf(row)),
     };
   }
 
@@ -78,6 +78,6 @@ function pageOf(row: Row): number {
   return row >>> pageBits;
 }
 
-function placeOf(row: Row): number {
+function slotOf(row: Row): number {
   return row & (pageRows - 1);
 }

@@ -1,40 +1,38 @@
 /**
- * What the store holds for one key, at one revision. Immutable, and made when it is asked for: the
- * store itself keeps rows (`RecordRows`).
+ * A key's value and metadata at one revision. Immutable and created on demand; the store itself
+ * keeps rows (`RecordRows`).
  *
- * The value stays where it came, in the memory of the command; `recordValue` makes the array for
- * it. A record names that memory and not the array that the command came as, which is more to keep
- * than the record itself. The memory is what the command was cut from: a slab of 8 KiB, or the
- * command itself if that is larger.
+ * The value stays in the command's buffer, and `recordValue` creates a view of it. A record
+ * references the buffer rather than the command's array, which would take more memory than the
+ * record itself. The buffer is an 8 KiB slab, or the command alone if it is larger.
  */
 export interface KvRecord {
   readonly memory: ArrayBufferLike;
-  /** The value is the part [`from`, `to`) of `memory`. */
+  /** The value is the slice [`from`, `to`) of `memory`. */
   readonly from: number;
   readonly to: number;
-  /** The store revision that made the key, after it was last absent. */
+  /** The revision that most recently created the key. */
   readonly createRevision: number;
   /** The store revision that wrote this record. */
   readonly modRevision: number;
-  /** Writes since the key was made, this one included: 1 for a new key. */
+  /** The number of writes since the key was created: 1 for a new key. */
   readonly version: number;
-  /** The lease that the key ends with; 0: none. */
+  /** The key's lease; 0 for none. */
   readonly lease: number;
 }
 
-/** The value, as a view of the state: not to be written to. */
+/** Returns the value as a view into the state. Do not modify it. */
 export function recordValue(record: KvRecord): Uint8Array {
   return new Uint8Array(record.memory, record.from, record.to - record.from);
 }
 
-/** Length of the value. */
 export function valueBytes(record: KvRecord): number {
   return record.to - record.from;
 }
 
 /**
- * The record that a write makes over `previous`, with the part [`from`, `to`) of `memory` as its
- * value, bound to `lease` and to no other.
+ * Builds the record that replaces `previous`, with the slice [`from`, `to`) of `memory` as its
+ * value and `lease` as its lease.
  */
 export function nextRecord(
   previous: KvRecord | undefined,

@@ -5,23 +5,26 @@ import type { RecordReader, RecordVisitor } from "./ordered-index.js";
 import type { KvRecord } from "./record.js";
 
 /**
- * The records as an operation of the newest command has met them: those of now, without what the
- * operations behind it have done. What an answer tells of them need not be kept for a repetition.
+ * The records as one operation of the latest command saw them: the current records with the later
+ * operations undone. Results derived from them need not be stored for retries.
  */
 export class RecordsWithin implements RecordReader {
   readonly #present: RecordReader;
-  /** What the keys held that were changed later. */
+  /** The previous records of the keys that later operations changed. */
   readonly #before = new Map<string, KvRecord | undefined>();
-  /** The keys that were there then and are not now, in their order; found when they are asked for. */
+  /** The sorted keys that existed then but not now. Computed lazily. */
   #allGone: readonly string[] | undefined;
 
-  /** `later` are the events of the newest revision that the operation has not seen. */
+  /** `later` holds the latest revision's events that come after the operation. */
   constructor(present: RecordReader, later: Iterable<KvEvent>) {
     this.#present = present;
     for (const { key, previous } of later) this.#before.set(key, previous);
   }
 
-  /** Moves on to a later operation, which has seen `events` too. A revision changes each key once. */
+  /**
+   * Advances to a later operation that has also seen `events`. A revision changes each key only
+   * once.
+   */
   advance(events: Iterable<KvEvent>): void {
     for (const { key } of events) this.#before.delete(key);
     this.#allGone = this.#allGone?.filter((key) => this.#before.has(key));
@@ -61,7 +64,7 @@ export class RecordsWithin implements RecordReader {
     visitMerged({ present, instead, gone, isBefore }, visit);
   }
 
-  /** Forwards, or with a step of -1 from the last one back. */
+  /** Yields the deleted keys in ascending order, or descending if `step` is -1. */
   *#gone({ from, to }: KeyRange, step: 1 | -1): Generator<Gone, void> {
     this.#allGone ??= [...this.#before]
       .filter(([key, before]) => before !== undefined && this.#present.get(key) === undefined)
@@ -76,7 +79,7 @@ export class RecordsWithin implements RecordReader {
   }
 }
 
-/** How many keys come before this one. */
+/** Returns the number of keys that sort before `key`. */
 function lowerBound(keys: readonly string[], key: string): number {
   let low = 0;
   let high = keys.length;

@@ -2,18 +2,18 @@ import type { Row } from "./record-rows.js";
 import { leafFor, RowLeaf } from "./row-leaf.js";
 
 /**
- * Neighbouring leaves, and how many rows each of them has: so rows are counted without a look at
+ * A group of adjacent leaves with the size of each, so that rows can be counted without visiting
  * them.
  *
- * Invariant: no leaf is empty, and of two neighbours one is at least a quarter full.
+ * Invariant: no leaf is empty, and of any two neighbors one is at least a quarter full.
  */
 export class RowBranch {
-  /** How many views of the order there were when the branch was made: later ones share it. */
+  /** The number of views that existed when the branch was created. Later views share the branch. */
   readonly epoch: number;
-  /** The rows of all leaves. */
+  /** Total number of rows in all leaves. */
   size = 0;
   #leaves: RowLeaf[] = [];
-  /** Of the leaves, one beside the other: a sum is taken without going to each. */
+  /** The leaf sizes, stored contiguously so that summing them touches no leaf. */
   readonly #sizes = new Int32Array(branchLeaves);
 
   constructor(epoch: number) {
@@ -24,7 +24,7 @@ export class RowBranch {
     return this.#leaves;
   }
 
-  /** The key of the first row; there is one. */
+  /** The first key. The branch must not be empty. */
   get first(): string {
     return this.#leaves[0]!.first;
   }
@@ -37,7 +37,7 @@ export class RowBranch {
     return this.#leaves.length < branchLeaves / 4;
   }
 
-  /** How many rows lie before those of a leaf. */
+  /** Returns the number of rows before a leaf. */
   rowsBefore(leaf: number): number {
     const sizes = this.#sizes;
     let rows = 0;
@@ -45,7 +45,7 @@ export class RowBranch {
     return rows;
   }
 
-  /** Adds the row of `key`. The branch is not full, and may be so afterwards. */
+  /** Adds the row of `key`. The branch must not be full, but may become full. */
   add(key: string, row: Row): void {
     if (this.#leaves.length === 0) this.#put(0, new RowLeaf(this.epoch, key));
     const at = leafFor(this.#leaves, key);
@@ -56,7 +56,8 @@ export class RowBranch {
       leaf.insert(place, row, key);
       this.#sizes[at]!++;
     } else if (place === leaf.size && at === this.#leaves.length - 1) {
-      // Keys that come in their order, as those of a snapshot, leave full leaves behind.
+      // Start a new leaf instead of splitting, so that sorted inserts, as from a snapshot, fill
+      // their leaves.
       const next = new RowLeaf(this.epoch, key);
       next.insert(0, row, key);
       this.#put(at + 1, next);
@@ -70,7 +71,7 @@ export class RowBranch {
     }
   }
 
-  /** Takes out the row of `key`, which is here. */
+  /** Removes the row of `key`, which must be in this branch. */
   remove(key: string): void {
     const at = leafFor(this.#leaves, key);
     const leaf = this.#writable(at);
@@ -83,33 +84,33 @@ export class RowBranch {
   }
 
   /**
-   * Takes the second half of the leaves over into a branch of their own; only the last leaf if that is
-   * new, as it is when keys come in their order.
+   * Moves the second half of the leaves to a new branch. If the last leaf is new, as with sorted
+   * inserts, moves only that leaf.
    */
   split(): RowBranch {
     const leaves = this.#leaves;
     const from = this.#sizes[leaves.length - 1] === 1 ? leaves.length - 1 : leaves.length >>> 1;
     const rest = new RowBranch(this.epoch);
-    rest.#takeOver(this.#sizes, leaves.splice(from), from);
+    rest.#appendLeaves(this.#sizes, leaves.splice(from), from);
     this.size -= rest.size;
     return rest;
   }
 
-  /** Adds the leaves of the next branch, if both leave half of one free; whether they do. */
-  takeIn(next: RowBranch): boolean {
+  /** Absorbs the next branch if the result is at most half full. Returns whether it did. */
+  absorb(next: RowBranch): boolean {
     if (this.#leaves.length + next.#leaves.length > branchLeaves / 2) return false;
-    this.#takeOver(next.#sizes, next.#leaves, 0);
+    this.#appendLeaves(next.#sizes, next.#leaves, 0);
     return true;
   }
 
   copy(epoch: number): RowBranch {
     const copy = new RowBranch(epoch);
-    copy.#takeOver(this.#sizes, this.#leaves, 0);
+    copy.#appendLeaves(this.#sizes, this.#leaves, 0);
     return copy;
   }
 
-  /** Adds leaves at the end, whose sizes begin at `from`. */
-  #takeOver(sizes: Int32Array, leaves: readonly RowLeaf[], from: number): void {
+  /** Appends leaves whose sizes start at index `from` of `sizes`. */
+  #appendLeaves(sizes: Int32Array, leaves: readonly RowLeaf[], from: number): void {
     const own = this.#leaves.length;
     for (let at = 0; at < leaves.length; at++) {
       const size = sizes[from + at]!;
@@ -119,12 +120,12 @@ export class RowBranch {
     this.#leaves = own === 0 ? leaves.slice() : this.#leaves.concat(leaves);
   }
 
-  /** Makes one leaf of the one at `at` and the next, if it is half empty then. */
+  /** Merges the leaf at `at` with the next one if the result is at most half full. */
   #merge(at: number): boolean {
     const next = this.#leaves[at + 1];
     if (next === undefined) return false;
     const leaf = this.#writable(at);
-    if (!leaf.takeIn(next)) return false;
+    if (!leaf.absorb(next)) return false;
     this.#sizes[at] = leaf.size;
     this.#drop(at + 1);
     return true;
@@ -150,10 +151,13 @@ export class RowBranch {
   }
 }
 
-/** Few enough that a copy is little, many enough that a few hundred branches hold ten million rows. */
+/**
+ * Small enough that a copy is cheap, large enough that a few hundred branches hold ten million
+ * rows.
+ */
 const branchLeaves = 256;
 
-/** The place of the last branch that begins with `key` or before it; 0 if none does. */
+/** Returns the index of the last branch that starts at or before `key`, or 0 if there is none. */
 export function branchFor(branches: readonly RowBranch[], key: string): number {
   let low = 0;
   let high = branches.length - 1;

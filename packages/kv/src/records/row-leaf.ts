@@ -1,13 +1,13 @@
 import type { Row } from "./record-rows.js";
 
-/** Some rows in the byte order of their keys. */
+/** A sorted run of rows. */
 export class RowLeaf {
-  /** How many views of the order there were when the leaf was made: later ones share it. */
+  /** The number of views that existed when the leaf was created. Later views share the leaf. */
   readonly epoch: number;
-  /** The key of the first row, which is looked at most. */
+  /** The first key, cached because searches read it most. */
   first: string;
   readonly #rows = new Int32Array(leafRows);
-  /** Of the rows: to go to each by way of its page would take twice the time. */
+  /** The rows' keys. Looking each one up in its page would take twice as long. */
   #keys: string[] = [];
 
   constructor(epoch: number, first: string) {
@@ -23,7 +23,7 @@ export class RowLeaf {
     return this.size === leafRows;
   }
 
-  /** Whether a quarter of the leaf is not taken. */
+  /** Whether the leaf is less than a quarter full. */
   get isSparse(): boolean {
     return this.size < leafRows / 4;
   }
@@ -36,7 +36,7 @@ export class RowLeaf {
     return this.#rows[place]!;
   }
 
-  /** The place of the first row whose key is `key` or comes after it. */
+  /** Returns the index of the first row whose key is at or after `key`. */
   lowerBound(key: string): number {
     const keys = this.#keys;
     let low = 0;
@@ -49,7 +49,7 @@ export class RowLeaf {
     return low;
   }
 
-  /** Puts in the row of `key`. The leaf is not full. */
+  /** Inserts the row of `key`. The leaf must not be full. */
   insert(place: number, row: Row, key: string): void {
     this.#rows.copyWithin(place + 1, place, this.size);
     this.#rows[place] = row;
@@ -63,7 +63,7 @@ export class RowLeaf {
     if (place === 0) this.first = this.#keys[0] ?? "";
   }
 
-  /** Takes the rows from `place` on over into a leaf of their own. */
+  /** Moves the rows from `place` on to a new leaf. */
   splitAt(place: number): RowLeaf {
     const rest = new RowLeaf(this.epoch, this.#keys[place]!);
     rest.#rows.set(this.#rows.subarray(place, this.size));
@@ -71,8 +71,8 @@ export class RowLeaf {
     return rest;
   }
 
-  /** Adds the rows of the next leaf, if both leave half of one free; whether they do. */
-  takeIn(next: RowLeaf): boolean {
+  /** Absorbs the next leaf if the result is at most half full. Returns whether it did. */
+  absorb(next: RowLeaf): boolean {
     if (this.size + next.size > leafRows / 2) return false;
     this.#rows.set(next.#rows.subarray(0, next.size), this.size);
     if (this.size === 0) this.first = next.first;
@@ -88,10 +88,10 @@ export class RowLeaf {
   }
 }
 
-/** Few enough that moving half of them is little, many enough that the list of leaves is short. */
+/** Small enough that shifting half the rows is cheap, large enough to keep the leaf list short. */
 const leafRows = 256;
 
-/** The place of the last leaf that begins with `key` or before it; 0 if none does. */
+/** Returns the index of the last leaf that starts at or before `key`, or 0 if there is none. */
 export function leafFor(leaves: readonly RowLeaf[], key: string): number {
   let low = 0;
   let high = leaves.length - 1;

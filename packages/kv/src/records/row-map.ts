@@ -1,8 +1,8 @@
 import type { Row } from "./record-rows.js";
 
 /**
- * Rows by their keys. In parts, since a map that grows is built anew within one call: a single one
- * would stop everything for a tenth of a second at its millionth key.
+ * Maps keys to rows. It is sharded because a growing `Map` rehashes in a single call, which would
+ * block for 100 ms at a million keys.
  */
 export class RowMap {
   readonly #parts = Array.from({ length: partCount }, () => new Map<string, Row>());
@@ -16,25 +16,25 @@ export class RowMap {
     return this.#parts[partOf(key)]!.get(key);
   }
 
-  /** Adds a key that is not there. */
+  /** Adds a key that does not exist yet. */
   add(key: string, row: Row): void {
     this.#parts[partOf(key)]!.set(key, row);
     this.#size++;
   }
 
-  /** Takes out a key that is there. */
+  /** Removes an existing key. */
   delete(key: string): void {
     this.#parts[partOf(key)]!.delete(key);
     this.#size--;
   }
 }
 
-/** A power of two. */
+/** Must be a power of two. */
 const partCount = 64;
 
 /**
- * Keys of a kind differ near their end, or in the middle (`user/17/name`): so the last bytes count, and
- * as many others from all over the key.
+ * Similar keys differ near the end or in the middle (`user/17/name`), so hash up to 16 evenly
+ * spaced bytes, starting from the last.
  */
 function partOf(key: string): number {
   const { length } = key;

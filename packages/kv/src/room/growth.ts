@@ -2,8 +2,8 @@ import { keyToString, type TxnOperation, type WriteCommand } from "@d-engine/cod
 import type { KvStore } from "../kv-store.js";
 
 /**
- * Whether a command may make the store larger. A value may take the place of one that is as long or
- * longer: what was overwritten stays in the history, which has limits of its own.
+ * Whether a command may grow the store. Replacing a value with one that is no longer does not
+ * count: the old value moves to the history, which has its own limits.
  */
 export function mayGrow(command: WriteCommand | TxnOperation, store: KvStore): boolean {
   switch (command.kind) {
@@ -23,7 +23,7 @@ export function mayGrow(command: WriteCommand | TxnOperation, store: KvStore): b
   }
 }
 
-/** The same for the parts of a put. One that is bound to a lease grows what was bound to none. */
+/** Whether a put may grow the store. Attaching a lease to a key that had none counts as growth. */
 export function putGrows(
   store: KvStore,
   key: string,

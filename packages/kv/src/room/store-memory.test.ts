@@ -10,7 +10,7 @@ setFlagsFromString("--expose-gc");
 const collectGarbage: () => void = runInNewContext("gc");
 
 async function memory(): Promise<MemorySize> {
-  // What a turn of the event loop has left is held on to until it ends.
+  // Garbage from an event-loop iteration stays reachable until that iteration ends.
   for (let count = 0; count < 3; count++) {
     await setImmediate();
     collectGarbage();
@@ -19,7 +19,9 @@ async function memory(): Promise<MemorySize> {
   return { heapBytes: heapUsed, totalBytes: heapUsed + arrayBuffers };
 }
 
-/** Made once: what a test leaves behind would be missing in the next one's figures. */
+/**
+ * Allocated once and kept, because memory freed after one test would skew the next test's figures.
+ */
 const small = new Uint8Array(10);
 const large = new Uint8Array(100);
 const kept: KvStateMachine[] = [];
@@ -36,7 +38,7 @@ const putOf = (at: number, keyBytes: number, valueBytes: 10 | 100, ttlMs = 0) =>
     ttlMs,
   }) as const;
 
-describe("what a store is estimated to take", () => {
+describe("the store's memory estimate", () => {
   it.each([
     { name: "small keys", of: (at: number) => putOf(at, 12, 10) },
     { name: "long keys", of: (at: number) => putOf(at, 100, 100) },
@@ -46,7 +48,7 @@ describe("what a store is estimated to take", () => {
       of: (at: number) =>
         ({ kind: "leaseGrant", id: at + 1, ttlMs: 60_000, session: true }) as const,
     },
-  ])("is what $name take, or up to twice as much", async ({ of }) => {
+  ])("is between one and two times the actual use for $name", async ({ of }) => {
     const slab = new Slab();
     const room = new StoreRoom({ heapBytes: 2 ** 40, totalBytes: 2 ** 40 });
     const before = await memory();

@@ -1,22 +1,22 @@
 import type { KvStore } from "../kv-store.js";
 
 /**
- * Memory by where it lies, since a process has a limit for each: strings, maps and arrays are in the
- * heap of the runtime, values and rows of numbers outside of it.
+ * Memory use by location, since a process has a limit for each. Strings, maps and arrays are on the
+ * JavaScript heap; values and numeric rows are outside it.
  */
 export interface MemorySize {
   readonly heapBytes: number;
-  /** In the heap and outside of it. */
+  /** Heap plus off-heap memory. */
   readonly totalBytes: number;
 }
 
 /**
- * What a store takes in memory, estimated from its state alone: the same on every member that has
- * applied the same, whatever its version of the runtime does.
+ * Estimates a store's memory use from its state alone, so that members with the same state get the
+ * same result on any runtime version.
  *
- * The constants were measured with a million of each, and rounded up: a map that has just doubled,
- * and leaves that are half full, take as much. What they leave out is what was overwritten since and
- * shares its memory with values that were not; a start gives that back.
+ * The constants were measured with a million items each, and rounded up to cover a map that has
+ * just doubled and half-full leaves. They exclude overwritten values that share a buffer with live
+ * ones; a restart frees those.
  */
 export function memoryOf(store: KvStore): MemorySize {
   const { records, history, leases, sessions, auth } = store;
@@ -29,24 +29,24 @@ export function memoryOf(store: KvStore): MemorySize {
     sessions.size * cost.sessionHeap +
     sessions.bytes +
     (auth.users.size + auth.roles.size) * cost.authHeap;
-  // A value lies in the memory of its command, next to the key.
+  // A value lives in its command's buffer, next to the key.
   const outsideBytes =
     records.size * cost.keyOutside + store.bytes + historyBytes + leases.size * cost.leaseOutside;
   return { heapBytes, totalBytes: heapBytes + outsideBytes };
 }
 
 const cost = {
-  /** The string's own head, its places in map, rows and order. */
+  /** The string header, plus the entries in the map, the rows and the ordered index. */
   keyHeap: 128,
-  /** Its row of numbers, and the frame of the command that its value lies in. */
+  /** The numeric row, plus the framing of the command that holds the value. */
   keyOutside: 80,
-  /** Its references, and the string of a key that is gone. */
+  /** The event's references, plus the string of a deleted key. */
   eventHeap: 96,
-  /** Its object, and its places in the orders of ids and deadlines. */
+  /** The lease object, plus its entries in the ID and deadline trees. */
   leaseHeap: 224,
-  /** Its stamp and its time to live in the command. */
+  /** The timestamp and TTL in the command. */
   leaseOutside: 32,
   sessionHeap: 128,
-  /** A user or a role with the usual handful of rights. */
+  /** A user or role with a typical handful of permissions. */
   authHeap: 4096,
 } as const;

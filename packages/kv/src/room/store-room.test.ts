@@ -19,7 +19,7 @@ const grant = (session: boolean) => stamped({ kind: "leaseGrant", id: 0, ttlMs: 
 
 const KIB = 1024;
 
-/** A machine with these keys, each with a value of 1 KiB, and room for so much. */
+/** Builds a machine with `keys` keys of 1 KiB each and the given memory quota. */
 function machineOf(keys: number, totalBytes: number, heapBytes = totalBytes) {
   const room = new StoreRoom({ heapBytes, totalBytes });
   const machine = new KvStateMachine({ room, historyEventsMax: 1 });
@@ -45,35 +45,38 @@ function refusalOf(machine: KvStateMachine, command: Uint8Array): string | undef
   return undefined;
 }
 
-describe("a store without room", () => {
+describe("a store that is out of memory quota", () => {
   const { machine } = machineOf(200, 200 * KIB);
 
   it.each([
     { name: "a new key", command: put("new", "") },
     { name: "a longer value", command: put("key1", "v".repeat(KIB + 1)) },
-    { name: "a swap that may make a key", command: cas("new", undefined, "") },
+    { name: "a swap that may create a key", command: cas("new", undefined, "") },
     { name: "a transaction that puts a new key in either branch", command: txnOf("new", "") },
     { name: "a lease", command: grant(false) },
     { name: "a session", command: grant(true) },
     { name: "a key with a time to live", command: stamped(putOf("new", "", { ttlMs: 9 })) },
-    { name: "a time to live for a key without", command: stamped(putOf("key1", "", { ttlMs: 9 })) },
-  ])("refuses $name with DISK_FULL, and says what makes room", ({ command }) => {
+    {
+      name: "adding a time to live to an existing key",
+      command: stamped(putOf("key1", "", { ttlMs: 9 })),
+    },
+  ])("rejects $name with DISK_FULL and says how to free space", ({ command }) => {
     expect(refusalOf(machine, command)).toMatch(/delete keys, or give .* store_bytes_max/);
   });
 
   it.each([
     { name: "a delete", command: del("key1") },
-    { name: "a value that is no longer", command: put("key1", "w".repeat(KIB)) },
-    { name: "a transaction that puts no more", command: txnOf("key1", "") },
+    { name: "an overwrite of the same size", command: put("key1", "w".repeat(KIB)) },
+    { name: "a transaction that does not grow the store", command: txnOf("key1", "") },
     { name: "a compaction", command: encodeKvWrite(slab, { kind: "compact", revision: 9 }) },
     { name: "a keep-alive", command: stamped({ kind: "leaseKeepAlive", id: 1 }) },
     { name: "a revoke", command: encodeKvWrite(slab, { kind: "leaseRevoke", id: 1 }) },
     { name: "an expiry", command: stamped({ kind: "expire", leases: [] }) },
-  ])("takes $name", ({ command }) => {
+  ])("accepts $name", ({ command }) => {
     expect(refusalOf(machine, command)).toBeUndefined();
   });
 
-  it("applies alike what a member with more room has admitted (R14)", () => {
+  it("still applies a command that a member with a larger quota admitted", () => {
     const full = machineOf(20, 1).machine;
     const ample = machineOf(20, 2 ** 40).machine;
     for (const one of [full, ample]) applyNext(one, put("new", "v"));
@@ -82,7 +85,7 @@ describe("a store without room", () => {
 });
 
 describe("StoreRoom", () => {
-  it("is scarce from four fifths on, full at the limit, and has room again below 95 %", () => {
+  it("is scarce from 80%, full at 100%, and accepts writes again below 95%", () => {
     const { machine, room } = machineOf(400, 2 ** 40);
     const used = machine.room!.used.totalBytes;
     const levelAt = (share: number) => {
@@ -94,7 +97,7 @@ describe("StoreRoom", () => {
     ]);
   });
 
-  it("takes new keys again when enough of the old ones are deleted", () => {
+  it("accepts new keys again once enough keys are deleted", () => {
     const { machine } = machineOf(400, 400 * KIB);
     expect(refusalOf(machine, put("new", "v"))).toBeDefined();
     for (let at = 0; at < 200; at++) applyNext(machine, del(`key${at}`));
@@ -103,12 +106,12 @@ describe("StoreRoom", () => {
     expect(machine.room).toMatchObject({ level: "ample", refused: 1 });
   });
 
-  it("goes by the heap, where keys lie, as much as by all memory", () => {
+  it("enforces the heap limit as well as the total limit", () => {
     const { machine } = machineOf(100, 2 ** 40, 100);
     expect(refusalOf(machine, put("new", ""))).toContain("--max-old-space-size");
   });
 
-  it("measures a restored store as the one that it was made from", () => {
+  it("measures a restored store the same as the original", () => {
     const { machine } = machineOf(300, 2 ** 40);
     const restored = new KvStateMachine({ room: new StoreRoom({ heapBytes: 1, totalBytes: 1 }) });
     const restoration = restored.restore();

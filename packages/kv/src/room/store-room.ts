@@ -3,33 +3,33 @@ import type { KvStore } from "../kv-store.js";
 import { type MemorySize, memoryOf } from "./store-memory.js";
 
 /**
- * - `ample`: there is room.
- * - `scarce`: four fifths are taken.
- * - `full`: what would make the store larger is refused.
+ * - `ample`: there is enough free memory.
+ * - `scarce`: at least 80% of the quota is used.
+ * - `full`: commands that would grow the store are rejected.
  */
 export type RoomLevel = "ample" | "scarce" | "full";
 
-/** How much memory a store may take, and takes. */
+/** A store's memory use and quota. */
 export interface RoomReading {
   readonly level: RoomLevel;
   readonly used: MemorySize;
   readonly max: MemorySize;
-  /** The larger share of the two that is taken: 1 is all there is. */
+  /** The larger of the heap and total usage ratios; 1 means full. */
   readonly share: number;
-  /** Commands refused for want of room. */
+  /** Number of commands rejected because the quota was exhausted. */
   readonly refused: number;
 }
 
 /**
- * The memory that the store may take on this node, and, while it leads, on the member that has the
- * least. Only what is to enter the log is held against it, never what is applied: members with other
- * limits apply alike.
+ * The store's memory quota: this node's own or, while it is the leader, the smallest among the
+ * members. It is enforced only on admission to the log, never at apply time, so members with
+ * different quotas apply commands identically.
  *
- * A store that is full takes deletes, and all that does not make it larger. It takes everything again
- * once a twentieth is free, so that it does not change its mind with each key.
+ * A full store accepts deletes and any other command that does not grow it. It accepts everything
+ * again once 5% is free, so that it does not flap with each key.
  */
 export class StoreRoom {
-  /** What this node has room for; what it tells the others. */
+  /** This node's own quota, which it reports to the other members. */
   readonly own: MemorySize;
   #max: MemorySize;
   #used: MemorySize = { heapBytes: 0, totalBytes: 0 };
@@ -47,22 +47,22 @@ export class StoreRoom {
     return { level: this.#level, used: this.#used, max: this.#max, share, refused: this.#refused };
   }
 
-  /** Whether what would make the store larger is to be refused. */
+  /** Whether commands that would grow the store must be rejected. */
   get isFull(): boolean {
     return this.#level === "full";
   }
 
-  /** Makes the least of this node's room and that of `others` the limit. */
+  /** Sets the limit to the smallest of this node's quota and those in `others`. */
   shareWith(others: readonly MemorySize[]): void {
     const all = [this.own, ...others];
     this.#max = {
       heapBytes: Math.min(...all.map(({ heapBytes }) => heapBytes)),
       totalBytes: Math.min(...all.map(({ totalBytes }) => totalBytes)),
     };
-    this.#judge();
+    this.#updateLevel();
   }
 
-  /** Measures the store, unless it has hardly changed since the last time. */
+  /** Measures the store unless it has barely changed since the last measurement. */
   see(store: KvStore): void {
     const { revision, bytes, leases } = store;
     const seen = this.#seen;
@@ -74,7 +74,7 @@ export class StoreRoom {
     this.#measure(store);
   }
 
-  /** Measures the store, however little has changed. */
+  /** Measures the store unconditionally. */
   look(store: KvStore): RoomReading {
     this.#measure(store);
     return this.reading;
@@ -83,16 +83,16 @@ export class StoreRoom {
   #measure(store: KvStore): void {
     this.#seen = { revision: store.revision, bytes: store.bytes, leases: store.leases.size };
     this.#used = memoryOf(store);
-    this.#judge();
+    this.#updateLevel();
   }
 
-  /** Throws `DISK_FULL`, which clients do not repeat: it takes an operator, or deletes, to mend it. */
+  /** Throws `DISK_FULL`, which clients do not retry: only an operator or deletes can resolve it. */
   refuse(): never {
     this.#refused++;
-    throw new EngineError("DISK_FULL", `${this.toString()}; deletes and reads go on`);
+    throw new EngineError("DISK_FULL", `${this.toString()}; deletes and reads still work`);
   }
 
-  /** How it stands, and what makes room, for people. */
+  /** Describes the memory use and how to free space. */
   toString(): string {
     const used = this.#used;
     const max = this.#max;
@@ -112,7 +112,7 @@ export class StoreRoom {
     return Math.max(heapBytes / this.#max.heapBytes, totalBytes / this.#max.totalBytes);
   }
 
-  #judge(): void {
+  #updateLevel(): void {
     const share = this.#share;
     const staysFull = this.#level === "full" && share > fullUntil;
     const staysScarce = this.#level !== "ample" && share > scarceUntil;
@@ -127,7 +127,7 @@ const fullUntil = 0.95;
 const scarceFrom = 0.8;
 const scarceUntil = 0.75;
 
-/** So much weighs nothing beside what a node keeps free. */
+/** Changes this small are negligible next to the memory that a node keeps free. */
 const nearChanges = 64;
 const nearBytes = 256 * 1024;
 

@@ -1,8 +1,11 @@
-/** Results of one session that its client has not acknowledged (rule R17). */
+/** Maximum unacknowledged results per session. */
 export const SESSION_OUTCOMES_MAX = 1_024;
 
-/** Bytes of them at which a session has to acknowledge before it goes on; the last may exceed it. */
+/**
+ * Size of unacknowledged results at which a session must acknowledge some before it writes again.
+ * The last result may exceed it.
+ */
 export const SESSION_BYTES_MAX = 4 * 2 ** 20;
 
-/** The same for all sessions together. */
+/** Size limit for the unacknowledged results of all sessions together. */
 export const SESSIONS_BYTES_MAX = 256 * 2 ** 20;

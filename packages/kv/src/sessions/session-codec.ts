@@ -13,13 +13,13 @@ import {
 import { ENGINE_ERRORS, type EngineErrorCode } from "@d-engine/core";
 import type { StoredOutcome } from "./stored-outcome.js";
 
-/** The values of sessions in a snapshot: messages of `d_engine.kv.v1`. */
+/** Encodes session records in snapshots as `d_engine.kv.v1` messages. */
 
 const acknowledgedTag = 0x08;
 
 const ownerTag = 0x12;
 
-/** `SessionRecord`. */
+/** A `SessionRecord`. */
 export interface StoredSession {
   readonly acknowledged: number;
   readonly owner: string;
@@ -53,7 +53,7 @@ const detailTag = 0x22;
 const codeTag = 0x2a;
 const messageTag = 0x32;
 
-/** `SessionOutcome`. */
+/** Encodes a `SessionOutcome`. */
 export function encodeOutcome(outcome: StoredOutcome): Uint8Array {
   const { succeeded, revision, existed, detail, refusal } = outcome;
   const code = utf8ToBytes(refusal?.code ?? "");
@@ -70,7 +70,7 @@ export function encodeOutcome(outcome: StoredOutcome): Uint8Array {
 }
 
 /**
- * An outcome with bytes of its own.
+ * Decodes an outcome, copying its bytes.
  *
  * @throws CodecError, EngineError `VERSION_MISMATCH`
  */
@@ -91,19 +91,19 @@ export function readOutcome(reader: Reader): StoredOutcome {
     else if (tag === messageTag) message = reader.byteField("SessionOutcome.refusal_message");
     else refuseUnknownField(reader, "SessionOutcome", tag, tag >>> 3 <= 6);
   }
-  // Not only when somebody asks for it, on one node alone.
+  // Validate the detail now, so that corruption does not surface later on just one node.
   if (detail.length > 0) decodeCommandResult(detail);
   const refusal =
     code.length === 0
       ? undefined
       : { code: errorCode(bytesToUtf8(code)), message: bytesToUtf8(message) };
-  // A copy: a view would hold on to the piece of a file that it lies in.
+  // Copy the detail: a view would keep the whole file chunk alive.
   return { succeeded, revision, existed, detail: new Uint8Array(detail), refusal };
 }
 
 function errorCode(name: string): EngineErrorCode {
   if (Object.hasOwn(ENGINE_ERRORS, name)) return name as EngineErrorCode;
-  throw newerVersion(`the snapshot has a result that was refused with ${name}`);
+  throw newerVersion(`the snapshot has a session result with unknown error code ${name}`);
 }
 
 function writeBytes(writer: Writer, tag: number, bytes: Uint8Array): void {
@@ -117,6 +117,6 @@ function numberSize(value: number): number {
   return value === 0 ? 0 : 1 + varintSize(value);
 }
 
-/** Tags, lengths and numbers of an outcome take no more. */
+/** Upper bound on an outcome's tags, lengths and numbers. */
 const outcomeFrameMax = 64;
 const noBytes: Uint8Array = new Uint8Array(0);

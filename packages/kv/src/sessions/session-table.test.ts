@@ -13,7 +13,7 @@ const mark = (sequence: number, acknowledged = 0, id = 1): SessionMark => ({
 
 const outcome = (revision: number): WriteOutcome => ({ succeeded: true, revision, existed: false });
 
-/** Executes as the store does, unless told not to; what is answered either way. */
+/** Admits and records a write like the store, and returns the result. */
 function run(table: SessionTable, at: SessionMark, answer = outcome(at.sequence)): unknown {
   const admission = table.admit(at);
   if (admission.kind === "refuse") return admission.refusal.code;
@@ -28,8 +28,8 @@ function withSession(): SessionTable {
   return table;
 }
 
-describe("SessionTable (rule R17)", () => {
-  it("executes a write once, and answers its first outcome ever after", () => {
+describe("SessionTable", () => {
+  it("executes a write once and returns the first outcome for every retry", () => {
     const table = withSession();
     expect(run(table, mark(1))).toEqual(outcome(1));
     expect(run(table, mark(1), outcome(99))).toEqual(["again", outcome(1)]);
@@ -37,9 +37,12 @@ describe("SessionTable (rule R17)", () => {
   });
 
   it.each<{ name: string; answer: WriteOutcome }>([
-    { name: "a swap that did not match", answer: { ...outcome(4), succeeded: false } },
+    { name: "a failed swap", answer: { ...outcome(4), succeeded: false } },
     { name: "a lease", answer: { ...outcome(4), detail: { kind: "lease", id: 7, ttlMs: 5 } } },
-    { name: "no keys deleted", answer: { ...outcome(4), detail: { kind: "deleted", deleted: 0 } } },
+    {
+      name: "a delete of no keys",
+      answer: { ...outcome(4), detail: { kind: "deleted", deleted: 0 } },
+    },
     {
       name: "a refusal",
       answer: { ...outcome(4), refusal: { code: "LEASE_NOT_FOUND", message: "no lease 3" } },
@@ -58,13 +61,13 @@ describe("SessionTable (rule R17)", () => {
         },
       },
     },
-  ])("answers $name again as it was", ({ answer }) => {
+  ])("replays the outcome of $name unchanged", ({ answer }) => {
     const table = withSession();
     run(table, mark(1), answer);
     expect(run(table, mark(1))).toEqual(["again", answer]);
   });
 
-  it("keeps what was applied out of order, not just the highest sequence", () => {
+  it("keeps every outcome applied out of order, not just the highest sequence", () => {
     const table = withSession();
     run(table, mark(3));
     expect(run(table, mark(1))).toEqual(outcome(1));
@@ -72,7 +75,7 @@ describe("SessionTable (rule R17)", () => {
     expect(run(table, mark(3), outcome(99))).toEqual(["again", outcome(3)]);
   });
 
-  it("drops what is acknowledged, and refuses a write that comes after that", () => {
+  it("drops acknowledged outcomes and rejects a retry of them", () => {
     const table = withSession();
     for (const sequence of [1, 2, 3, 4]) run(table, mark(sequence));
     run(table, mark(5, 3));
@@ -82,14 +85,14 @@ describe("SessionTable (rule R17)", () => {
     expect(table.get(1)?.acknowledged).toBe(3);
   });
 
-  it("takes over an acknowledgement that comes with a repetition", () => {
+  it("accepts an acknowledgment that comes with a retry", () => {
     const table = withSession();
     for (const sequence of [1, 2]) run(table, mark(sequence));
     run(table, mark(2, 1));
     expect(table.get(1)).toMatchObject({ acknowledged: 1, outcomes: 1 });
   });
 
-  it("knows a session from its lease's grant to its end, and apart from others", () => {
+  it("tracks each session separately from its grant to its end", () => {
     const table = withSession();
     table.begin(2);
     run(table, mark(1));
@@ -105,7 +108,7 @@ describe("SessionTable (rule R17)", () => {
     expect(run(table, mark(1))).toEqual(outcome(1));
   });
 
-  it("keeps nothing of the command that ends its own session", () => {
+  it("stores no outcome for a command that ends its own session", () => {
     const table = withSession();
     expect(table.admit(mark(1)).kind).toBe("execute");
     table.end(1);
@@ -113,7 +116,7 @@ describe("SessionTable (rule R17)", () => {
     expect([table.size, table.bytes]).toEqual([0, 0]);
   });
 
-  it("refuses a new write, and nothing else, at the bound of results", () => {
+  it("rejects only new writes at the result count limit", () => {
     const table = withSession();
     for (let sequence = 1; sequence <= SESSION_OUTCOMES_MAX; sequence++) run(table, mark(sequence));
     const next = SESSION_OUTCOMES_MAX + 1;
@@ -123,7 +126,7 @@ describe("SessionTable (rule R17)", () => {
     expect(table.get(1)?.outcomes).toBe(SESSION_OUTCOMES_MAX);
   });
 
-  it("does so at the bounds of bytes, of one session and of all", () => {
+  it("rejects new writes at the per-session and total byte limits", () => {
     const table = new SessionTable();
     const large = storeOutcome({ ...outcome(1), detail: rangeOf(SESSION_BYTES_MAX) });
     const sessions = SESSIONS_BYTES_MAX / SESSION_BYTES_MAX;
@@ -137,7 +140,7 @@ describe("SessionTable (rule R17)", () => {
     expect(run(table, mark(2, 1, 1))).toEqual(outcome(2));
   });
 
-  it("never changes a view (rule R16)", () => {
+  it("never changes a view", () => {
     const table = withSession();
     table.begin(2);
     for (const sequence of [1, 2, 3]) run(table, mark(sequence));

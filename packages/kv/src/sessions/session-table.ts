@@ -3,42 +3,42 @@ import { invariant } from "@d-engine/core";
 import { BTree } from "../btree.js";
 import type { WriteOutcome, WriteRefusal } from "../write-outcome.js";
 import { SESSION_BYTES_MAX, SESSION_OUTCOMES_MAX, SESSIONS_BYTES_MAX } from "./bounds.js";
-import { comparePlaces, type OutcomePlace, type Session } from "./session.js";
+import { compareOutcomeKeys, type OutcomeKey, type Session } from "./session.js";
 import { outcomeBytes, recallOutcome, type StoredOutcome, storeOutcome } from "./stored-outcome.js";
 
-/** What is to be done with a command that carries a mark. */
+/** How to handle a command that has a session mark. */
 export type Admission =
   | { readonly kind: "execute" }
-  /** It was executed before: this is what it answered. */
+  /** The command was already executed, with this outcome. */
   | { readonly kind: "repeat"; readonly outcome: WriteOutcome }
   | { readonly kind: "refuse"; readonly refusal: WriteRefusal };
 
-/** Sessions as they were once, for ever. */
+/** An immutable view of the sessions. */
 export interface SessionView {
-  /** In the order of their ids. */
+  /** All sessions in ID order. */
   sessions(): Iterable<Session>;
-  /** Those of one session, in the order of their sequences. */
+  /** One session's outcomes in sequence order. */
   outcomes(session: number): Iterable<readonly [sequence: number, stored: StoredOutcome]>;
 }
 
 /**
- * The outcomes of the writes that clients may still send again, so that each is applied once
- * (rule R17). Per session every outcome above the acknowledged watermark is kept, and not just the
- * highest sequence: writes of a session may be applied out of their order.
+ * Stores the outcomes of writes that clients may still retry, so that each is applied once
+ * (rule: exactly-once-sessions). Every outcome above a session's acknowledged watermark is kept,
+ * not just the highest sequence, because writes may be applied out of order.
  *
- * A session begins and ends with its lease, by the same commands. Both trees hold values that are
- * never changed, and share their nodes with their clones: a view costs microseconds.
+ * A session starts and ends with its lease. Both trees are copy-on-write with immutable values, so
+ * a view takes microseconds.
  */
 export class SessionTable {
   readonly #sessions = new BTree<number, Session>(undefined, compareIds);
-  readonly #outcomes = new BTree<OutcomePlace, StoredOutcome>(undefined, comparePlaces);
+  readonly #outcomes = new BTree<OutcomeKey, StoredOutcome>(undefined, compareOutcomeKeys);
   #bytes = 0;
 
   get size(): number {
     return this.#sessions.size;
   }
 
-  /** What the outcomes of all sessions count for. */
+  /** Accounted size of all stored outcomes. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -47,13 +47,13 @@ export class SessionTable {
     return this.#sessions.get(id);
   }
 
-  /** Adds the session of a lease that was just granted, or one from a snapshot without outcomes. */
+  /** Adds a session with no outcomes, for a new lease or from a snapshot. */
   begin(id: number, acknowledged = 0, owner = ""): void {
     const isNew = this.#sessions.set(id, { id, owner, acknowledged, outcomes: 0, bytes: 0 });
-    invariant(isNew, () => `session ${id} began twice`);
+    invariant(isNew, () => `session ${id} was started twice`);
   }
 
-  /** Forgets the session of a lease that ends; does nothing if the lease is no session. */
+  /** Removes the session of an ending lease. Does nothing if the lease is not a session. */
   end(id: number): void {
     const session = this.#sessions.get(id);
     if (session === undefined) return;
@@ -62,50 +62,50 @@ export class SessionTable {
   }
 
   /**
-   * Says what is to be done with a command, before anything of it is done, and takes over what its
-   * mark acknowledges. `owner`, where users are asked for, is whose session it must be. After
-   * `execute`, and nothing else, `record` has to follow.
+   * Decides how to handle a command before it runs, and applies its mark's acknowledgment. With
+   * authentication on, the session must belong to `owner`. The caller must call `record` after
+   * `execute`, and only then.
    *
-   * `RATE_LIMITED` comes from here alone, never out of a command, and settles nothing: there is no
-   * room to remember it, so another attempt of the same write may still be executed.
+   * `RATE_LIMITED` only comes from here, never from a command, and is not final: it cannot be
+   * stored, so a retry of the same write may still execute.
    */
   admit(mark: SessionMark, owner?: string): Admission {
     const known = this.#sessions.get(mark.id);
-    // Another's results are not to be had, and its sequences not to be used up.
+    // A user must not read another user's results or use up that session's sequence numbers.
     const isOthers = owner !== undefined && known?.owner !== owner;
     if (known === undefined || isOthers) return refuse("SESSION_EXPIRED", unknownSession(mark.id));
     const session = this.#acknowledge(known, mark.acknowledged);
     if (mark.sequence <= session.acknowledged) {
       return refuse("INVALID_REQUEST", alreadyAcknowledged(mark, session));
     }
-    const stored = this.#outcomes.get(placeOf(mark));
+    const stored = this.#outcomes.get(outcomeKeyOf(mark));
     if (stored !== undefined) return { kind: "repeat", outcome: recallOutcome(stored) };
     const full = this.#fullness(session);
     return full === undefined ? { kind: "execute" } : refuse("RATE_LIMITED", full);
   }
 
   /**
-   * Keeps what the command of `mark`, admitted just now, answered: refusals too, so that a
-   * repetition never gets another answer. Does nothing if the command ended its own session.
+   * Stores the outcome of the command that was just admitted, including a refusal, so that a retry
+   * gets the same result. Does nothing if the command ended its own session.
    */
   record(mark: SessionMark, outcome: WriteOutcome): void {
     if (this.#sessions.get(mark.id) === undefined) return;
     this.add(mark.id, mark.sequence, storeOutcome(outcome));
   }
 
-  /** Adds an outcome as it is, as `record` does and restorations do. */
+  /** Adds an encoded outcome. Used by `record` and by restores. */
   add(id: number, sequence: number, stored: StoredOutcome): void {
     const session = this.#sessions.get(id);
     invariant(
       session !== undefined && sequence > session.acknowledged,
-      () => `an outcome of session ${id} with sequence ${sequence} belongs nowhere`,
+      () => `outcome ${sequence} of session ${id} has no session or is already acknowledged`,
     );
     const isNew = this.#outcomes.set({ session: id, sequence }, stored);
     invariant(isNew, () => `write ${sequence} of session ${id} was executed twice`);
     this.#change(session, session.acknowledged, 1, outcomeBytes(stored));
   }
 
-  /** The sessions as they are now, for ever. */
+  /** Returns an immutable view of the sessions. */
   view(): SessionView {
     const sessions = this.#sessions.clone();
     const outcomes = this.#outcomes.clone();
@@ -122,7 +122,7 @@ export class SessionTable {
 
   /** Drops the outcomes up to `acknowledged`. */
   #drop(session: Session, acknowledged: number): Session {
-    const places: OutcomePlace[] = [];
+    const places: OutcomeKey[] = [];
     let bytes = 0;
     for (const [place, stored] of this.#outcomes.entries({ session: session.id, sequence: 0 })) {
       if (place.session !== session.id || place.sequence > acknowledged) break;
@@ -146,25 +146,25 @@ export class SessionTable {
     return changed;
   }
 
-  /** Why nothing more can be kept for the session; `undefined`: it can. */
+  /** Returns why no more outcomes can be stored for the session, or `undefined` if they can. */
   #fullness({ id, outcomes, bytes }: Session): string | undefined {
-    const wayOut = "acknowledge some by the next write's mark, or end the session";
+    const wayOut = "acknowledge some in the next write's mark, or end the session";
     if (outcomes >= SESSION_OUTCOMES_MAX || bytes >= SESSION_BYTES_MAX) {
       return (
-        `session ${id} has ${outcomes} results of ${bytes} bytes that are not acknowledged, ` +
-        `at most ${SESSION_OUTCOMES_MAX} and ${SESSION_BYTES_MAX} bytes; ${wayOut}`
+        `session ${id} has ${outcomes} unacknowledged results of ${bytes} bytes, and the ` +
+        `limits are ${SESSION_OUTCOMES_MAX} results and ${SESSION_BYTES_MAX} bytes; ${wayOut}`
       );
     }
     if (this.#bytes < SESSIONS_BYTES_MAX) return undefined;
     return (
-      `the ${this.size} sessions hold ${this.#bytes} bytes of results that are not acknowledged, ` +
-      `at most ${SESSIONS_BYTES_MAX}; ${wayOut}`
+      `the ${this.size} sessions hold ${this.#bytes} bytes of unacknowledged results, and ` +
+      `the limit is ${SESSIONS_BYTES_MAX}; ${wayOut}`
     );
   }
 }
 
 function* outcomesOf(
-  tree: BTree<OutcomePlace, StoredOutcome>,
+  tree: BTree<OutcomeKey, StoredOutcome>,
   session: number,
 ): Generator<readonly [number, StoredOutcome]> {
   for (const [place, stored] of tree.entries({ session, sequence: 0 })) {
@@ -173,7 +173,7 @@ function* outcomesOf(
   }
 }
 
-function placeOf(mark: SessionMark): OutcomePlace {
+function outcomeKeyOf(mark: SessionMark): OutcomeKey {
   return { session: mark.id, sequence: mark.sequence };
 }
 
@@ -183,15 +183,16 @@ function refuse(code: WriteRefusal["code"], message: string): Admission {
 
 function unknownSession(id: number): string {
   return (
-    `session ${id} does not exist: it was never opened, or it has ended; whether a write that was sent in it before ` +
-    "took effect is no longer known, so read first, then open another session"
+    `session ${id} does not exist: it was never opened or has ended; it is no longer known ` +
+    "whether its earlier writes took effect, so read first, then open a new session"
   );
 }
 
 function alreadyAcknowledged(mark: SessionMark, session: Session): string {
   return (
-    `write ${mark.sequence} of session ${mark.id} comes after its result was acknowledged ` +
-    `(up to ${session.acknowledged}); give each write a sequence of its own, above that`
+    `write ${mark.sequence} of session ${mark.id} arrived after its result was ` +
+    `acknowledged (up to ${session.acknowledged}); give each write a unique, higher ` +
+    "sequence number"
   );
 }
 

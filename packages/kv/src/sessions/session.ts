@@ -1,24 +1,22 @@
-/**
- * What is known of a session beside its outcomes. Immutable (rule R16): a change makes another one.
- */
+/** A session's state apart from its outcomes. Immutable: a change creates a new object. */
 export interface Session {
-  /** The session's lease. */
+  /** The ID of the session's lease. */
   readonly id: number;
-  /** The user that began it; empty: nobody, or the program that a node runs in. */
+  /** The user that opened the session; empty for an anonymous caller or the embedding program. */
   readonly owner: string;
-  /** The client has the results up to here; they are dropped. */
+  /** The client has received the results up to this sequence, so they have been dropped. */
   readonly acknowledged: number;
-  /** Outcomes that are kept, and what they count for in bytes. */
+  /** The number of stored outcomes and their accounted size. */
   readonly outcomes: number;
   readonly bytes: number;
 }
 
-/** The place of an outcome: ordered by session, then by sequence. */
-export interface OutcomePlace {
+/** The key of an outcome, ordered by session and then by sequence. */
+export interface OutcomeKey {
   readonly session: number;
   readonly sequence: number;
 }
 
-export function comparePlaces(a: OutcomePlace, b: OutcomePlace): number {
+export function compareOutcomeKeys(a: OutcomeKey, b: OutcomeKey): number {
   return a.session - b.session || a.sequence - b.sequence;
 }

@@ -2,14 +2,14 @@ import { decodeCommandResult, encodeCommandResult } from "@d-engine/codec";
 import type { WriteOutcome, WriteRefusal } from "../write-outcome.js";
 
 /**
- * An outcome that is kept for a repetition. Immutable. The detail is encoded, so that it holds on
- * to nothing but its own bytes, and its size is known.
+ * An immutable outcome stored for retries. The detail is encoded, so that it retains only its own
+ * bytes and has a known size.
  */
 export interface StoredOutcome {
   readonly succeeded: boolean;
   readonly revision: number;
   readonly existed: boolean;
-  /** An encoded `CommandResult`; empty: none. */
+  /** An encoded `CommandResult`; empty if there is none. */
   readonly detail: Uint8Array;
   readonly refusal: WriteRefusal | undefined;
 }
@@ -20,7 +20,7 @@ export function storeOutcome(outcome: WriteOutcome): StoredOutcome {
   return { succeeded, revision, existed, detail: encoded, refusal };
 }
 
-/** Equal to what was stored. */
+/** Decodes a stored outcome to a value equal to the original. */
 export function recallOutcome(stored: StoredOutcome): WriteOutcome {
   const { succeeded, revision, existed, detail, refusal } = stored;
   return {
@@ -32,11 +32,11 @@ export function recallOutcome(stored: StoredOutcome): WriteOutcome {
   };
 }
 
-/** What an outcome counts for in the bounds. */
+/** Returns an outcome's size for the purpose of the session limits. */
 export function outcomeBytes({ detail, refusal }: StoredOutcome): number {
   return outcomeAllowance + detail.length + (refusal?.message.length ?? 0);
 }
 
-/** For the objects and the place in the tree. */
+/** Overhead of the objects and the tree entry. */
 const outcomeAllowance = 256;
 const noBytes = new Uint8Array(0);

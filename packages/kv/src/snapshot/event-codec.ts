@@ -7,18 +7,18 @@ import {
   writeStoredRecord,
 } from "./store-codec.js";
 
-/** `StoreEvent` as it is written. */
+/** A `StoreEvent` to be encoded. */
 export interface EventToStore {
   readonly key: string;
-  /** `undefined`: deleted, or kept. */
+  /** `undefined` for a delete, or if `kept` is set. */
   readonly record: KvRecord | undefined;
-  /** Whether the key still holds what the event wrote. */
+  /** Whether the key still holds the value that the event wrote. */
   readonly kept: boolean;
-  /** Only where no earlier event of the snapshot says it. */
+  /** Set only if no earlier event in the snapshot provides it. */
   readonly previous: KvRecord | undefined;
 }
 
-/** `StoreEvent` as it is read; values are views of what was read. */
+/** A decoded `StoreEvent`. Values are views into the input. */
 export interface StoredEvent {
   readonly revision: number;
   readonly key: string;
@@ -42,7 +42,7 @@ export function storedEventSize({ key, record, kept, previous }: EventToStore): 
   );
 }
 
-/** Writes exactly `storedEventSize(event)` bytes, for which there is room. */
+/** Writes exactly `storedEventSize(event)` bytes. The writer must have enough space. */
 export function writeStoredEvent(writer: Writer, event: EventToStore): void {
   const { key, record, kept, previous } = event;
   writer.byte(keyTag);

@@ -1,9 +1,9 @@
 import { KV_NAMESPACE } from "./namespaces.js";
 
-/** Bytes of the key of an event in a snapshot. */
+/** Size of an event's key in a snapshot. */
 export const eventKeyBytes = 13;
 
-/** Writes the key of an event: its revision, and its place among the events of that. */
+/** Writes an event's key: its revision and its index within that revision. */
 export function writeEventKey(target: Uint8Array, revision: number, place: number): void {
   const view = new DataView(target.buffer, target.byteOffset, eventKeyBytes);
   view.setUint8(0, KV_NAMESPACE.event);
@@ -12,7 +12,7 @@ export function writeEventKey(target: Uint8Array, revision: number, place: numbe
   view.setUint32(9, place);
 }
 
-/** The revision and the place in the key of an event, which has `eventKeyBytes`. */
+/** Parses an event's key, which must be `eventKeyBytes` long. */
 export function readEventKey(key: Uint8Array): { revision: number; place: number } {
   const view = new DataView(key.buffer, key.byteOffset, eventKeyBytes);
   return { revision: view.getUint32(1) * 2 ** 32 + view.getUint32(5), place: view.getUint32(9) };

@@ -16,31 +16,31 @@ import {
   writeStoredRecord,
 } from "./store-codec.js";
 
-/** A key of another store, with the numbers that it has there. */
+/** A key imported from another store, with its original revisions and version. */
 export interface ForeignRecord extends Omit<KvRecord, "memory" | "from" | "to"> {
   readonly value: Uint8Array;
 }
 
-/** A lease of another store. */
+/** A lease imported from another store. */
 export interface ForeignLease extends LeaseOptions {
-  /** 1 to 2^52 - 1. */
+  /** From 1 to 2^52 - 1. */
   readonly id: number;
   readonly ttlMs: number;
 }
 
-/** The state of a store that counts revisions as this one does, without its past. */
+/** The state, without history, of another store that numbers revisions the same way. */
 export interface ForeignState {
   readonly revision: number;
-  /** One-byte strings. */
+  /** Keyed by one-byte strings. */
   readonly records: ReadonlyMap<string, ForeignRecord>;
-  /** Those that records name must be among them. */
+  /** Must include every lease that a record refers to. */
   readonly leases: readonly ForeignLease[];
   readonly auth: AuthState;
 }
 
 /**
- * The state as the records of a snapshot: a store that starts with them goes on where the other was. Leases
- * live for their whole time again.
+ * Converts an imported state to snapshot records, so that a store can continue where the other left
+ * off. Leases restart with their full TTL.
  */
 export function* foreignStateRecords(state: ForeignState): Generator<SnapshotRecord, void> {
   const { revision, records, leases, auth } = state;

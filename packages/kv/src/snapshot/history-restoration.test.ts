@@ -12,7 +12,7 @@ function recordOf(revision: number, version = revision): KvRecord {
   return { memory, from, to: from, createRevision, modRevision: revision, version, lease: 0 };
 }
 
-/** The history of a store that holds `key` as its second revision has left it. */
+/** Sets up a restore for a store whose `key` was last written at revision 2. */
 function arrange() {
   const index = new OrderedIndex();
   index.insert("key", recordOf(2));
@@ -26,17 +26,17 @@ function arrange() {
 }
 
 describe("HistoryRestoration.finish", () => {
-  it("takes a history that ends with what the store holds", () => {
+  it("accepts a history that ends at the store's current state", () => {
     const { restoration, add } = arrange();
     add(1, false);
     add(2, true);
     expect(restoration.finish(1).size.events).toBe(2);
   });
 
-  it("refuses one that ends before, or says nothing of a key that it should name", () => {
+  it("rejects a history that ends early or omits a key", () => {
     const { restoration, add } = arrange();
     add(1, false);
-    expect(() => restoration.finish(1)).toThrow(/last event is not what it holds/);
+    expect(() => restoration.finish(1)).toThrow(/last event does not match its value/);
     add(2, true);
     expect(() => restoration.finish(2)).toThrow(/has 1 keys that were written within its history/);
   });

@@ -6,17 +6,17 @@ import type { StoredRecord } from "./store-codec.js";
 import { corrupt } from "./store-reader.js";
 
 /**
- * The history that is built from the events of a snapshot, over the records that were built
- * before. What an event has found is what the one before left, so that every value is there once.
+ * Rebuilds the history from a snapshot's events, on top of the restored records. Each event's
+ * previous value is the value of the key's preceding event, so every value is stored once.
  */
 export class HistoryRestoration {
   readonly history: History;
   readonly #bounds: HistoryBounds;
   readonly #index: OrderedIndex;
-  /** What each key of the history held after its latest event so far. */
+  /** Each key's record after its latest event so far. */
   readonly #latest = new Map<string, KvRecord | undefined>();
-  /** Of these, how many are not what the store holds, and how many are there at all. */
-  #unlike = 0;
+  /** How many records in `#latest` differ from the store's, and how many are not deletes. */
+  #mismatches = 0;
   #present = 0;
 
   constructor(bounds: HistoryBounds, index: OrderedIndex) {
@@ -25,14 +25,15 @@ export class HistoryRestoration {
     this.#index = index;
   }
 
-  /** `copy` makes a record with memory of its own. @throws EngineError `DATA_CORRUPTION` */
+  /** `copy` must return a record that owns its memory. @throws EngineError `DATA_CORRUPTION` */
   add(event: StoredEvent, copy: (stored: StoredRecord) => KvRecord): void {
     const { revision, key } = event;
     const previous = this.#previousOf(event, copy);
     const record = event.kept ? this.#index.get(key) : event.record && copy(event.record);
-    if (event.kept && record === undefined) corrupt(`lacks the key of an event of ${revision}`);
+    if (event.kept && record === undefined)
+      corrupt(`is missing the key of an event at revision ${revision}`);
     if (!follows(record, previous, revision)) {
-      corrupt(`has an event of revision ${revision} that does not follow from the one before`);
+      corrupt(`has an event at revision ${revision} that does not follow from the previous one`);
     }
     this.history.add(revision, key, record, previous);
     const held = event.kept ? record : this.#index.get(key);
@@ -42,19 +43,20 @@ export class HistoryRestoration {
   }
 
   /**
-   * Looks at no event again: the state is replaced in one turn.
+   * Does not revisit the events, because the state is swapped in a single event-loop iteration.
    *
-   * @throws EngineError `DATA_CORRUPTION` when records and events do not end alike
+   * @throws EngineError `DATA_CORRUPTION` if the events do not lead to the records
    */
   finish(writtenInHistory: number): History {
-    if (this.#unlike > 0) corrupt("has a key whose last event is not what it holds");
+    if (this.#mismatches > 0) corrupt("has a key whose last event does not match its value");
     const left = writtenInHistory - this.#present;
-    if (left !== 0) corrupt(`has ${left} keys that were written within its history by no event`);
+    if (left !== 0)
+      corrupt(`has ${left} keys that were written within its history but have no event`);
     return this.history;
   }
 
   #count(latest: KvRecord | undefined, held: KvRecord | undefined, by: 1 | -1): void {
-    if (!isSameRecord(held, latest)) this.#unlike += by;
+    if (!isSameRecord(held, latest)) this.#mismatches += by;
     if (latest !== undefined) this.#present += by;
   }
 
@@ -62,11 +64,11 @@ export class HistoryRestoration {
     const { key, previous, revision } = event;
     if (this.#latest.has(key)) {
       if (previous === undefined) return this.#latest.get(key);
-      return corrupt(`has an event of revision ${revision} that repeats the one before it`);
+      return corrupt(`has an event at revision ${revision} that repeats the previous one`);
     }
     if (previous === undefined) return undefined;
     if (previous.modRevision < this.#bounds.oldestEventRevision) return copy(previous);
-    return corrupt(`lacks the event before one of revision ${revision}`);
+    return corrupt(`is missing the event that precedes one at revision ${revision}`);
   }
 }
 
@@ -84,7 +86,9 @@ function follows(
   );
 }
 
-/** One that an event did not take from the store has a value of its own, in another place. */
+/**
+ * Compares by identity of the value: a record that was not taken from the store has its own copy.
+ */
 function isSameRecord(a: KvRecord | undefined, b: KvRecord | undefined): boolean {
   if (a === undefined || b === undefined) return a === b;
   return a.modRevision === b.modRevision && a.memory === b.memory && a.from === b.from;

@@ -16,8 +16,8 @@ import { KvSnapshotReader } from "./store-reader.js";
 import { ValueMemory } from "./value-memory.js";
 
 /**
- * A store that is built from a snapshot beside the one in use. Each record costs what an insert
- * costs; its bytes are copied.
+ * Builds a store from a snapshot alongside the live one. Each record costs one insert, and its
+ * bytes are copied.
  */
 export class KvRestoration implements StateRestoration {
   readonly #install: (store: KvStore, lastApplied: LogIndex) => void;
@@ -31,18 +31,18 @@ export class KvRestoration implements StateRestoration {
   #revision = 0;
   #bytes = 0;
   #keyBytes = 0;
-  /** Keys that were written in a revision whose events are in the snapshot. */
+  /** Number of keys last written in a revision whose events are in the snapshot. */
   #writtenInHistory = 0;
   #isFinished = false;
 
-  /** `install` makes the finished store the one in use. */
+  /** `install` replaces the live store with the finished one. */
   constructor(install: (store: KvStore, lastApplied: LogIndex) => void) {
     this.#install = install;
   }
 
   /**
-   * @throws EngineError `VERSION_MISMATCH` for what only a newer version writes,
-   *   `DATA_CORRUPTION` for anything else that no store has written
+   * @throws EngineError `VERSION_MISMATCH` for data from a newer version, `DATA_CORRUPTION` for any
+   *   other invalid data
    */
   add(record: SnapshotRecord): void {
     this.#checkUnfinished();
@@ -72,7 +72,7 @@ export class KvRestoration implements StateRestoration {
     }
   }
 
-  /** @throws EngineError `DATA_CORRUPTION` when records are missing; the old state stays */
+  /** @throws EngineError `DATA_CORRUPTION` if records are missing; the old state is kept */
   finish(lastApplied: LogIndex): void {
     this.#checkUnfinished();
     this.#reader.checkComplete();
@@ -106,8 +106,8 @@ export class KvRestoration implements StateRestoration {
     return { memory, from, to, createRevision, modRevision, version, lease };
   }
 
-  /** Afterwards the index is the state in use. */
+  /** After `finish`, the index belongs to the live store. */
   #checkUnfinished(): void {
-    invariant(!this.#isFinished, "a restoration of the store was used after its end");
+    invariant(!this.#isFinished, "a store restoration was used after it finished");
   }
 }

@@ -4,7 +4,7 @@ import { applyNext, bytes, machineWith, put } from "../../test/commands.js";
 import { EventChunk } from "../history/event-chunk.js";
 import { KvStateMachine } from "../kv-state-machine.js";
 
-it("reads each event about once, however many pieces its revision takes (I12)", () => {
+it("reads each event about once, even if its revision spans many chunks", () => {
   const keys = 5_000;
   const machine = machineWith(...Array.from({ length: keys }, (_, at) => put(`k${at}`, "v")));
   const all = {
@@ -30,7 +30,7 @@ it("reads each event about once, however many pieces its revision takes (I12)", 
   expect(copy.stateHash()).toBe(machine.stateHash());
 });
 
-it("has each value once, whether a key still holds it or only the history", () => {
+it("stores each value once, whether it is current or only in the history", () => {
   const value = (at: number): string => `value ${at} `.padEnd(40, ".");
   const machine = machineWith(
     ...Array.from({ length: 30 }, (_, at) => put(`k${at % 7}`, value(at))),

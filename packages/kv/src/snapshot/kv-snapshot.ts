@@ -18,19 +18,22 @@ import {
 } from "./store-codec.js";
 
 /**
- * A view of the store, read as the records of a snapshot. What `next` costs grows with what it
- * returns and with the depth of the tree, not with the size of the store.
+ * Reads a view of the store as snapshot records. The cost of `next` depends on what it returns and
+ * on the tree depth, not on the size of the store.
  *
- * The records are copies, which belong to the caller.
+ * The returned records are copies owned by the caller.
  */
 export class KvSnapshot implements StateSnapshot {
   readonly lastApplied: LogIndex;
   #view: KvView | undefined;
   #step: "state" | "records" | "events" | "leases" | "end" | "done" = "state";
   #lastKey = "";
-  /** Revisions that wrote a record which is still there. Most events are of others, and need no look-up. */
+  /**
+   * Revisions that wrote a still-current record. Most events belong to other revisions and need no
+   * lookup.
+   */
   readonly #present: RevisionMarks;
-  /** The event that comes next. */
+  /** Position of the next event. */
   #revision = 0;
   #place = 0;
   /** Leases, sessions, users and roles. */
@@ -44,7 +47,7 @@ export class KvSnapshot implements StateSnapshot {
 
   next(bytesMax: number): readonly SnapshotRecord[] {
     const view = this.#view;
-    invariant(view !== undefined, "a snapshot of the store was read after its release");
+    invariant(view !== undefined, "a store snapshot was read after it was released");
     const batch = new RecordBatch(bytesMax);
     if (this.#step === "state") this.#addState(view, batch);
     if (this.#step === "records") this.#addRecords(view, batch);
@@ -114,13 +117,13 @@ export class KvSnapshot implements StateSnapshot {
   }
 }
 
-/** What is little, and behind the keys. */
+/** Yields the small sections that follow the keys: leases, sessions, users and roles. */
 function* smallRecords({ leases, sessions, auth }: StoreState): Generator<SnapshotRecord, void> {
   yield* leaseSnapshotRecords(leases, sessions);
   yield* authSnapshotRecords(auth);
 }
 
-/** Gathers records until there are about `bytesMax` bytes of them. */
+/** Collects records until they total about `bytesMax` bytes. */
 class RecordBatch {
   readonly records: SnapshotRecord[] = [];
   readonly #bytesMax: number;
@@ -152,7 +155,10 @@ class RecordBatch {
     this.add(keyBytes, writer.finish());
   }
 
-  /** Values that the snapshot has elsewhere are not written again. `kept`: the key still has the event's. */
+  /**
+   * Adds an event, omitting values that the snapshot stores elsewhere. `kept` means that the key
+   * still has the event's value.
+   */
   addEvent(event: KvEvent, place: number, kept: boolean, oldestEventRevision: number): void {
     const { key, record, previous, revision } = event;
     const isSaid = previous !== undefined && previous.modRevision >= oldestEventRevision;
@@ -172,8 +178,8 @@ class RecordBatch {
   }
 }
 
-/** A batch of small records takes a few of these, and few allocations. */
+/** Large enough that a batch of small records needs only a few allocations. */
 const slabBytes = 65_536;
 const noBytes = new Uint8Array(0);
-/** Counts for the frame of a record and for the work that even an empty one is. */
+/** Fixed cost per record, for its framing and processing. */
 const recordAllowance = 64;

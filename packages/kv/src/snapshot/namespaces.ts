@@ -1,20 +1,20 @@
 import { SNAPSHOT_NAMESPACE } from "@d-engine/core";
 
 /**
- * The first bytes of the store's keys in a snapshot. A snapshot has them in this order, which is
- * that of the bytes: the state, a record for each key in byte order, the events of the history in their order,
- * leases and sessions (`LEASE_NAMESPACE`), users and roles (`AUTH_NAMESPACE`), the end.
+ * Key prefixes of the store's snapshot records. Records appear in byte order: the state, one record
+ * per key, the history events, leases and sessions (`LEASE_NAMESPACE`), users and roles
+ * (`AUTH_NAMESPACE`), and the end marker.
  *
- * What later versions add gets a namespace of its own between these; older versions
- * refuse it instead of losing it.
+ * Later versions add data under new prefixes between these, so older versions reject it instead of
+ * silently losing it.
  */
 export const KV_NAMESPACE = Object.freeze({
-  /** One record, of the key's first byte alone: `StoreState`. */
+  /** A single `StoreState` record, whose key is just the prefix. */
   state: SNAPSHOT_NAMESPACE.stateMachineFrom,
-  /** Followed by the key of the user: `StoreRecord`. */
+  /** A `StoreRecord`, keyed by the prefix and the user's key. */
   record: SNAPSHOT_NAMESPACE.stateMachineFrom + 1,
-  /** Followed by the revision and the place in it: `StoreEvent`. */
+  /** A `StoreEvent`, keyed by the prefix, the revision and the index within it. */
   event: SNAPSHOT_NAMESPACE.stateMachineFrom + 2,
-  /** One record, of the key's first byte alone: `StoreEnd`. */
+  /** A single `StoreEnd` record, whose key is just the prefix. */
   end: 0x3f,
 });

@@ -4,28 +4,27 @@ import { encodeStoreEnd, encodeStoreState, withoutHistory } from "./store-codec.
 import { KvSnapshotReader } from "./store-reader.js";
 
 /**
- * By how much a restored backup's revision is ahead of the backup's (rule R19): further than the
- * cluster that was backed up can have come since, so that no revision, and no token made from one,
- * ever means two things.
+ * How far a restore raises the backup's revision. The original cluster cannot have advanced this
+ * far since the backup, so no revision or fencing token is ever reused.
  */
 export const RESTORED_REVISION_GAP = 1_000_000_000;
 
 /**
- * Makes of the store's records in a backup those of the store in a new cluster (rule R19): the
- * revision goes up by `RESTORED_REVISION_GAP`, and everything older is compacted: the events are
- * left out. So are leases, sessions, and keys that end with a lease, so that an expired lock does
- * not return. Users and roles stay: a restored cluster asks for the same passwords.
+ * Converts a backup's store records for a new cluster (rule: restore-as-new-cluster). The revision
+ * rises by `RESTORED_REVISION_GAP` and all history is dropped. Leases, sessions and keys with a
+ * lease are dropped too, so that an expired lock does not come back. Users, roles and passwords are
+ * kept.
  *
- * One of these reads one backup. Records of keys pass through as they are.
+ * Use one instance per backup. The remaining key records pass through unchanged.
  */
 export class KvBackupTransform {
   readonly #reader = new KvSnapshotReader();
   #keys = 0;
 
   /**
-   * The record to take instead of the next one of the backup; `undefined` for none.
+   * Returns the replacement for the backup's next record, or `undefined` to drop it.
    *
-   * @throws EngineError `VERSION_MISMATCH`, `DATA_CORRUPTION` as the restoration of a snapshot does
+   * @throws EngineError `VERSION_MISMATCH` or `DATA_CORRUPTION`, like a snapshot restore
    */
   next(record: SnapshotRecord): SnapshotRecord | undefined {
     const part = this.#reader.read(record);
@@ -45,7 +44,7 @@ export class KvBackupTransform {
     return record;
   }
 
-  /** @throws EngineError `DATA_CORRUPTION` when the backup was cut short */
+  /** @throws EngineError `DATA_CORRUPTION` if the backup is truncated */
   end(): void {
     this.#reader.checkComplete();
   }
@@ -56,6 +55,6 @@ function raised(revision: number): number {
   if (Number.isSafeInteger(sum)) return sum;
   throw new EngineError(
     "DATA_CORRUPTION",
-    `the backup is of revision ${revision}, which cannot be raised by ${RESTORED_REVISION_GAP}`,
+    `the backup's revision ${revision} is too large to be raised by ${RESTORED_REVISION_GAP}`,
   );
 }

@@ -1,11 +1,11 @@
-/** Two mebibytes. In a longer span, revisions that are this far apart share a bit. */
+/** 2 MiB of bits. In a longer span, revisions this far apart share a bit. */
 const bitsMax = 2 ** 24;
 
-/** Remembers revisions in a bit each. It never misses one that was marked, but may take others for marked. */
+/** A set of revisions with one bit each. It can return false positives but no false negatives. */
 export class RevisionMarks {
   readonly #bits: Uint8Array;
 
-  /** Those within `span` of each other are told apart. */
+  /** Revisions within `span` of each other get separate bits. */
   constructor(span: number) {
     this.#bits = new Uint8Array(Math.ceil(Math.min(Math.max(1, span), bitsMax) / 8));
   }

@@ -2,9 +2,9 @@ import { Reader, refuseUnknownField, varintSize, Writer } from "@d-engine/codec"
 import type { HistoryBounds } from "../history/history.js";
 import { type KvRecord, recordValue, valueBytes } from "../records/record.js";
 
-/** The values of the store's records in a snapshot: the messages of `d_engine.kv.v1`. */
+/** Encodes the store's snapshot records as `d_engine.kv.v1` messages. */
 
-/** `KvRecord` as a snapshot has it; the value is a view of what was read. */
+/** A `KvRecord` decoded from a snapshot. The value is a view into the input. */
 export interface StoredRecord {
   readonly value: Uint8Array;
   readonly createRevision: number;
@@ -31,7 +31,7 @@ export function storedRecordSize(record: KvRecord): number {
   );
 }
 
-/** Writes exactly `storedRecordSize(record)` bytes, for which there is room. */
+/** Writes exactly `storedRecordSize(record)` bytes. The writer must have enough space. */
 export function writeStoredRecord(writer: Writer, record: KvRecord): void {
   writer.uint64Field(createTag, record.createRevision, "StoreRecord.create_revision");
   writer.uint64Field(modTag, record.modRevision, "StoreRecord.mod_revision");
@@ -62,7 +62,7 @@ export function readStoredRecord(reader: Reader): StoredRecord {
   return { value, createRevision, modRevision, version, lease };
 }
 
-/** `StoreState`: the revision, and how far back the history goes. */
+/** A `StoreState`: the revision and how far back the history goes. */
 export interface StoredState extends HistoryBounds {
   readonly revision: number;
 }
@@ -71,7 +71,7 @@ const revisionTag = 0x08;
 const oldestTag = 0x10;
 const oldestEventTag = 0x18;
 
-/** `StoreState`. */
+/** Encodes a `StoreState`. */
 export function encodeStoreState(state: StoredState): Uint8Array {
   const { revision, oldestRevision, oldestEventRevision } = state;
   const size = fieldSize(revision) + fieldSize(oldestRevision) + fieldSize(oldestEventRevision);
@@ -83,7 +83,8 @@ export function encodeStoreState(state: StoredState): Uint8Array {
 }
 
 /**
- * Without an oldest event it is of a version that kept no history: its own state can be read.
+ * Decodes a `StoreState`. Versions that kept no history wrote no oldest event revision; only their
+ * current state is readable.
  *
  * @throws CodecError, EngineError `VERSION_MISMATCH`
  */
@@ -104,14 +105,14 @@ export function readStoreState(bytes: Uint8Array): StoredState {
   return { revision, oldestRevision, oldestEventRevision };
 }
 
-/** The bounds of a store that knows the state of `revision` and nothing that led to it. */
+/** The history bounds of a store that has the state at `revision` but no events. */
 export function withoutHistory(revision: number): HistoryBounds {
   return { oldestRevision: revision, oldestEventRevision: revision + 1 };
 }
 
 const keysTag = 0x08;
 
-/** `StoreEnd`. */
+/** Encodes a `StoreEnd`. */
 export function encodeStoreEnd(keys: number): Uint8Array {
   const writer = new Writer(new Uint8Array(fieldSize(keys)));
   writer.uint64Field(keysTag, keys, "StoreEnd.keys");

@@ -16,7 +16,7 @@ import {
   type StoredState,
 } from "./store-codec.js";
 
-/** What one record of a snapshot says about the store. */
+/** The contents of one record in a store snapshot. */
 export type StorePart =
   | ({ readonly kind: "state" } & StoredState)
   /** `key` is a one-byte string. */
@@ -24,12 +24,12 @@ export type StorePart =
   | { readonly kind: "event"; readonly event: StoredEvent }
   | { readonly kind: "leases"; readonly part: LeasePart }
   | { readonly kind: "auth"; readonly part: AuthPart }
-  /** `auth`: all that there is of users and roles. */
+  /** `auth` holds all users and roles. */
   | { readonly kind: "end"; readonly keys: number; readonly auth: AuthState };
 
 /**
- * Reads the records of a store's snapshot in their order, and lets nothing pass that the store
- * could not have written: whatever slipped through here would be a different state on one node.
+ * Reads and validates a store snapshot's records in order. Any invalid record that slipped through
+ * would make one node's state diverge.
  */
 export class KvSnapshotReader {
   #state: StoredState | undefined;
@@ -42,26 +42,26 @@ export class KvSnapshotReader {
   #ended = false;
 
   /**
-   * Reads the next record. The value of a key is a view of it.
+   * Reads the next record. Returned values are views into it.
    *
-   * @throws EngineError `VERSION_MISMATCH` for what only a newer version writes, `DATA_CORRUPTION`
-   *   for anything else that no store has written
+   * @throws EngineError `VERSION_MISMATCH` for data from a newer version, `DATA_CORRUPTION` for any
+   *   other invalid data
    */
   read(record: SnapshotRecord): StorePart {
     const namespace = record.key[0];
     if (namespace === undefined) corrupt("has a record with an empty key");
     if (!known.has(namespace)) {
-      throw newerVersion(`the snapshot has a record of namespace 0x${hex(namespace)}`);
+      throw newerVersion(`the snapshot has a record in unknown namespace 0x${hex(namespace)}`);
     }
-    if (this.#ended) corrupt("goes on behind its end");
-    if (namespace < this.#lastNamespace) corrupt("has its parts out of order");
+    if (this.#ended) corrupt("has records after its end marker");
+    if (namespace < this.#lastNamespace) corrupt("has its sections out of order");
     this.#lastNamespace = namespace;
     try {
       if (namespace === KV_NAMESPACE.record) return this.#readRecord(record);
       if (namespace === KV_NAMESPACE.event) return this.#readEvent(record);
       if (leaseNamespaces.has(namespace)) return this.#readLeases(record);
       if (authNamespaces.has(namespace)) return this.#readAuth(record);
-      if (record.key.length > 1) corrupt(`has a key that goes on behind 0x${hex(namespace)}`);
+      if (record.key.length > 1) corrupt(`has a key with trailing bytes after 0x${hex(namespace)}`);
       if (namespace === KV_NAMESPACE.state) return this.#readState(record.value);
       return this.#readEnd(record.value);
     } catch (cause) {
@@ -70,17 +70,18 @@ export class KvSnapshotReader {
     }
   }
 
-  /** @throws EngineError `DATA_CORRUPTION` when the end is missing */
+  /** @throws EngineError `DATA_CORRUPTION` if the end marker is missing */
   checkComplete(): void {
-    if (!this.#ended) corrupt(`ends after ${this.#keys} keys, without its end: it was cut short`);
+    if (!this.#ended)
+      corrupt(`was cut short: it ends after ${this.#keys} keys, with no end marker`);
   }
 
   #readState(value: Uint8Array): StorePart {
-    if (this.#state !== undefined) corrupt("has two states of the store");
+    if (this.#state !== undefined) corrupt("has two state records");
     const state = readStoreState(value);
     const { revision, oldestRevision, oldestEventRevision } = state;
     if (oldestRevision > revision || oldestEventRevision > revision + 1) {
-      corrupt(`is of revision ${revision}, with a history from ${oldestEventRevision} on`);
+      corrupt(`is at revision ${revision}, but its history starts at ${oldestEventRevision}`);
     }
     this.#state = state;
     this.#lastEvent = { revision: oldestEventRevision - 1, place: 0 };
@@ -89,12 +90,13 @@ export class KvSnapshotReader {
 
   #readRecord({ key: bytes, value }: SnapshotRecord): StorePart {
     const { revision } = this.#stateBefore();
-    if (bytes.length === 1) corrupt("has an empty key in the store");
+    if (bytes.length === 1) corrupt("has a record for an empty key");
     const key = keyToString(bytes, 1);
-    // An empty string comes before every key.
-    if (key <= this.#lastKey) corrupt(`has its ${this.#keys + 1}. key out of order, or twice`);
+    // The initial empty string sorts before every key.
+    if (key <= this.#lastKey)
+      corrupt(`has key number ${this.#keys + 1} out of order or duplicated`);
     const record = readStoredRecord(new Reader(value));
-    checkRevisions(record, revision, `its ${this.#keys + 1}. key`);
+    checkRevisions(record, revision, `key number ${this.#keys + 1}`);
     this.#lastKey = key;
     this.#keys++;
     return { kind: "record", key, record };
@@ -103,16 +105,16 @@ export class KvSnapshotReader {
   #readEnd(value: Uint8Array): StorePart {
     const { revision } = this.#stateBefore();
     const keys = readStoreEnd(value);
-    if (keys !== this.#keys) corrupt(`has ${this.#keys} keys, and says that it has ${keys}`);
+    if (keys !== this.#keys) corrupt(`has ${this.#keys} keys, but its end marker says ${keys}`);
     const last = this.#lastEvent.revision;
-    if (last !== revision) corrupt(`has events up to ${last}, and is of revision ${revision}`);
+    if (last !== revision) corrupt(`has events up to ${last}, but is at revision ${revision}`);
     this.#leases.checkComplete();
     const auth = this.#auth.finish();
     this.#ended = true;
     return { kind: "end", keys, auth };
   }
 
-  /** Every revision has an event, and its events are counted from 0. */
+  /** Every revision has at least one event, and its events are numbered from 0. */
   #readEvent({ key, value }: SnapshotRecord): StorePart {
     const { revision: present } = this.#stateBefore();
     if (key.length !== eventKeyBytes) corrupt(`has an event with a key of ${key.length} bytes`);
@@ -122,14 +124,15 @@ export class KvSnapshotReader {
       revision === last.revision ? place === last.place + 1 : revision === last.revision + 1;
     if (!isNext || revision > present || (revision > last.revision && place !== 0)) {
       corrupt(
-        `has event ${place} of revision ${revision} behind ${last.place} of ${last.revision}`,
+        `has event ${place} of revision ${revision} after event ${last.place} of revision ${last.revision}`,
       );
     }
     this.#lastEvent = { revision, place };
     const event = readStoredEvent(value, revision);
-    if (event.key === "") corrupt(`has an event of an empty key in revision ${revision}`);
+    if (event.key === "") corrupt(`has an event with an empty key in revision ${revision}`);
     for (const record of [event.record, event.previous]) {
-      if (record !== undefined) checkRevisions(record, revision, `an event of ${revision}`);
+      if (record !== undefined)
+        checkRevisions(record, revision, `an event of revision ${revision}`);
     }
     return { kind: "event", event };
   }
@@ -145,7 +148,7 @@ export class KvSnapshotReader {
   }
 
   #stateBefore(): StoredState {
-    return this.#state ?? corrupt("does not begin with the state of the store");
+    return this.#state ?? corrupt("does not begin with the state record");
   }
 }
 
@@ -157,23 +160,23 @@ const known: ReadonlySet<number> = new Set([
   ...authNamespaces,
 ]);
 
-/** A key was made, and then written up to `version` times, in revisions of the store. */
+/** Checks that a record's revisions and version are possible in a store at `storeRevision`. */
 function checkRevisions(record: StoredRecord, storeRevision: number, place: string): void {
   const { createRevision, modRevision, version } = record;
   const writesMax = modRevision - createRevision + 1;
   const isSound =
     createRevision >= 1 && modRevision <= storeRevision && version >= 1 && version <= writesMax;
-  // A key that was written once was written when it was made.
+  // At version 1, the create and mod revisions must be equal.
   if (isSound && (version > 1 || modRevision === createRevision)) return;
   corrupt(
-    `has ${place} made in revision ${createRevision} and written in ${modRevision} as ` +
-      `version ${version}, in a store of revision ${storeRevision}`,
+    `has ${place} with impossible create revision ${createRevision}, mod revision ` +
+      `${modRevision} and version ${version} for a store at revision ${storeRevision}`,
   );
 }
 
 export function corrupt(what: string, cause?: unknown): never {
   const options = cause === undefined ? {} : { cause };
-  throw new EngineError("DATA_CORRUPTION", `the snapshot of the key-value store ${what}`, options);
+  throw new EngineError("DATA_CORRUPTION", `the key-value store snapshot ${what}`, options);
 }
 
 function hex(byte: number): string {

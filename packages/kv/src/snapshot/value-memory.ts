@@ -1,20 +1,19 @@
 /**
- * Memory for values that are kept for long. Small ones share a chunk, and records name the part of
- * it that is theirs: that saves an array for each of millions, and whoever keeps one value holds
- * on to one chunk, not to the piece of a file that it was cut from.
+ * Allocates memory for long-lived values. Small values share a chunk, which saves an array for each
+ * of millions. A retained value then pins only its chunk, not the file buffer it was read from.
  */
 export class ValueMemory {
   #chunk = new Uint8Array(chunkBytes);
-  /** Where the value that was copied last lies. */
+  /** Location of the most recently copied value. */
   memory: ArrayBufferLike = this.#chunk.buffer;
   from = 0;
   to = 0;
   #end = 0;
 
-  /** Copies `value`; the fields say where to. */
+  /** Copies `value` and sets `memory`, `from` and `to` to its new location. */
   copy(value: Uint8Array): void {
     if (value.length * 4 >= chunkBytes) {
-      // Not `slice`, which for one of Node's buffers is a view.
+      // Do not use `slice`: on a Node.js Buffer it returns a view.
       this.memory = new Uint8Array(value).buffer;
       this.from = 0;
     } else {
@@ -31,5 +30,5 @@ export class ValueMemory {
   }
 }
 
-/** As large as the slabs that the values of commands lie in. */
+/** The same size as the slabs that hold commands. */
 const chunkBytes = 8192;

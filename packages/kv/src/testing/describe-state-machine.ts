@@ -2,22 +2,27 @@ import { isEngineError, type LogIndex, type StateMachine } from "@d-engine/core"
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { defineSnapshotTests } from "./snapshot-tests.js";
 
-/** What the contract suite needs to know about one kind of state machine. */
+/** Describes the state machine that the contract suite tests. */
 export interface StateMachineSubject<Machine extends StateMachine> {
-  /** A new, empty machine. */
+  /** Creates an empty machine. */
   create(): Machine;
-  /** Commands that can be executed in this order from empty on; together they change the state. */
+  /**
+   * Commands that can be applied in this order to an empty machine. Together they must change its
+   * state.
+   */
   readonly commands: readonly Uint8Array[];
-  /** Commands that `validate` must refuse, whatever the state. */
+  /** Commands that `validate` must reject in any state. */
   readonly refused: readonly Uint8Array[];
-  /** The whole state in a form that `toEqual` compares: a hash, or everything in it. */
+  /**
+   * Returns the whole state in a form that `toEqual` can compare, such as a hash or a full dump.
+   */
   fingerprint(machine: Machine): unknown;
 }
 
 /**
- * The rules that every `StateMachine` keeps, as a vitest suite. Run it for a machine of your own
- * in a test file; `open` is called before each test. A machine without `snapshot` and `restore`
- * has nothing to keep of the rules about them.
+ * Defines a vitest suite that checks the `StateMachine` contract. Call it in a test file for your
+ * own machine; `open` runs before each test. The snapshot tests pass trivially for a machine
+ * without `snapshot` and `restore`.
  *
  * @example
  * describeStateMachine("Counter", () => ({
@@ -31,7 +36,7 @@ export function describeStateMachine<Machine extends StateMachine>(
   name: string,
   open: () => StateMachineSubject<Machine> | Promise<StateMachineSubject<Machine>>,
 ): void {
-  describe(`${name} keeps the contract of StateMachine`, () => {
+  describe(`${name} satisfies the StateMachine contract`, () => {
     let subject: StateMachineSubject<Machine>;
     beforeEach(async () => {
       subject = await open();
@@ -46,13 +51,13 @@ export function describeStateMachine<Machine extends StateMachine>(
 function defineProgressTests<Machine extends StateMachine>(
   current: () => StateMachineSubject<Machine>,
 ): void {
-  it("begins empty, before the first entry of the log", () => {
+  it("starts empty, before the first log entry", () => {
     const { create, fingerprint } = current();
     expect(create().lastApplied).toBe(0);
     expect(fingerprint(create())).toEqual(fingerprint(create()));
   });
 
-  it("stands at the entry that it applied or skipped last", () => {
+  it("sets lastApplied to the last applied or skipped entry", () => {
     const { create, commands } = current();
     const machine = create();
     let index = 0;
@@ -64,7 +69,7 @@ function defineProgressTests<Machine extends StateMachine>(
     }
   });
 
-  it("changes by the commands, and not by skipped entries", () => {
+  it("changes state on commands but not on skipped entries", () => {
     const { create, commands, fingerprint } = current();
     const machine = create();
     applyAll(machine, commands);
@@ -78,7 +83,7 @@ function defineProgressTests<Machine extends StateMachine>(
 function defineValidationTests<Machine extends StateMachine>(
   current: () => StateMachineSubject<Machine>,
 ): void {
-  it("validates what it can execute, without executing it (rule R14)", () => {
+  it("validates acceptable commands without executing them", () => {
     const { create, commands, fingerprint } = current();
     const machine = create();
     for (const command of commands) {
@@ -89,7 +94,7 @@ function defineValidationTests<Machine extends StateMachine>(
     }
   });
 
-  it("refuses the others with INVALID_REQUEST, unharmed (rule R14)", () => {
+  it("rejects invalid commands with INVALID_REQUEST and no side effects", () => {
     const { create, commands, refused, fingerprint } = current();
     const machine = create();
     applyAll(machine, commands);
@@ -105,27 +110,27 @@ function defineValidationTests<Machine extends StateMachine>(
 function defineDeterminismTests<Machine extends StateMachine>(
   current: () => StateMachineSubject<Machine>,
 ): void {
-  it("gives the same results and the same state on every node (invariant I12)", () => {
+  it("produces the same results and state on every node", () => {
     const { create, commands, fingerprint } = current();
     const leader = create();
     const follower = create();
     for (const command of commands) {
       const index = (leader.lastApplied + 1) as LogIndex;
       leader.validate(command);
-      expect(follower.apply(index, elsewhere(command))).toEqual(leader.apply(index, command));
+      expect(follower.apply(index, atOffset(command))).toEqual(leader.apply(index, command));
       expect(fingerprint(follower)).toEqual(fingerprint(leader));
     }
   });
 
-  it("asks neither clock nor chance", () => {
+  it("uses neither the clock nor randomness", () => {
     const { create, commands } = current();
     const machine = create();
-    forbidClockAndChance();
+    forbidClockAndRandomness();
     applyAll(machine, commands);
     expect(machine.lastApplied).toBe(commands.length);
   });
 
-  it("never writes to the bytes of a command, which belong to the log", () => {
+  it("never modifies a command's bytes, which belong to the log", () => {
     const { create, commands } = current();
     const machine = create();
     const copies = commands.map((command) => command.slice());
@@ -137,13 +142,13 @@ function defineDeterminismTests<Machine extends StateMachine>(
   });
 }
 
-/** Applies `commands` behind what the machine holds already. */
+/** Applies `commands` after the machine's last applied entry. */
 function applyAll(machine: StateMachine, commands: readonly Uint8Array[]): void {
   for (const command of commands) machine.apply((machine.lastApplied + 1) as LogIndex, command);
 }
 
-/** The same bytes as they lie in a received message: at an offset, with others around them. */
-function elsewhere(command: Uint8Array): Uint8Array {
+/** Copies a command into the middle of a larger buffer, as in a received message. */
+function atOffset(command: Uint8Array): Uint8Array {
   const message = new Uint8Array(command.length + 32).fill(0xa5);
   message.set(command, 16);
   return message.subarray(16, 16 + command.length);
@@ -158,8 +163,8 @@ function thrownBy(call: () => void): unknown {
   return undefined;
 }
 
-/** Until the end of the test, asking for time or a random number throws. */
-function forbidClockAndChance(): void {
+/** Makes `Date.now` and `Math.random` throw until the test ends. */
+function forbidClockAndRandomness(): void {
   const { now } = Date;
   const { random } = Math;
   onTestFinished(() => {
@@ -167,9 +172,9 @@ function forbidClockAndChance(): void {
     Math.random = random;
   });
   Date.now = () => {
-    throw new Error("a state machine asked for the time");
+    throw new Error("the state machine called Date.now()");
   };
   Math.random = () => {
-    throw new Error("a state machine asked for a random number");
+    throw new Error("the state machine called Math.random()");
   };
 }

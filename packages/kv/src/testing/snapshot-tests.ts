@@ -8,15 +8,15 @@ import {
 import { expect, it } from "vitest";
 import type { StateMachineSubject } from "./describe-state-machine.js";
 
-/** A machine that has both. */
+/** A machine that implements `snapshot` and `restore`. */
 type Restorable<Machine extends StateMachine> = Machine &
   Required<Pick<StateMachine, "snapshot" | "restore">>;
 
-/** The rules of `snapshot` and `restore`, for machines that have them. */
+/** Defines the contract tests for machines that implement `snapshot` and `restore`. */
 export function defineSnapshotTests<Machine extends StateMachine>(
   current: () => StateMachineSubject<Machine>,
 ): void {
-  it("offers snapshot and restore together, or neither", () => {
+  it("implements both snapshot and restore, or neither", () => {
     const machine = current().create();
     expect(typeof machine.restore).toBe(typeof machine.snapshot);
   });
@@ -43,7 +43,7 @@ type Check<Machine extends StateMachine> = (
 ) => void;
 
 function defineRoundTripTests<Machine extends StateMachine>(check: Check<Machine>): void {
-  check("is rebuilt from a snapshot at every entry, and goes on alike (I12)", (subject) => {
+  check("restores from a snapshot at any entry and then behaves identically", (subject) => {
     const { create, commands, fingerprint } = subject;
     for (let at = 0; at <= commands.length; at++) {
       const machine = create();
@@ -59,7 +59,7 @@ function defineRoundTripTests<Machine extends StateMachine>(check: Check<Machine
     }
   });
 
-  check("gives the same snapshot after a restoration as before", ({ create, commands }) => {
+  check("produces the same snapshot after a restore", ({ create, commands }) => {
     const machine = create();
     for (const command of commands) applyNext(machine, command);
     const records = readOut(machine.snapshot());
@@ -69,14 +69,14 @@ function defineRoundTripTests<Machine extends StateMachine>(check: Check<Machine
 }
 
 function defineReadingTests<Machine extends StateMachine>(check: Check<Machine>): void {
-  check("freezes a snapshot, whatever is applied while it is read (R16)", (subject) => {
+  check("keeps a snapshot frozen while later commands are applied", (subject) => {
     const { create, commands } = subject;
     const machine = create();
     const held: { snapshot: StateSnapshot; records: readonly SnapshotRecord[] }[] = [];
     for (const command of commands) {
       const snapshot = machine.snapshot();
       expect(snapshot.lastApplied).toBe(machine.lastApplied);
-      // Half read before what follows is applied, and the rest after it.
+      // Read part of the snapshot before the next command and the rest after it.
       const first = copied(snapshot.next(1));
       held.push({ snapshot, records: readOut(machine.snapshot()) });
       expect(first).toEqual(held.at(-1)!.records.slice(0, first.length));
@@ -88,7 +88,7 @@ function defineReadingTests<Machine extends StateMachine>(check: Check<Machine>)
     }
   });
 
-  check("reads a snapshot in pieces of any size, with at least one record", (subject) => {
+  check("reads a snapshot in chunks of any size, each with at least one record", (subject) => {
     const machine = subject.create();
     for (const command of subject.commands) applyNext(machine, command);
     const records = readOut(machine.snapshot());
@@ -101,7 +101,7 @@ function defineReadingTests<Machine extends StateMachine>(check: Check<Machine>)
     expect(snapshot.next(1)).toEqual([]);
   });
 
-  check("keeps to the namespaces of state machines, with a key for each record", (subject) => {
+  check("uses only state machine namespaces, with a unique key per record", (subject) => {
     const machine = subject.create();
     for (const command of subject.commands) applyNext(machine, command);
     const keys = readOut(machine.snapshot()).map(({ key }) => key);
@@ -111,7 +111,7 @@ function defineReadingTests<Machine extends StateMachine>(check: Check<Machine>)
     expect(new Set(keys.map(String)).size).toBe(keys.length);
   });
 
-  check("lets go of a snapshot at any time, more than once", ({ create, commands }) => {
+  check("allows releasing a snapshot at any time, more than once", ({ create, commands }) => {
     const machine = create();
     const snapshot = machine.snapshot();
     snapshot.next(1);
@@ -123,7 +123,7 @@ function defineReadingTests<Machine extends StateMachine>(check: Check<Machine>)
 }
 
 function defineRestorationTests<Machine extends StateMachine>(check: Check<Machine>): void {
-  check("serves the old state until a restoration is finished", (subject) => {
+  check("serves the old state until a restore finishes", (subject) => {
     const { create, commands, fingerprint } = subject;
     const source = create();
     for (const command of commands) applyNext(source, command);
@@ -138,11 +138,11 @@ function defineRestorationTests<Machine extends StateMachine>(check: Check<Machi
     restoration.finish(source.lastApplied);
     expect(fingerprint(machine)).toEqual(fingerprint(source));
     expect(machine.lastApplied).toBe(source.lastApplied);
-    // A snapshot of the state that was replaced is still that state.
+    // A snapshot taken before the restore still shows the old state.
     expect(readOut(frozen)).toEqual(before);
   });
 
-  check("is not changed by a restoration that is given up", (subject) => {
+  check("is unaffected by an abandoned restore", (subject) => {
     const { create, commands, fingerprint } = subject;
     const machine = create();
     const records = readOut(machine.snapshot());
@@ -153,7 +153,7 @@ function defineRestorationTests<Machine extends StateMachine>(check: Check<Machi
     expect(fingerprint(machine)).toEqual(state);
   });
 
-  check("replaces everything that was there, also with less", (subject) => {
+  check("replaces the whole state, even with a smaller one", (subject) => {
     const { create, commands, fingerprint } = subject;
     const empty = readOut(create().snapshot());
     const machine = create();
@@ -168,27 +168,27 @@ function applyNext<Result>(machine: StateMachine<Result>, command: Uint8Array): 
   return machine.apply((machine.lastApplied + 1) as LogIndex, command);
 }
 
-/** All records from where the snapshot stands, which is released. */
+/** Reads a snapshot's remaining records and releases it. */
 function readOut(snapshot: StateSnapshot, bytesMax = 1 << 20): SnapshotRecord[] {
   const records: SnapshotRecord[] = [];
   for (;;) {
     const next = snapshot.next(bytesMax);
     if (next.length === 0) break;
     records.push(...copied(next));
-    if (records.length > recordsMax) throw new Error("the snapshot does not come to an end");
+    if (records.length > recordsMax) throw new Error("the snapshot never ends");
   }
   snapshot.release();
   return records;
 }
 
-/** Many more than a few commands can make. */
+/** Far more records than a few commands can produce. */
 const recordsMax = 100_000;
 
 function copied(records: readonly SnapshotRecord[]): SnapshotRecord[] {
   return records.map(({ key, value }) => ({ key: key.slice(), value: value.slice() }));
 }
 
-/** Restores from memory that is the caller's again after each record. */
+/** Restores a machine, overwriting each record's memory right after it is added. */
 function restored<Machine extends StateMachine>(
   machine: Restorable<Machine>,
   records: readonly SnapshotRecord[],

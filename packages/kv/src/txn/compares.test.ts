@@ -2,7 +2,7 @@ import { type Compare, stringToKey } from "@d-engine/codec";
 import { workDone, workSince } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { KvStore } from "../kv-store.js";
-import { wholeOf } from "../parts.js";
+import { runToCompletion } from "../parts.js";
 import { compareHolds } from "./compares.js";
 
 const value = new Uint8Array(1);
@@ -13,7 +13,10 @@ function put(store: KvStore, key: string): void {
   store.commit();
 }
 
-/** Each key by a revision of its own; the last keys are written twice, and two others are gone. */
+/**
+ * Builds a store with one revision per key, in which the last five keys are written twice and two
+ * others are deleted.
+ */
 function storeOf(keys: number): KvStore {
   const store = new KvStore();
   for (let at = 0; at < keys; at++) put(store, `p/${at}`);
@@ -28,7 +31,7 @@ function storeOf(keys: number): KvStore {
 }
 
 describe("a compare over a range", () => {
-  it("holds as it does for one key after the other, whatever it is answered from", () => {
+  it("agrees with comparing each key, whichever shortcut it takes", () => {
     const store = storeOf(30);
     put(store, "p/7");
     const records: { version: number; createRevision: number; modRevision: number }[] = [];
@@ -44,23 +47,33 @@ describe("a compare over a range", () => {
         for (let number = 0; number <= store.revision + 1; number++) {
           const compare: Compare = { ...span, target, result, number, value };
           const expected = records.every((record) => holds[result](record[target], number));
-          expect([compare, wholeOf(compareHolds(store, compare))]).toEqual([compare, expected]);
+          expect([compare, runToCompletion(compareHolds(store, compare))]).toEqual([
+            compare,
+            expected,
+          ]);
         }
       }
     }
   });
 
   it.each([
-    { name: "all exist", target: "version", result: "greater", back: undefined },
-    { name: "none was written since", target: "modRevision", result: "less", back: 3 },
-    { name: "none was made since", target: "createRevision", result: "less", back: 6 },
-  ] as const)("takes the same few steps for any number of keys: $name", (given) => {
+    { name: "all keys exist", target: "version", result: "greater", back: undefined },
+    { name: "no key was written since a revision", target: "modRevision", result: "less", back: 3 },
+    {
+      name: "no key was created since a revision",
+      target: "createRevision",
+      result: "less",
+      back: 6,
+    },
+  ] as const)("does the same small amount of work for any number of keys: $name", (given) => {
     const { target, result, back } = given;
     const steps = [1_000, 20_000].map((keys) => {
       const store = storeOf(keys);
       const number = back === undefined ? 0 : store.revision - back + 1;
       const before = workDone();
-      expect(wholeOf(compareHolds(store, { ...span, target, result, number, value }))).toBe(true);
+      expect(runToCompletion(compareHolds(store, { ...span, target, result, number, value }))).toBe(
+        true,
+      );
       return workSince(before).reduce((sum, [, done]) => sum + done, 0);
     });
     expect(steps[0]).toBeLessThan(10);

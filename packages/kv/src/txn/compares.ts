@@ -13,7 +13,10 @@ import { type KvRecord, recordValue } from "../records/record.js";
 /** Keys that range compares examine between two yields: about a millisecond of work. */
 const partKeys = 4_096;
 
-/** Events that are examined at once instead of the keys. With more, the keys are walked in parts. */
+/**
+ * Maximum events to examine in one step instead of the keys. With more, the keys are walked
+ * incrementally.
+ */
 const recentEventsMax = 8 * partKeys;
 
 /** Keys that the compares of a transaction have examined since the last yield. */
@@ -22,12 +25,11 @@ export interface CompareWork {
 }
 
 /**
- * Whether a compare holds: of its key or, over a range, of every key in it. Of a key that does not
- * exist every number is 0 and no compare of the value holds; an empty range is as such a key, as
- * in etcd.
+ * Evaluates a compare against its key, or against every key in its range. For a missing key, all
+ * numbers are 0 and every value compare fails. As in etcd, an empty range counts as a missing key.
  *
- * The first key that is otherwise ends it. That there is none is known without a look at each where the
- * numbers of keys or the newest events say so. The source must not change between the parts.
+ * Stops at the first key that fails. The scan is skipped if the numbers involved or the latest
+ * events already decide the result. The source must not change between steps.
  */
 export function* compareHolds(
   source: CompareSource,
@@ -74,7 +76,7 @@ function* allHold(
   }
 }
 
-/** The present state: its records, and what led to them. */
+/** The current state: its records and history. */
 export interface CompareSource {
   readonly records: RecordReader;
   readonly revision: number;
@@ -82,7 +84,10 @@ export interface CompareSource {
   readonly leases: Pick<LeaseTable, "aliasOf">;
 }
 
-/** Of keys that exist, revisions and versions lie between 1 and the store's revision. */
+/**
+ * Whether a compare holds for any existing key, whose revisions and version lie between 1 and the
+ * store's revision.
+ */
 function alwaysHolds({ target, result, number }: Compare, revision: number): boolean {
   if (target === "value" || target === "lease") return false;
   if (result === "greater") return number < 1;
@@ -91,9 +96,9 @@ function alwaysHolds({ target, result, number }: Compare, revision: number): boo
 }
 
 /**
- * Whether all keys of the range were made, or written, before a revision, which most who ask for it
- * have read shortly before. `undefined` for another compare, and if more happened since than `eventsMax`
- * events.
+ * Uses recent events to check that all keys in the range were created or written before a revision,
+ * which callers have usually just read. Returns `undefined` for other compares, or if there have
+ * been more than `eventsMax` events since.
  */
 function isOlderThan(
   { records, revision, history }: CompareSource,
@@ -146,7 +151,7 @@ function numberOf(record: KvRecord | undefined, target: Exclude<CompareTarget, "
   }
 }
 
-/** `order`: how what is stored stands to what was given. */
+/** `order` is the result of comparing the stored value with the given one. */
 function satisfies(order: number, result: CompareResult): boolean {
   switch (result) {
     case "equal":

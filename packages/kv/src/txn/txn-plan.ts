@@ -9,11 +9,11 @@ import { deleteRefusal } from "../handlers/delete-range.js";
 import { keepRefusal } from "../handlers/put.js";
 import { revisionRefusal } from "../history/revision-refusals.js";
 import type { KvStore } from "../kv-store.js";
-import { type InParts, wholeOf } from "../parts.js";
+import { type InParts, runToCompletion } from "../parts.js";
 import type { WriteRefusal } from "../write-outcome.js";
 import { type CompareSource, type CompareWork, compareHolds } from "./compares.js";
 
-/** A transaction whose compares were evaluated: what is to be done. */
+/** The operations that a transaction will run, once its compares are evaluated. */
 export interface TxnPlan {
   readonly kind: "txn";
   readonly succeeded: boolean;
@@ -23,15 +23,18 @@ export interface TxnPlan {
 export type PlannedOperation = PutCommand | DeleteRangeCommand | RangeQuery | TxnPlan;
 
 /**
- * Chooses the branch of a transaction and of those within it. All compares are of the state before
- * the first change, those of inner transactions too, as in etcd: so it is known what will be done,
- * and can be refused, before anything is done.
+ * Chooses the branches of a transaction and its nested transactions. As in etcd, all compares,
+ * including nested ones, see the state before the first change. The whole plan is therefore known,
+ * and can be rejected, before anything changes.
  */
 export function planTxn(store: CompareSource, txn: TxnCommand): TxnPlan {
-  return wholeOf(planInParts(store, txn));
+  return runToCompletion(planInParts(store, txn));
 }
 
-/** The same in parts, as compares over ranges may examine every key. `store` must not change meanwhile. */
+/**
+ * Like `planTxn`, but incremental, because range compares may examine every key. `store` must not
+ * change between steps.
+ */
 export function* planInParts(
   store: CompareSource,
   txn: TxnCommand,
@@ -51,7 +54,7 @@ export function* planInParts(
   return { kind: "txn", succeeded, operations };
 }
 
-/** Why the plan cannot be carried out; `undefined`: it can, and nothing in it will fail. */
+/** Returns why the plan cannot run, or `undefined` if every operation will succeed. */
 export function planRefusal(store: KvStore, plan: TxnPlan): WriteRefusal | undefined {
   const spans: DeleteRangeCommand[] = [];
   const keysByLease = new Map<number, string[]>();
