@@ -5,7 +5,7 @@ import { StatusError } from "@d-engine/node";
 type Status = ConstructorParameters<typeof StatusError>[0];
 type Refusal = readonly [status: Status, text: string];
 
-/** etcd's own answers, letter by letter: its clients compare code and text. */
+/** etcd's errors, verbatim: its clients compare both the code and the text. */
 const refusals = {
   emptyKey: ["INVALID_ARGUMENT", "key is not provided"],
   keyNotFound: ["INVALID_ARGUMENT", "key not found"],
@@ -63,13 +63,13 @@ const refusals = {
 
 export type RefusalName = keyof typeof refusals;
 
-/** The answer of etcd by this name, to be thrown. */
+/** Builds the etcd error with this name. */
 export function refusal(name: RefusalName): StatusError {
   const [status, text] = refusals[name];
   return new StatusError(status, `etcdserver: ${text}`);
 }
 
-/** What our codes are there. Others have no like: they are told as what they are. */
+/** The etcd error for each of our error codes. Codes with no equivalent are passed through. */
 const byCode: { readonly [Code in EngineErrorCode]?: RefusalName } = {
   COMPACTED: "compacted",
   KEY_NOT_FOUND: "keyNotFound",
@@ -93,8 +93,11 @@ const byCode: { readonly [Code in EngineErrorCode]?: RefusalName } = {
   PERMISSION_DENIED: "notAllowed",
 };
 
-/** What a caller is told of an error; one that is a bug of ours stays what it is. */
-export function answered(error: unknown): unknown {
+/**
+ * Translates an error into the one that etcd would return. Unexpected errors (bugs) are left
+ * unchanged.
+ */
+export function toEtcdError(error: unknown): unknown {
   if (!isEngineError(error)) return error;
   if (error.message === NOBODY.message) return refusal("noUser");
   const name = byCode[error.code];
@@ -104,16 +107,16 @@ export function answered(error: unknown): unknown {
 }
 
 /**
- * The same for calls that etcd serves through a client of its own, which leaves the text of an error and not
- * its status. That another member may be asked is still told.
+ * Like `toEtcdError`, for calls that etcd serves through an internal client, which keeps an error's
+ * text but loses its status. `UNAVAILABLE` is preserved so that clients try another member.
  */
-export function answeredByText(error: unknown): unknown {
-  const told = answered(error);
+export function toEtcdTextError(error: unknown): unknown {
+  const told = toEtcdError(error);
   if (!(told instanceof StatusError) || told.status === "UNAVAILABLE") return told;
   return unknown(told.message);
 }
 
-/** An error that has no text of `rpctypes`. */
+/** Builds an error whose text is not one of etcd's `rpctypes` errors. */
 export function unknown(text: string): StatusError {
   return new StatusError("UNKNOWN", text);
 }

@@ -20,28 +20,30 @@ import { encodeKvAnswer, type KvAnswer } from "./wire/kv-answers.js";
 
 export interface EtcdSetup {
   readonly node: KvNode;
-  /** Where clients reach this node, by what the asking one dialed. */
+  /** Returns this node's client address, given the authority that the caller dialed. */
   readonly ownAddress: OwnAddress;
-  /** Whether its port, and that of all members, takes TLS only. */
+  /** Whether this node and all other members require TLS. */
   readonly isSecure: boolean;
-  /** What its streams share with those of the node's own services. */
+  /** State that etcd streams share with the streams of the node's native services. */
   readonly streams: SharedStreams;
-  /** The way to the other members, for what only the leader can do. */
+  /** Forwards calls that only the leader can serve. */
   readonly members: CallPassing;
-  /** Passwords and tokens of the users. */
+  /** Manages passwords and tokens. */
   readonly users: UserAccounts;
 }
 
-/** Of a call, what reads and writes are bounded by. */
-export type Bounds = Pick<UnaryRequest, "timeoutMs"> & Requester;
+/** The call options that apply to reads and writes. */
+export type CallOptions = Pick<UnaryRequest, "timeoutMs"> & Requester;
 
 /** The caller, and the headers that identify it to the leader. */
 type Requester = Pick<UnaryRequest, "caller"> & Partial<Pick<UnaryRequest, "headers">>;
 
-/** An answer, or what makes it in later turns, as it takes long. */
-export type Answering = Uint8Array | (() => Promise<Uint8Array>);
+/** An encoded response, or a function that builds a large one across event-loop iterations. */
+export type PendingResponse = Uint8Array | (() => Promise<Uint8Array>);
 
-/** A node as etcd's services see it: a store that has begun, and answers with headers. */
+/**
+ * Adapts a node for the etcd services: initializes the store's revision and adds response headers.
+ */
 export class EtcdNode {
   readonly node: KvNode;
   readonly setup: EtcdSetup;
@@ -69,7 +71,7 @@ export class EtcdNode {
     return this.node.driver.leader.current?.term ?? 0;
   }
 
-  /** The same for messages of the generated code. */
+  /** Returns the response header as a message for the generated code. */
   headerMessage() {
     return {
       clusterId: this.headers.clusterId,
@@ -84,14 +86,14 @@ export class EtcdNode {
     return encodeKvAnswer(told, this.header(answer.revision), this.#answers);
   }
 
-  /** An answer that is a header alone. */
+  /** Encodes a response that contains only a header. */
   done(revision: number): Uint8Array {
     return this.headers.alone(revision, this.#term, this.#answers);
   }
 
   /**
-   * Resolves when the store has a revision, as in etcd it always has; `undefined`: at once. The first
-   * caller has it begin, on whichever member.
+   * Resolves once the store is at revision 1 or later, as etcd's always is. Returns `undefined` if
+   * there is nothing to wait for. The first call to any member initializes the store.
    */
   begun({ caller, headers = ownCall.headers }: Requester): Promise<unknown> | undefined {
     if (!this.#mustBeginFor(caller)) return undefined;
@@ -105,7 +107,7 @@ export class EtcdNode {
     return this.#beginning;
   }
 
-  /** Beginning is a write, so a caller that is about to be refused as unauthenticated must not cause it. */
+  /** Initializing the store is a write, so an unauthenticated caller must not trigger it. */
   #mustBeginFor(caller: Requester["caller"]): boolean {
     if (this.node.store.revision > 0) return false;
     try {
@@ -123,13 +125,13 @@ export class EtcdNode {
   }
 
   /**
-   * Has a command applied; resolves with what `finish` makes of it in the turn in which that is done,
-   * so that the store shows what the command has left and its newest events what it found. The node
-   * owns the command from now on.
+   * Applies a command and resolves with the result of `finish`. `finish` runs in the event-loop
+   * iteration that applies the command, so the store shows the state right after it and the latest
+   * events hold the previous values. The node takes ownership of `command`.
    */
   write<T>(
     command: Uint8Array,
-    bounds: Bounds,
+    bounds: CallOptions,
     finish: (outcome: WriteOutcome, store: ReadSource) => T,
   ): Promise<T> {
     if (command.length > requestBytesMax) return Promise.reject(refusal("requestTooLarge"));
@@ -140,7 +142,7 @@ export class EtcdNode {
     return this.#beginHere().then(() => node.writeWith(command, applied, options));
   }
 
-  /** Does the parts one by one, with other work of the node in between. */
+  /** Runs incremental work, yielding to the event loop between steps. */
   async inTurns<Result>(parts: InParts<Result>): Promise<Result> {
     const { clock } = this.setup.streams.watch;
     for (;;) {
@@ -150,10 +152,10 @@ export class EtcdNode {
     }
   }
 
-  /** Calls `serve` when the state is as fresh as asked. */
+  /** Calls `serve` once the state meets the requested consistency. */
   async read<T>(
     isSerializable: boolean,
-    bounds: Bounds,
+    bounds: CallOptions,
     serve: (store: ReadSource) => T,
   ): Promise<T> {
     const begun = this.begun(bounds);
@@ -167,7 +169,7 @@ export class EtcdNode {
   }
 }
 
-/** Does nothing, but as a write: so another member, asked for this, has the store begin. */
+/** A no-op write. Forwarding it makes the leader initialize the store. */
 const emptyTxn = toBinary(
   TxnRequestSchema,
   create(TxnRequestSchema, { failure: [{ request: { case: "requestTxn", value: {} } }] }),
@@ -182,23 +184,26 @@ const ownCall: UnaryRequest = {
   timeoutMs: undefined,
 };
 
-/** As in etcd. */
+/** The same limit as etcd's. */
 const requestBytesMax = 1.5 * 1024 * 1024;
 
-/** The answer to a write that was applied: whatever fails now must not look like a refusal. */
-export async function answeredLater(answering: Answering): Promise<Uint8Array> {
+/**
+ * Builds the response to an applied write. A failure at this point must not look as if the write
+ * was rejected.
+ */
+export async function finishResponse(answering: PendingResponse): Promise<Uint8Array> {
   if (answering instanceof Uint8Array) return answering;
   try {
     return await answering();
   } catch (cause) {
     if (!isEngineError(cause)) throw cause;
-    const message = `the write was applied, but not what it has found could be read: ${cause.message}`;
+    const message = `the write was applied, but its results could not be read: ${cause.message}`;
     throw new EngineError("OUTCOME_UNKNOWN", message, { cause });
   }
 }
 
-/** The write was applied, but what it found may not be told to the caller any more. */
-export function unseen(): EngineError {
-  const message = "the right to read the keys was taken away while they were written";
+/** The error for a write that was applied when the caller may no longer read its results. */
+export function readRevokedError(): EngineError {
+  const message = "read permission for the keys was revoked during the write";
   return new EngineError("OUTCOME_UNKNOWN", message);
 }

@@ -1,4 +1,4 @@
-/** The API of etcd v3 over a node of d-engine. */
+/** The etcd v3 API on top of a d-engine node. */
 
 export type { FileBytes } from "./bolt/bolt-reader.js";
 export type { EtcdSetup } from "./etcd-node.js";

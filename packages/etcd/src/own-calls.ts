@@ -9,25 +9,25 @@ interface Method<Request extends DescMessage, Response extends DescMessage> {
   readonly output: Response;
 }
 
-/** Whoever is served: what is asked is asked with its rights, and as long as it is there. */
+/** The original call. Internal calls use its permissions and are canceled with it. */
 export type OnBehalf = Pick<ServedRequest, "caller" | "authority" | "headers"> &
   Pick<UnaryRequest, "signal">;
 
 /**
- * Asks services of this node, for others that are made of them. Rejects as they do; a step has the time
- * that the node gives a request, whatever its caller has left.
+ * Calls one of this node's own services on behalf of a service built on it, and rejects with the
+ * same errors. Each call gets the node's request timeout, regardless of the caller's deadline.
  */
-export type AskOwn = <Request extends DescMessage, Response extends DescMessage>(
+export type InternalCall = <Request extends DescMessage, Response extends DescMessage>(
   method: Method<Request, Response>,
   request: MessageInitShape<Request>,
   call: OnBehalf,
 ) => Promise<MessageShape<Response>>;
 
-export function ownCalls(services: readonly ServedService[]): AskOwn {
+export function ownCalls(services: readonly ServedService[]): InternalCall {
   return async ({ name, parent, input, output }, request, call) => {
     const served = services.find(({ service }) => service.typeName === parent.typeName);
     const serve = served?.unary?.[name];
-    if (serve === undefined) throw new TypeError(`${name} is none of the services of this node`);
+    if (serve === undefined) throw new TypeError(`this node does not serve ${name}`);
     const { caller, authority, headers, signal } = call;
     const { body } = await serve(toBinary(input, create(input, request)), {
       ...{ path: `/${parent.typeName}/${name}`, caller, authority, headers, signal },

@@ -1,8 +1,8 @@
 import type { Answer, ServeUnary, UnaryRequest } from "@d-engine/node";
 
 /**
- * What `serve` answers or throws, as a promise: its own, if it returns one. An `async` function would make
- * another one for every request.
+ * Calls `serve` and returns its result or error as a promise. Reuses a returned promise; an `async`
+ * function would allocate another one per request.
  */
 export function promised(
   serve: ServeUnary,

@@ -19,7 +19,7 @@ import {
 import { serveMemberList } from "./cluster/member-list.js";
 import { serveCampaign, serveLeader, serveProclaim, serveResign } from "./election/election.js";
 import { serveObserve } from "./election/observe.js";
-import { answered, answeredByText } from "./errors.js";
+import { toEtcdError, toEtcdTextError } from "./errors.js";
 import { EtcdNode, type EtcdSetup } from "./etcd-node.js";
 import { jsonGateway } from "./json/gateway.js";
 import { serveCompact } from "./kv/compact.js";
@@ -47,13 +47,13 @@ import { ETCD_VERSION, STORAGE_VERSION } from "./version.js";
 import { serveWatch } from "./watch/watch-stream.js";
 
 export interface EtcdApi {
-  /** Errors have etcd's codes and texts. */
+  /** The gRPC services. Their errors have etcd's codes and texts. */
   readonly services: readonly ServedService[];
-  /** The same as JSON over HTTP/1.1, with the pages that load balancers and scripts look at. */
+  /** The JSON gateway over HTTP/1.1, plus the health, version and metrics pages. */
   readonly http: ServeHttp;
 }
 
-/** The API of etcd v3 over a node, for its port. */
+/** Creates the etcd v3 API for a node, to be served on its port. */
 export function etcdApi(setup: EtcdSetup): EtcdApi {
   const version = {
     etcdserver: ETCD_VERSION,
@@ -142,7 +142,7 @@ function servicesOf(etcd: EtcdNode): readonly ServedService[] {
   return [...services, ...queues(etcd, services)].map((served) => guarded(etcd, served));
 }
 
-/** Locks and elections, which are made of the other services. */
+/** The Lock and Election services, which are built on the other services. */
 function queues(etcd: EtcdNode, services: readonly ServedService[]): readonly ServedService[] {
   const { countedStreams, countedWaits } = etcd.setup.streams;
   const setup = { etcd, ask: ownCalls(services) };
@@ -163,7 +163,10 @@ function queues(etcd: EtcdNode, services: readonly ServedService[]): readonly Se
   ];
 }
 
-/** The same service, whose unary methods check their caller first and fail with etcd's errors. */
+/**
+ * Wraps a service so that its unary methods authenticate the caller first and fail with etcd's
+ * errors.
+ */
 function guarded({ node }: EtcdNode, served: ServedService): ServedService {
   const toldOf = errorsOf(served.service);
   const fail = (error: unknown): Promise<never> => Promise.reject(toldOf(error));
@@ -182,5 +185,5 @@ function needsUser(method: DescMethod): boolean {
 }
 
 function errorsOf(service: DescService): (error: unknown) => unknown {
-  return service === Lock || service === Election ? answeredByText : answered;
+  return service === Lock || service === Election ? toEtcdTextError : toEtcdError;
 }

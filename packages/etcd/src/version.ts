@@ -1,6 +1,6 @@
 /**
- * What is told to clients that ask for the version of etcd, as its API is served: they enable by it what
- * they use. Digits and dots only, since some turn each part into a number.
+ * The etcd version reported to clients, which use it to enable features. Digits and dots only,
+ * because some clients parse each part as a number.
  */
 export const ETCD_VERSION = "3.6.11";
 export const STORAGE_VERSION = "3.6.0";

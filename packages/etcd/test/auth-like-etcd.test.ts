@@ -2,13 +2,13 @@ import { Auth } from "@d-engine/proto/etcd";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { userSteps } from "./auth-requests.js";
-import { Bed, type Told } from "./bed.js";
+import { Bed, type CallResult } from "./bed.js";
 import { comparable, plain } from "./comparable.js";
 import { EtcdProcess, hasEtcd, isEtcd36 } from "./etcd-process.js";
 import { stepOf } from "./requests.js";
 
-/** Both get the same requests, of the same users. */
-it.runIf(hasEtcd)("lets users do what etcd lets them do", async () => {
+/** Sends the same requests, as the same users, to etcd and to d-engine. */
+it.runIf(hasEtcd)("grants users the same access as etcd", async () => {
   const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
   const numRuns = Number(process.env.STEPS ?? 300);
   await using etcd = await EtcdProcess.start();
@@ -26,9 +26,9 @@ it.runIf(hasEtcd)("lets users do what etcd lets them do", async () => {
     ...fc.sample(userSteps(isEtcd36), { numRuns, seed }),
   ].entries()) {
     const { name, request, ask } = one.at(BigInt(Math.max(1, ours.running.store.revision)));
-    // Older versions let nobody sign in who sends a token that is not good any more.
+    // Older etcd versions reject a login that carries an invalid token.
     const token = name === "Authenticate" ? undefined : tokens.get(one.user ?? "");
-    // A transaction without operations is let through there, whoever sends it.
+    // etcd accepts an empty transaction from any caller.
     if (token === undefined && name === "Txn") continue;
     const theirs = await ask(etcd.as(token?.theirs));
     const own = await ask(ours.as(token?.own));
@@ -40,7 +40,7 @@ it.runIf(hasEtcd)("lets users do what etcd lets them do", async () => {
   }
 });
 
-function tokenIn(told: Told<never>): string | undefined {
+function tokenIn(told: CallResult<never>): string | undefined {
   return "answer" in told ? (told.answer as { token?: string }).token : undefined;
 }
 
@@ -48,8 +48,11 @@ const ofOneServer: ReadonlySet<string> = new Set([
   ...["Status", "MemberList", "LeaseTimeToLive", "Authenticate", "Defragment", "Hash", "HashKV"],
 ]);
 
-/** Of what tells two servers apart, and of times, only whether it was told. */
-function shown(name: string, told: Told<never>, request: unknown): unknown {
+/**
+ * Normalizes a response for comparison. Server-specific and time-dependent responses are reduced to
+ * success or failure.
+ */
+function shown(name: string, told: CallResult<never>, request: unknown): unknown {
   if (ofOneServer.has(name) && "answer" in told) return "an answer";
   const { answer, ...refused } = comparable(told, request) as { answer?: Record<string, unknown> };
   if (answer === undefined && "status" in told) return refused;

@@ -11,17 +11,17 @@ import {
 import fc from "fast-check";
 import { changes, type StepAt, stepOf } from "./requests.js";
 
-/** Few, so that they meet. */
+/** Few names, so that requests collide. */
 const users = fc.constantFrom("root", "root", "alice", "alice", "system:node/ä b", "");
-/** One that has no password: what becomes of such a user if it is given one differs. */
+/** A user without a password. It is never given one, because etcd and d-engine differ there. */
 const plainUser = fc.constant("carl");
 const roles = fc.constantFrom("root", "team", "other", "");
 const password = fc.constantFrom("one", "one", "two");
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (one) => one.charCodeAt(0));
 
 /**
- * Each begins with another key: of several that begin alike, etcd may keep one twice. The last one ends before
- * it begins.
+ * Each span starts at a different key, because etcd may store duplicates of spans with the same
+ * start. The last span is inverted.
  */
 const spans = [
   ["a", ""],
@@ -41,7 +41,7 @@ const permission: fc.Arbitrary<MessageInitShape<typeof PermissionSchema>> = fc
 
 const { method } = Auth;
 
-/** Changes of users and roles, and what tells of them. */
+/** Requests that change or read users and roles. */
 const ofUsers: fc.Arbitrary<StepAt> = fc.oneof(
   fc.constant(() => stepOf(method.authEnable, {})),
   fc.record({ name: users, password }).map((one) => () => stepOf(method.userAdd, one)),
@@ -52,7 +52,7 @@ const ofUsers: fc.Arbitrary<StepAt> = fc.oneof(
   fc.record({ name: users, password }).map((one) => () => stepOf(method.userChangePassword, one)),
   fc.record({ user: users, role: roles }).map((one) => () => stepOf(method.userGrantRole, one)),
   fc.record({ name: users, role: roles }).map((one) => () => stepOf(method.userRevokeRole, one)),
-  // Whoever is nobody may ask etcd for the user without a name, which there never is.
+  // Skip the empty name: etcd lets an anonymous caller look up that user, which never exists.
   users.filter((name) => name !== "").map((name) => () => stepOf(method.userGet, { name })),
   fc.constant(() => stepOf(method.userList, {})),
   roles.map((name) => () => stepOf(method.roleAdd, { name })),
@@ -67,7 +67,7 @@ const ofUsers: fc.Arbitrary<StepAt> = fc.oneof(
   }),
 );
 
-/** What needs a token, or the role root. */
+/** Requests that need a token or the root role. */
 const others: fc.Arbitrary<StepAt> = fc.constantFrom(
   () => stepOf(method.authStatus, {}),
   () => stepOf(Cluster.method.memberList, {}),
@@ -86,15 +86,15 @@ const others: fc.Arbitrary<StepAt> = fc.constantFrom(
   () => stepOf(method.authDisable, {}),
 );
 
-/** Somebody who asks something; `user` as whoever was given the last token under this name. */
+/** A request by `user`, sent with the last token issued for that name. */
 export interface UserStep {
   readonly user: string | undefined;
   readonly at: StepAt;
 }
 
 /**
- * Whether etcd 3.4 does the same: it lets everybody have leases, shows the role root without its right, and
- * takes ranges that end before they begin.
+ * Whether etcd 3.4 behaves the same for this step. It lets any user manage leases, shows the root
+ * role without its permission, and accepts inverted ranges.
  */
 function isOld(at: StepAt): boolean {
   const { name, request } = at(1n);
@@ -103,7 +103,10 @@ function isOld(at: StepAt): boolean {
   return !name.startsWith("Lease") && !(name === "RoleGet" && role === "root");
 }
 
-/** Sign in, change users, and use the rights; `isNew`: also what etcd 3.4 does otherwise. */
+/**
+ * Generates logins, user changes and authorized requests. `isNew` adds steps that etcd 3.4 handles
+ * differently.
+ */
 export function userSteps(isNew: boolean): fc.Arbitrary<UserStep> {
   const signIns = fc.record({ name: users, password }).map(
     (one): StepAt =>

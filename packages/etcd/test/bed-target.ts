@@ -7,10 +7,13 @@ import { EtcdClient } from "../src/import/etcd-client.js";
 import type { Session } from "../src/import/write-session.js";
 import type { Bed } from "./bed.js";
 
-/** What becomes of a write of a session: one that is late is done behind others, or when the session settles. */
+/**
+ * The fate of a session write. A late write is applied after later ones, or when the session
+ * settles.
+ */
 export type Fate = "answered" | "late" | "request lost" | "answer lost";
 
-/** A session that writes to a store, with the fates that `next` gives. */
+/** A fake session that writes to a store; `next` decides the fate of each write. */
 export function sessionOf(bed: Bed, next: () => Fate): Session {
   const commands = new Slab();
   let late: (() => Promise<unknown>)[] = [];
@@ -38,7 +41,7 @@ export function sessionOf(bed: Bed, next: () => Fate): Session {
   };
 }
 
-/** A client of etcd's API over a store, for what only reads. */
+/** A read-only etcd client backed by a store. */
 export function readerOf(bed: Bed): EtcdClient {
   const ask: NodeChannel["ask"] = (_call, request, done) => {
     const { input, output } = KV.method.range;
@@ -54,7 +57,7 @@ export function readerOf(bed: Bed): EtcdClient {
     ...{ ask, isUp: true, becomesUp: async () => true, noConnection: async () => "" },
     ...{ renew: () => undefined, close: () => undefined },
     open: () => {
-      throw new Error("no stream is needed here");
+      throw new Error("this fake does not support streams");
     },
   };
   const endpoints = ["10.0.0.1:2379"];

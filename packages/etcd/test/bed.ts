@@ -20,7 +20,7 @@ import { type RunningKvNode, startLeader } from "../../node/src/driver/testing/s
 import { type EtcdApi, etcdApi } from "../src/index.js";
 import { callerOf, plainUsers } from "./plain-users.js";
 
-/** A method of one of etcd's services, with what goes in and what comes out. */
+/** A method of an etcd service, with its request and response types. */
 export interface Method<Request extends DescMessage, Response extends DescMessage> {
   readonly name: string;
   readonly parent: { readonly typeName: string };
@@ -28,8 +28,8 @@ export interface Method<Request extends DescMessage, Response extends DescMessag
   readonly output: Response;
 }
 
-/** What came of a request: an answer, or a status and its text as etcd tells them. */
-export type Told<Response extends DescMessage> =
+/** The result of a request: a response, or etcd's status and error text. */
+export type CallResult<Response extends DescMessage> =
   | { readonly answer: MessageShape<Response> }
   | { readonly status: string; readonly text: string };
 
@@ -38,7 +38,7 @@ export interface Stream<Request extends DescMessage> {
   close(): void;
 }
 
-/** Whoever answers as etcd does. */
+/** Any server that implements the etcd API. */
 export interface EtcdLike {
   open<Request extends DescMessage, Response extends DescMessage>(
     method: Method<Request, Response>,
@@ -47,14 +47,14 @@ export interface EtcdLike {
   ask<Request extends DescMessage, Response extends DescMessage>(
     method: Method<Request, Response>,
     request: MessageInitShape<Request>,
-  ): Promise<Told<Response>>;
+  ): Promise<CallResult<Response>>;
 }
 
-/** The services over a node on a virtual clock, without any socket. */
+/** The etcd services on a node with a virtual clock and no sockets. */
 export class Bed implements EtcdLike {
   readonly running: RunningKvNode;
   readonly http: ServeHttp;
-  /** What a call over HTTP is made of, besides what it asks. */
+  /** The fields common to all HTTP calls. */
   readonly httpCall = {
     ...{ caller: PROGRAM, authority: "10.0.0.1:2379", connection: "1", query: "" },
     headers: { get: () => [] },
@@ -62,11 +62,11 @@ export class Bed implements EtcdLike {
     reserve: () => undefined,
     drop: () => undefined,
   };
-  /** Set while clients do not read: what then tells that they have. */
+  /** While set, clients do not read, and the pending write callbacks collect here. */
   unread: (() => void)[] | undefined;
   readonly #services: EtcdApi["services"];
 
-  private constructor(running: RunningKvNode, members: CallPassing = nobody) {
+  private constructor(running: RunningKvNode, members: CallPassing = noPeers) {
     this.running = running;
     const { node } = running;
     const ownAddress = () => "10.0.0.1:2379";
@@ -88,7 +88,7 @@ export class Bed implements EtcdLike {
     return new Bed(await startLeader({ store }));
   }
 
-  /** One for each node of a cluster, which pass calls on to each other. */
+  /** Creates one test bed per node. They forward calls to each other. */
   static ofCluster(nodes: readonly RunningKvNode[]): readonly Bed[] {
     const beds = nodes.map((running): Bed => {
       const at = (address: string) => {
@@ -99,14 +99,14 @@ export class Bed implements EtcdLike {
       return new Bed(running, {
         ask: (address, request, call) => at(address).#passed(request, call),
         serve: () => {
-          throw new Error("no stream is passed on here");
+          throw new Error("the test bed does not forward streams");
         },
       });
     });
     return beds;
   }
 
-  /** Sends JSON; resolves to the text of the answer. */
+  /** Posts JSON and resolves to the response text. */
   async post(path: string, body: string): Promise<string> {
     const answering = new Promise<string>((resolve) => {
       this.http({
@@ -153,22 +153,22 @@ export class Bed implements EtcdLike {
     method: Method<Request, Response>,
     request: MessageInitShape<Request>,
     caller?: Caller,
-  ): Promise<Told<Response>> {
+  ): Promise<CallResult<Response>> {
     return await resolved(this.running.clock, this.begin(method, request, { caller }));
   }
 
-  /** The same for whoever sends this token, or none. */
+  /** Returns a client that sends this token, or none. */
   as(token: string | undefined): Pick<EtcdLike, "ask"> {
     const caller = token === undefined ? ANONYMOUS : callerOf(token);
     return { ask: (method, request) => this.ask(method, request, caller) };
   }
 
-  /** Asks without letting time pass, until the signal aborts. */
+  /** Starts a request without advancing the clock. `signal` cancels it. */
   async begin<Request extends DescMessage, Response extends DescMessage>(
     { name, parent, input, output }: Method<Request, Response>,
     request: MessageInitShape<Request>,
     { caller = PROGRAM, signal = new AbortController().signal }: BeginOptions = {},
-  ): Promise<Told<Response>> {
+  ): Promise<CallResult<Response>> {
     const served = this.#services.find(({ service }) => service.typeName === parent.typeName);
     const serve = served?.unary?.[name];
     if (serve === undefined) throw new Error(`${name} is not served`);
@@ -186,7 +186,7 @@ export class Bed implements EtcdLike {
 
 interface OpenOptions {
   readonly caller?: Caller;
-  /** Told how the stream ended, if not well. Without it that is a failure of the test. */
+  /** Called if the stream ends with an error. If omitted, such an error fails the test. */
   readonly failed?: (error: unknown) => void;
 }
 
@@ -195,14 +195,14 @@ interface BeginOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-const nobody: CallPassing = {
+const noPeers: CallPassing = {
   ask: () => Promise.reject(new Error("there is no other member")),
   serve: () => {
     throw new Error("there is no other member");
   },
 };
 
-/** The node's end of a stream. */
+/** The server side of a stream. */
 class BedCall extends CarriedCall {
   readonly path = "/";
   readonly caller: Caller;
@@ -222,11 +222,11 @@ class BedCall extends CarriedCall {
   };
 
   greet(): void {
-    // Nobody waits for it.
+    // No client waits for the headers.
   }
 
   setPaused(): void {
-    // Nothing comes by itself.
+    // Input only arrives when the test sends it.
   }
 
   protected write(message: Uint8Array, taken: () => void = () => undefined): void {
@@ -238,13 +238,13 @@ class BedCall extends CarriedCall {
   }
 
   protected abandon(): void {
-    throw new Error("a client that reads was dropped");
+    throw new Error("dropped a client that was still reading");
   }
 }
 
 type Given = Pick<UnaryRequest, "path" | "caller" | "signal"> & Partial<UnaryRequest>;
 
-/** A call as ports have them, whose parts are no properties of its own. */
+/** A call whose fields are prototype getters, like those of the real transports. */
 class BedRequest implements UnaryRequest {
   readonly #given: Given;
 
@@ -277,6 +277,6 @@ class BedRequest implements UnaryRequest {
   }
 
   greet(): void {
-    // Nobody waits for it.
+    // No client waits for the headers.
   }
 }

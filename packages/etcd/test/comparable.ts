@@ -1,12 +1,11 @@
-import type { Told } from "./bed.js";
+import type { CallResult } from "./bed.js";
 
 /**
- * An answer without what tells two servers apart: who answers, and in which term. Of keys that are sorted
- * downwards, by something that several have in common, etcd promises no order: only what they are sorted
- * by is compared. If several parts of a transaction cannot be done, versions of etcd differ in which of
- * them they tell.
+ * Normalizes a response so that two servers can be compared, dropping IDs and the term. etcd
+ * promises no order for ties in a descending sort, so only the sort field is compared. If several
+ * operations of a transaction fail, etcd versions differ in which error they report.
  */
-export function comparable(told: Told<never>, request: unknown): unknown {
+export function comparable(told: CallResult<never>, request: unknown): unknown {
   const answer: Plain = plain(told);
   if ("status" in answer) {
     const isOfState = "success" in plain(request) && ofState.test(String(answer.text));
@@ -23,7 +22,7 @@ const sortedBy = ["key", "version", "createRevision", "modRevision", "value"];
 
 function withoutTies(answer: Plain, request: Plain): Plain {
   const { kvs, responses, leases } = answer;
-  // etcd lists them in the order in which they end.
+  // etcd lists leases in expiry order.
   if (Array.isArray(leases)) return { ...answer, leases: leases.map(({ ID }) => ID).sort() };
   if (Array.isArray(responses)) {
     const branch = (answer.succeeded ? request.success : request.failure) as Operation[];
@@ -44,7 +43,7 @@ interface Operation {
 
 const different = new Set(["clusterId", "memberId", "raftTerm", "$typeName"]);
 
-/** Bytes and large numbers as texts. */
+/** Converts bytes and bigints to strings. */
 export function plain(value: unknown): Plain {
   const text = JSON.stringify(value, (name, part) => {
     if (different.has(name)) return undefined;

@@ -25,7 +25,10 @@ function countParts<T>(parts: Generator<undefined, T>): {
   }
 }
 
-/** 32 inner transactions, in which each put is followed by ranges that see it and miss the next. */
+/**
+ * 32 nested transactions, in which each put is followed by ranges that must see it but not the next
+ * put.
+ */
 const nestedJson = {
   compare: [{ key: base64("none"), version: 0 }],
   unknown: [1, { a: ']}\\"' }],
@@ -44,13 +47,13 @@ const nestedJson = {
 const nested = fromJson(TxnRequestSchema, nestedJson, { ignoreUnknownFields: true });
 
 describe("a large transaction", () => {
-  it("is decoded in parts, to the same request", () => {
+  it("decodes incrementally to the same request", () => {
     const { count, value } = countParts(decodeTxn(toBinary(TxnRequestSchema, nested), 10_000));
     expect(count).toBeGreaterThan(20);
     expect(toBinary(TxnRequestSchema, value)).toEqual(toBinary(TxnRequestSchema, nested));
   });
 
-  it("is converted from JSON in parts, to the same request", () => {
+  it("converts incrementally from JSON to the same request", () => {
     const body = Buffer.from(
       `\ufeff${JSON.stringify({ success: [{ request_txn: nestedJson }] }, null, 1)}`,
     );
@@ -64,7 +67,7 @@ describe("a large transaction", () => {
     ).toEqual([toBinary(TxnRequestSchema, outer)]);
   });
 
-  it("shows each range the puts before it", async () => {
+  it("shows each range only the puts before it", async () => {
     const told = await (await Bed.start()).ask(KV.method.txn, nested);
     if (!("answer" in told)) throw new Error(told.text);
     const counts = told.answer.responses
@@ -75,7 +78,7 @@ describe("a large transaction", () => {
     expect(counts).toEqual(times(1_024, (at) => [at + 1, 0]).flat());
   });
 
-  it("that only reads compares many keys as they were when it began", async () => {
+  it("evaluates the compares of a read-only transaction against the state at its start", async () => {
     const bed = await Bed.start();
     await bed.ask(KV.method.txn, nested);
     const span = { key: base64("k"), range_end: base64("l") };
@@ -95,14 +98,14 @@ describe("a large transaction", () => {
     });
   });
 
-  it("is refused with etcd's text before its first part is decoded", () => {
+  it("rejects too many operations with etcd's error before decoding any", () => {
     expect(() => decodeTxn(filled(field(1), 50_000), 10_000).next()).toThrow(
       "etcdserver: too many operations in txn request",
     );
   });
 });
 
-it("leaves a range that repeats its fields to the decoder with limits", () => {
+it("hands a range with repeated fields to the decoder that enforces limits", () => {
   expect(plainRangeOf(filled(field(1, "k"), 30))).toBeUndefined();
 });
 
@@ -116,7 +119,7 @@ describe("a JSON body", () => {
     ["/kv/put", `{"a":[${Array(200_000).fill("[]")}]}`, "more than 300000 values"],
     ["/kv/put", `{"a":${"[".repeat(200)}`, "more than 100 levels of nesting"],
     ["/kv/put", `{"a":[1,${"9".repeat(129)}]}`, "more than 128 digits in a number"],
-  ])("of %s is refused by its counts, without being parsed (%#)", (route, body, message) => {
+  ])("rejects an oversized body for %s without parsing it (%#)", (route, body, message) => {
     using parse = vi.spyOn(JSON, "parse");
     expect(refusalOf(route, body)).toThrow(message);
     expect(parse).not.toHaveBeenCalled();
@@ -133,7 +136,7 @@ describe("a JSON body", () => {
     ["/kv/txn", `{"compare":[${Array(1_000).fill("{}")}}`, "expected ']'"],
     ["/kv/txn", `{"compare":[${Array(1_000).fill("{}")},]}`, "JSON"],
     ["/kv/put", "{} }", "JSON"],
-  ])("of %s is refused while it is converted (%#)", (route, body, message) => {
+  ])("rejects an invalid body for %s during conversion (%#)", (route, body, message) => {
     expect(refusalOf(route, body)).toThrow(message);
   });
 
@@ -158,7 +161,7 @@ describe("with users enabled", () => {
     await follower.ask(Auth.method.authEnable, {});
   });
 
-  it("refuses an anonymous caller before it parses a large body, on every route but the login", async () => {
+  it("rejects an anonymous caller before parsing a large body, on every route except login", async () => {
     leader.httpCall.caller = ANONYMOUS;
     for (const [route, { input }] of Object.entries(ROUTES)) {
       const [lines] = jsonShapes(input, 40_000);
@@ -167,7 +170,7 @@ describe("with users enabled", () => {
     }
   });
 
-  it("refuses an anonymous caller before it decodes a large request", async () => {
+  it("rejects an anonymous caller before decoding a large request", async () => {
     const compare = times(30_000, () => ({}));
     expect(await follower.as(undefined).ask(KV.method.txn, { compare })).toEqual({
       status: "INVALID_ARGUMENT",
@@ -181,7 +184,7 @@ describe("with users enabled", () => {
     });
   });
 
-  it("accepts a token that a lagging follower has yet to learn of", async () => {
+  it("accepts a token that a lagging follower does not know yet", async () => {
     const given = await leader.ask(Auth.method.authenticate, { name: "root", password: "one" });
     if (!("answer" in given)) throw new Error(given.text);
     const root = callerOf(given.answer.token);

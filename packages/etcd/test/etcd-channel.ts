@@ -1,9 +1,9 @@
 import { type CallHeaders, callStatusName, type NodeChannel } from "@d-engine/client";
 import type { DescMessage, MessageInitShape, MessageShape } from "@d-engine/proto";
 import { create, fromBinary, toBinary } from "@d-engine/proto";
-import type { EtcdLike, Method, Stream, Told } from "./bed.js";
+import type { CallResult, EtcdLike, Method, Stream } from "./bed.js";
 
-/** Calls etcd, or a node that speaks its API. */
+/** A client for etcd, or for a node that serves the etcd API. */
 export class EtcdChannel implements EtcdLike {
   readonly #channel: NodeChannel;
   readonly #headers: CallHeaders;
@@ -13,7 +13,7 @@ export class EtcdChannel implements EtcdLike {
     this.#headers = headers;
   }
 
-  /** The same for whoever sends this token, or none. */
+  /** Returns a client that sends this token, or none. */
   as(token: string | undefined): Pick<EtcdLike, "ask"> {
     return new EtcdChannel(this.#channel, token === undefined ? {} : { token });
   }
@@ -39,7 +39,7 @@ export class EtcdChannel implements EtcdLike {
   ask<Request extends DescMessage, Response extends DescMessage>(
     { name, parent, input, output }: Method<Request, Response>,
     request: MessageInitShape<Request>,
-  ): Promise<Told<Response>> {
+  ): Promise<CallResult<Response>> {
     const path = `/${parent.typeName}/${name}`;
     return new Promise((resolve) => {
       this.#channel.ask(

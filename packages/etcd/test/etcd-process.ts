@@ -7,13 +7,13 @@ import { type NodeChannel, nodeChannel } from "@d-engine/client";
 import { freePort } from "../../server/test/free-port.js";
 import { EtcdChannel } from "./etcd-channel.js";
 
-/** Whether etcd itself is installed, to compare with. */
+/** Detects whether a real etcd is installed to compare against. */
 const installed = spawnSync("etcd", ["--version"], { encoding: "utf8" });
 export const hasEtcd = installed.status === 0;
-/** Whether it is of the version that is to be told from older ones. */
+/** Whether the installed etcd is version 3.6 or later. */
 export const isEtcd36 = /Version: 3\.([6-9]|\d\d)/.test(installed.stdout ?? "");
 
-/** Runs etcd's command line; what it prints. */
+/** Runs etcdctl and returns its output. */
 export function etcdctl(...args: readonly string[]): string {
   const env = { ...process.env, ETCDCTL_API: "3" };
   const { status, stdout, stderr } = spawnSync("etcdctl", args, { env, timeout: 20_000 });
@@ -21,11 +21,11 @@ export function etcdctl(...args: readonly string[]): string {
   return `${stdout}`;
 }
 
-/** A process of etcd with an empty store. */
+/** An etcd process with an empty store. */
 export class EtcdProcess extends EtcdChannel implements AsyncDisposable {
   readonly #process: ChildProcess;
   readonly #directory: string;
-  /** Where clients reach it. */
+  /** The client address. */
   readonly address: string;
 
   private constructor(
@@ -40,7 +40,7 @@ export class EtcdProcess extends EtcdChannel implements AsyncDisposable {
     this.#directory = directory;
   }
 
-  /** With `snapshot` it begins with what is in that file. */
+  /** Starts etcd, restored from the `snapshot` file if given. */
   static async start(snapshot?: string): Promise<EtcdProcess> {
     const [client, peer] = [await freePort(), await freePort()];
     const directory = mkdtempSync(join(tmpdir(), "etcd-"));

@@ -5,8 +5,8 @@ import { comparable, plain } from "./comparable.js";
 import { EtcdProcess, hasEtcd } from "./etcd-process.js";
 import { steps } from "./requests.js";
 
-/** Both get the same requests from the first on, so that their revisions are the same. */
-it.runIf(hasEtcd)("answers whatever it is asked as etcd does", async () => {
+/** Both servers get the same requests from the start, so their revisions match. */
+it.runIf(hasEtcd)("responds to random requests exactly like etcd", async () => {
   const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
   const numRuns = Number(process.env.STEPS ?? 2_000);
   await using etcd = await EtcdProcess.start();

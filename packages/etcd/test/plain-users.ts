@@ -5,11 +5,11 @@ import type { Caller, KvNode, UserAccounts } from "@d-engine/node";
 
 type Node = Pick<KvNode, "auth">;
 
-/** Users whose passwords lie in the state as they are, so that nobody waits for hashes. */
+/** Fake accounts that store passwords in plain text, so that tests do not wait for hashing. */
 export function plainUsers({ auth }: Node): UserAccounts {
   return {
     change: async (change, password, options) => {
-      // Each time another key: it ends the tokens of before.
+      // Use a new key each time, which invalidates earlier tokens.
       const key = `${auth.state.revision}`;
       const secret = Buffer.from(change.change === "enable" ? key : password);
       await auth.change({ ...change, secret }, options);
@@ -25,12 +25,13 @@ export function plainUsers({ auth }: Node): UserAccounts {
   };
 }
 
-/** Whoever sends such a token. */
+/** Returns the caller that a fake token identifies. */
 export function callerOf(token: string): Caller {
   const [user, epoch, key] = JSON.parse(token) as [string, number, string];
   return {
     identityIn: (auth) => {
-      if (keyOf(auth) !== key) throw new EngineError("UNAUTHENTICATED", "of another time");
+      if (keyOf(auth) !== key)
+        throw new EngineError("UNAUTHENTICATED", "the token key has changed");
       return { user, epoch, local: false };
     },
   };

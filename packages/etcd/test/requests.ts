@@ -16,7 +16,7 @@ import {
   type TxnRequestSchema,
 } from "@d-engine/proto/etcd";
 import fc from "fast-check";
-import type { EtcdLike, Method, Told } from "./bed.js";
+import type { CallResult, EtcdLike, Method } from "./bed.js";
 
 type Range = MessageInitShape<typeof RangeRequestSchema>;
 type Put = MessageInitShape<typeof PutRequestSchema>;
@@ -25,17 +25,17 @@ type Compare = MessageInitShape<typeof CompareSchema>;
 type Operation = MessageInitShape<typeof RequestOpSchema>;
 type Txn = MessageInitShape<typeof TxnRequestSchema>;
 
-/** A request at the revision at which the store is when it is made. */
+/** A request built for the store's current revision. */
 export interface Step {
   readonly name: string;
   readonly request: unknown;
-  ask(etcd: Pick<EtcdLike, "ask">): Promise<Told<never>>;
+  ask(etcd: Pick<EtcdLike, "ask">): Promise<CallResult<never>>;
 }
 
-/** Makes a step. What a request says of revisions is relative to the present one. */
+/** Builds a step. Revisions in the request are relative to the current one. */
 export type StepAt = (revision: bigint) => Step;
 
-/** Few, so that they meet. */
+/** Few keys, so that requests collide. */
 const texts = ["a", "ab", "b", "ba", "c", "\xff"];
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (one) => one.charCodeAt(0));
 const keys = fc.oneof(
@@ -47,7 +47,7 @@ const rangeEnds = fc.constantFrom("", "", "\0", "\0", "b", "ba", "c", "d", "a").
 const spans = { key: keys, rangeEnd: rangeEnds };
 const rarely = fc.nat(9).map((number) => number === 0);
 
-/** How far back or ahead; mostly nowhere. */
+/** Offset from the current revision; usually none. */
 const distances = fc.oneof(
   { weight: 3, arbitrary: fc.constant(undefined) },
   { weight: 1, arbitrary: fc.integer({ min: -2, max: 12 }) },
@@ -84,7 +84,7 @@ const ranges: fc.Arbitrary<At<Range>> = fc
     maxCreateRevision: revisionAt(revision, maxCreate),
   }));
 
-/** Any number of 64 bits with a sign may be one. */
+/** Any signed 64-bit number is a valid lease ID. */
 const leaseIds = fc.constantFrom(1n, 2n, -1n, 2n ** 62n);
 
 const puts: fc.Arbitrary<Put> = fc.record({
@@ -101,7 +101,9 @@ const puts: fc.Arbitrary<Put> = fc.record({
 });
 
 const deletes: fc.Arbitrary<DeleteRange> = fc.record({ ...spans, prevKv: fc.boolean() });
-/** In a transaction etcd overlooks that one to the last key meets a put, and we refuse it. */
+/**
+ * In a transaction, etcd fails to notice that an open-ended delete overlaps a put; we reject that.
+ */
 const shortDeletes = deletes.filter(({ rangeEnd }) => rangeEnd?.[0] !== 0);
 
 const compares: fc.Arbitrary<At<Compare>> = fc
@@ -167,8 +169,8 @@ const txns = fc
   .txn.filter((at) => !isOverlooked(at(1n)));
 
 /**
- * Whether an inner transaction deletes what one before it may have put: we refuse that as a key changed twice,
- * and etcd overlooks it.
+ * Whether a nested transaction deletes a key that an earlier one may have put. We reject that as a
+ * duplicate key, but etcd misses it.
  */
 function isOverlooked({ success = [], failure = [] }: Txn): boolean {
   return [success, failure].some((operations) => {
@@ -183,7 +185,7 @@ function isOverlooked({ success = [], failure = [] }: Txn): boolean {
   });
 }
 
-/** In whichever branch, and however far in. */
+/** Collects the changes of both branches at any depth. */
 function changesIn({ success = [], failure = [] }: Txn): Changes {
   const changes: Changes = { puts: [], deletes: [] };
   for (const { request } of [...success, ...failure]) {
@@ -212,18 +214,19 @@ export function stepOf<Request extends DescMessage, Response extends DescMessage
   method: Method<Request, Response>,
   request: MessageInitShape<Request>,
 ): Step {
-  const ask = (etcd: Pick<EtcdLike, "ask">) => etcd.ask(method, request) as Promise<Told<never>>;
+  const ask = (etcd: Pick<EtcdLike, "ask">) =>
+    etcd.ask(method, request) as Promise<CallResult<never>>;
   return { name: method.name, request, ask };
 }
 
-/** Leases that do not end by themselves meanwhile. */
+/** Lease requests, with TTLs long enough not to expire during the test. */
 const leases: fc.Arbitrary<StepAt> = fc.oneof(
   leaseIds.map((ID) => () => stepOf(Lease.method.leaseGrant, { ID, TTL: 5_000n })),
   leaseIds.map((ID) => () => stepOf(Lease.method.leaseRevoke, { ID })),
   fc.constant(() => stepOf(Lease.method.leaseLeases, {})),
 );
 
-/** Requests that change something, as a rule. */
+/** Requests that usually change state. */
 export const changes: fc.Arbitrary<StepAt> = fc.oneof(
   { weight: 1, arbitrary: leases },
   { weight: 4, arbitrary: puts.map((put) => () => stepOf(KV.method.put, put)) },
@@ -238,7 +241,7 @@ export const changes: fc.Arbitrary<StepAt> = fc.oneof(
   },
 );
 
-/** Each lease has a lock and an election of its own, so that nobody waits. */
+/** Each lease has its own lock and election, so that no call blocks. */
 const queues: fc.Arbitrary<StepAt> = fc.oneof(
   leaseIds.map((lease) => () => stepOf(Lock.method.lock, { name: bytes(`l${lease}`), lease })),
   leaseIds.map(
@@ -263,7 +266,7 @@ const queues: fc.Arbitrary<StepAt> = fc.oneof(
   ),
 );
 
-/** Any request of the services KV, Lease, Lock and Election. */
+/** Any request to the KV, Lease, Lock or Election service. */
 export const steps: fc.Arbitrary<StepAt> = fc.oneof(
   { weight: 2, arbitrary: leases },
   { weight: 1, arbitrary: queues },

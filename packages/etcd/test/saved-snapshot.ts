@@ -3,7 +3,7 @@ import { Maintenance, type SnapshotResponse } from "@d-engine/proto/etcd";
 import type { FileBytes } from "../src/bolt/bolt-reader.js";
 import type { Bed } from "./bed.js";
 
-/** What `etcdctl snapshot save` makes a file of. */
+/** Returns the bytes that `etcdctl snapshot save` would write. */
 export async function savedSnapshot(bed: Bed): Promise<Buffer> {
   const answers: SnapshotResponse[] = [];
   bed.open(Maintenance.method.snapshot, (answer) => answers.push(answer)).send({});
@@ -12,10 +12,10 @@ export async function savedSnapshot(bed: Bed): Promise<Buffer> {
   return Buffer.concat(answers.map(({ blob }) => blob));
 }
 
-/** The data in a snapshot, if the checksum behind it is right. */
+/** Verifies a snapshot's trailing checksum and returns its data. */
 export function checkedBytes(snapshot: Buffer): FileBytes {
   const file = snapshot.subarray(0, -32);
   const checksum = createHash("sha256").update(file).digest();
-  if (!checksum.equals(snapshot.subarray(-32))) throw new Error("the checksum is wrong");
+  if (!checksum.equals(snapshot.subarray(-32))) throw new Error("snapshot checksum mismatch");
   return { size: file.length, read: (at, length) => file.subarray(at, at + length) };
 }

@@ -21,7 +21,7 @@ const watches = fc.record({
   watchId: fc.constantFrom(0n, 0n, 0n, 0n, 3n, 40n),
 });
 
-/** A client with many watches on one stream, and what it was told of each. */
+/** A client that records the responses of many watches on one stream. */
 class Reader {
   readonly told: WatchResponse[] = [];
   readonly stream: Stream<(typeof Watch.method.watch)["input"]>;
@@ -30,7 +30,7 @@ class Reader {
     this.stream = etcd.open(Watch.method.watch, (answer) => this.told.push(answer));
   }
 
-  /** The events of each watch, however many came together, and how it began and ended. */
+  /** Each watch's creation, events and cancellation, regardless of batching. */
   get story(): unknown {
     const stories: Record<string, unknown[]> = {};
     for (const { watchId, created, canceled, cancelReason, events } of this.told) {
@@ -43,7 +43,7 @@ class Reader {
   }
 }
 
-it.runIf(hasEtcd)("tells each watch what etcd tells it, in the same order", async () => {
+it.runIf(hasEtcd)("sends each watch the same events as etcd, in the same order", async () => {
   const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
   await using etcd = await EtcdProcess.start();
   const ours = await Bed.start();
@@ -69,7 +69,7 @@ it.runIf(hasEtcd)("tells each watch what etcd tells it, in the same order", asyn
   await change(50);
   await ours.running.clock.advance(100);
   await expect.poll(() => theirs.story, { message: `SEED=${seed}` }).toEqual(own.story);
-  // Nothing else is on its way.
+  // Check that no further events arrive.
   await ours.running.clock.advance(100);
   expect(theirs.story).toEqual(own.story);
 });

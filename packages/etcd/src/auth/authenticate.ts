@@ -5,11 +5,12 @@ import { AuthenticateRequestSchema, AuthenticateResponseSchema } from "@d-engine
 import { refusal } from "../errors.js";
 import type { EtcdNode } from "../etcd-node.js";
 
-/** Gives a token for a password. It is the same that clients of d-engine get. */
+/** Exchanges a password for a token. Native d-engine clients get the same tokens. */
 export function serveAuthenticate(etcd: EtcdNode): ServeUnary {
   return async (bytes, { caller, signal, timeoutMs }) => {
     const { name: user, password } = decodeRequest(AuthenticateRequestSchema, bytes);
-    // Whoever is told that authentication is off goes on without a token: this node must know.
+    // Read first so that this node is up to date: a client told that authentication is off
+    // continues without a token.
     await etcd.read(false, { caller, timeoutMs }, () => undefined);
     const { users } = etcd.setup;
     const token = await users.logIn({ user, password }, { signal, timeoutMs }).catch((error) => {

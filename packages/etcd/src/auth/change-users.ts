@@ -24,10 +24,12 @@ interface Wanted extends Partial<Omit<UsersChange, "kind" | "change" | "etcd">> 
   readonly password?: string;
 }
 
-/** Reads what a request wants changed. */
+/** Decodes the change that a request asks for. */
 type Read = (request: Uint8Array) => Wanted;
 
-/** What each method changes. Names are texts there, and here their bytes in UTF-8. */
+/**
+ * The change that each method makes. etcd's names are strings; the store keeps their UTF-8 bytes.
+ */
 const changes: Readonly<Record<string, readonly [UsersChange["change"], Read]>> = {
   AuthEnable: ["enable", () => ({})],
   AuthDisable: ["disable", () => ({})],
@@ -88,7 +90,7 @@ const changes: Readonly<Record<string, readonly [UsersChange["change"], Read]>> 
   ],
 };
 
-/** @throws StatusError for a number that is no kind of permission */
+/** @throws StatusError for an unknown permission type */
 export function rightOf({ permType }: Pick<Permission, "permType">): UsersChange["right"] {
   const right = rights[permType];
   if (right === undefined) throw refusal("badManagement");
@@ -101,7 +103,7 @@ const rights: Readonly<Record<number, UsersChange["right"]>> = {
   [Type.READWRITE]: "readwrite",
 };
 
-/** The methods that change users and roles, for whoever may do everything. */
+/** Handlers for the methods that change users and roles. They require the root role. */
 export function serveUserChanges(etcd: EtcdNode): Readonly<Record<string, ServeUnary>> {
   const methods = Object.entries(changes).map(([name, [kind, read]]): [string, ServeUnary] => {
     return [name, atLeader(etcd, serveChange(etcd, kind, read), "hidden")];
@@ -117,19 +119,20 @@ function serveChange(etcd: EtcdNode, kind: UsersChange["change"], read: Read): S
     const { password = "", ...wanted } = read(bytes);
     const change: UsersChange = { ...nothing, ...wanted, change: kind };
     const verdict = (): Verdict => verdictOf(node.auth.state, change);
-    if (goesOn(verdict())) {
+    if (shouldApply(verdict())) {
       const changing = setup.users.change(change, password, { caller, signal, timeoutMs });
       await changing.catch((error: unknown) => {
-        // Another change came before: then etcd says what it says of the state that this one has met.
-        if (!isEngineError(error, "INVALID_REQUEST") || goesOn(verdict())) throw error;
+        // A concurrent change won the race. Return the error that etcd would give for the resulting
+        // state.
+        if (!isEngineError(error, "INVALID_REQUEST") || shouldApply(verdict())) throw error;
       });
     }
     return { body: etcd.done(node.store.revision) };
   };
 }
 
-/** `false`: there is nothing to do. @throws StatusError if the change is refused */
-function goesOn(verdict: Verdict): boolean {
+/** Returns false if the change is a no-op. @throws StatusError if the change is rejected */
+function shouldApply(verdict: Verdict): boolean {
   if (verdict === "go" || verdict === "done") return verdict === "go";
   throw refusal(verdict);
 }

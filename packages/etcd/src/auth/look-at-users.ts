@@ -17,14 +17,17 @@ import type { EtcdNode } from "../etcd-node.js";
 import { nameOf } from "./change-users.js";
 
 type Caller = UnaryRequest["caller"];
-type Look = (state: AuthState, request: Uint8Array, caller: Caller) => Uint8Array;
+type ReadHandler = (state: AuthState, request: Uint8Array, caller: Caller) => Uint8Array;
 
-/** The methods that tell of users and roles: all to whoever may do everything, to others of themselves. */
+/**
+ * Handlers for the methods that read users and roles. Root may see all of them; other users only
+ * their own.
+ */
 export function serveUserViews(etcd: EtcdNode): Readonly<Record<string, ServeUnary>> {
   const { auth } = etcd.node;
   const checkRoot = (caller: Caller): void => auth.checkRoot(caller, "see all users and roles");
   const header = () => ({ header: etcd.headerMessage() });
-  const looks: Readonly<Record<string, Look>> = {
+  const looks: Readonly<Record<string, ReadHandler>> = {
     AuthStatus: ({ enabled, revision }, _, caller) => {
       checkRoot(caller);
       const schema = AuthStatusResponseSchema;
@@ -62,7 +65,7 @@ export function serveUserViews(etcd: EtcdNode): Readonly<Record<string, ServeUna
   const methods = Object.entries(looks).map(([name, look]): [string, ServeUnary] => [
     name,
     async (request, call) => {
-      // What another member has just changed is told here too.
+      // A linearizable read, so that changes just made through another member are visible.
       await etcd.read(false, call, () => undefined);
       return { body: look(auth.state, request, call.caller) };
     },
@@ -70,7 +73,7 @@ export function serveUserViews(etcd: EtcdNode): Readonly<Record<string, ServeUna
   return Object.fromEntries(methods);
 }
 
-/** What a role allows, as etcd tells it. */
+/** Converts a role's permissions to etcd's format. */
 export function permissionsOf({ name, permissions }: AuthRole) {
   if (name === ROOT_ROLE) return [{ permType: Type.READWRITE, rangeEnd: toLast }];
   return permissions.map(({ from, to, right }) => {
@@ -81,12 +84,12 @@ export function permissionsOf({ name, permissions }: AuthRole) {
 }
 
 const types = { read: Type.READ, write: Type.WRITE, readwrite: Type.READWRITE } as const;
-/** What a range of ours to the last key ends with. */
+/** The store's end bound for a range that extends to the last key. */
 const aboveEveryByte = "\u0100";
-/** The same in a request. */
+/** etcd's `range_end` for a range that extends to the last key. */
 const toLast = Uint8Array.of(0);
 
-/** In the order of their bytes, as texts. */
+/** Sorts names in byte order and decodes them as UTF-8. */
 export function textsOf(names: Iterable<string>): string[] {
   return [...names].sort().map((name) => Buffer.from(stringToKey(name)).toString());
 }

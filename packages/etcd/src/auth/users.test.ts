@@ -8,23 +8,23 @@ import { plain } from "../../test/comparable.js";
 const { method } = Auth;
 const key = Buffer.from("a");
 
-/** What a refusal says, without the words that all begin with. */
+/** Returns an error's text without the "etcdserver: " prefix. */
 function textOf(told: object): string {
   return "text" in told ? String(told.text).replace("etcdserver: ", "") : "done";
 }
 
-describe("users of etcd's API", () => {
+describe("users in the etcd API", () => {
   let bed: Bed;
   const add = (name: string, password: string) => bed.ask(method.userAdd, { name, password });
 
   beforeEach(async () => {
     const cluster = await startCluster();
     const beds = Bed.ofCluster(cluster.nodes);
-    // Any member serves them: this one does not lead.
+    // Use a follower: any member serves these calls.
     bed = beds.find(({ running }) => running !== cluster.leader())!;
   });
 
-  /** A cluster that asks for users: `root`, and `alice` who may read one key. */
+  /** Enables authentication with two users: `root`, and `alice`, who may read one key. */
   const guarded = async () => {
     await add("root", "one");
     await bed.ask(method.userGrantRole, { user: "root", role: "root" });
@@ -41,16 +41,16 @@ describe("users of etcd's API", () => {
     return { root: await as("root", "one"), alice: await as("alice", "two") };
   };
 
-  it("are added once, also by two that ask at the same time", async () => {
+  it("adds a user only once for two concurrent requests", async () => {
     const both = [1, 2].map(() => bed.begin(method.userAdd, { name: "a", password: "one" }));
     const told = await resolved(bed.running.clock, Promise.all(both));
     expect(told.map(textOf).sort()).toEqual(["done", "user name already exists"]);
-    // Without any effect, as in etcd.
+    // Granting a role twice is a no-op, as in etcd.
     await bed.ask(method.userGrantRole, { user: "a", role: "root" });
     expect(textOf(await bed.ask(method.userGrantRole, { user: "a", role: "root" }))).toBe("done");
   });
 
-  it("are asked for only when somebody could log in", async () => {
+  it("enables authentication only if a root user can log in", async () => {
     const enable = async () => textOf(await bed.ask(method.authEnable, {}));
     expect(textOf(await bed.ask(method.authenticate, { name: "root", password: "one" }))).toBe(
       "authentication is not enabled",
@@ -59,18 +59,18 @@ describe("users of etcd's API", () => {
     await bed.ask(method.userAdd, { name: "root", options: { noPassword: true } });
     expect(await enable()).toBe("root user does not have root role");
     await bed.ask(method.userGrantRole, { user: "root", role: "root" });
-    expect(await enable()).toMatch(/^nobody with the role root could sign in/);
+    expect(await enable()).toMatch(/^no user with the root role could sign in/);
     await bed.ask(method.userChangePassword, { name: "root", password: "one" });
     expect(await enable()).toBe("done");
   });
 
-  it("do what their roles allow, and see themselves", async () => {
+  it("limits users to their roles and lets them read their own account", async () => {
     const { root, alice } = await guarded();
-    const nobody = bed.as(undefined);
+    const anonymous = bed.as(undefined);
     expect(textOf(await alice.ask(KV.method.range, { key }))).toBe("done");
     expect(textOf(await alice.ask(KV.method.put, { key }))).toBe("permission denied");
-    expect(textOf(await nobody.ask(KV.method.range, { key }))).toBe("user name is empty");
-    expect(textOf(await nobody.ask(Cluster.method.memberList, {}))).toBe("user name is empty");
+    expect(textOf(await anonymous.ask(KV.method.range, { key }))).toBe("user name is empty");
+    expect(textOf(await anonymous.ask(Cluster.method.memberList, {}))).toBe("user name is empty");
     expect(textOf(await alice.ask(Cluster.method.memberList, {}))).toBe("done");
     expect(textOf(await alice.ask(method.userGet, { name: "root" }))).toBe("permission denied");
     expect(plain(await alice.ask(method.userGet, { name: "alice" }))).toMatchObject({
@@ -85,13 +85,13 @@ describe("users of etcd's API", () => {
     { name: "no permission", perm: undefined, text: "permission not given" },
     { name: "an unknown right", perm: { permType: 7, key }, text: "invalid auth management" },
     { name: "no key", perm: {}, text: "invalid auth management" },
-  ])("get no permission that means nothing: $name", async ({ perm, text }) => {
+  ])("rejects an invalid permission: $name", async ({ perm, text }) => {
     await bed.ask(method.roleAdd, { name: "r" });
     const given = perm === undefined ? {} : { perm };
     expect(textOf(await bed.ask(method.roleGrantPermission, { name: "r", ...given }))).toBe(text);
   });
 
-  it("see which leases there are if they may read all of their keys", async () => {
+  it("lists leases only for a user who may read all their keys", async () => {
     const { root, alice } = await guarded();
     const leases = async () => textOf(await alice.ask(Lease.method.leaseLeases, {}));
     await root.ask(Lease.method.leaseGrant, { ID: 5n, TTL: 600n });

@@ -3,18 +3,21 @@ import { type AuthRole, type AuthState, ROOT_ROLE, spanRange } from "@d-engine/k
 import type { UsersChange } from "@d-engine/node";
 import type { RefusalName } from "../errors.js";
 
-/** etcd's own user, which it cannot do without; the role has the same name. */
+/** The user that etcd requires for authentication. The root role has the same name. */
 const rootUser = ROOT_ROLE;
 
-/** What etcd makes of a change: `go`, it is one; `done`, everything is so already; or why it is refused. */
+/**
+ * How etcd would treat a change: `go` to apply it, `done` if it is a no-op, or the name of the
+ * error.
+ */
 export type Verdict = "go" | "done" | RefusalName;
 
-/** By the users and roles that the change meets. */
+/** Evaluates a change against the current users and roles. */
 export function verdictOf(auth: AuthState, change: UsersChange): Verdict {
   const user = auth.users.get(change.user);
   switch (change.change) {
     case "enable":
-      return auth.enabled ? "done" : ofEnabling(auth);
+      return auth.enabled ? "done" : enableVerdict(auth);
     case "disable":
       return auth.enabled ? "go" : "done";
     case "addUser":
@@ -39,17 +42,17 @@ export function verdictOf(auth: AuthState, change: UsersChange): Verdict {
     case "deleteRole":
     case "grantPermission":
     case "revokePermission":
-      return ofRole(auth, change, change.change);
+      return roleVerdict(auth, change, change.change);
     case "addToken":
     case "deleteToken":
-      // etcd has none that last.
+      // etcd has no long-lived tokens.
       return "go";
     default:
       return assertNever(change.change);
   }
 }
 
-function ofEnabling({ users }: AuthState): Verdict {
+function enableVerdict({ users }: AuthState): Verdict {
   const root = users.get(rootUser);
   if (root === undefined) return "rootUserMissing";
   return root.roles.includes(ROOT_ROLE) ? "go" : "rootRoleMissing";
@@ -57,7 +60,7 @@ function ofEnabling({ users }: AuthState): Verdict {
 
 type RoleChange = "addRole" | "deleteRole" | "grantPermission" | "revokePermission";
 
-function ofRole(auth: AuthState, change: UsersChange, kind: RoleChange): Verdict {
+function roleVerdict(auth: AuthState, change: UsersChange, kind: RoleChange): Verdict {
   if (kind === "grantPermission" && !isSpan(change)) return "badManagement";
   const role = auth.roles.get(change.role);
   if (kind === "addRole") {

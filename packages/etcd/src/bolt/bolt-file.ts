@@ -11,17 +11,17 @@ import {
   pagesFor,
 } from "./pages.js";
 
-/** A part of the file, with a name of its own. */
+/** A named key space in a bbolt file. */
 export interface Bucket {
   readonly name: string;
   /**
-   * What it holds, in byte order of the keys. It is gone through twice, and must be the same then; an element
-   * is done with when the next is asked for.
+   * The bucket's elements in key order. They are iterated twice and must be identical both times.
+   * An element is only used until the next one is requested.
    */
   elements(): Iterable<LeafElement>;
 }
 
-/** Where a page of elements lies, how many it has, and how many bytes their keys and values take. */
+/** A leaf page's position, element count, and total size of keys and values. */
 interface Leaf extends BranchElement {
   readonly count: number;
   readonly dataBytes: number;
@@ -30,13 +30,13 @@ interface Leaf extends BranchElement {
 interface PlannedBucket {
   readonly bucket: Bucket;
   readonly leaves: readonly Leaf[];
-  /** The pages over the leaves, which follow them. */
+  /** The branch pages, which are written after the leaves. */
   readonly branches: readonly Uint8Array[];
 }
 
 /**
- * A file of bbolt that is nowhere as a whole: its first page names the last, so the sizes of all entries are
- * gone through before, and then there is only the page that is being written.
+ * Streams a bbolt file without holding it in memory. The first page refers to the last, so a
+ * planning pass sizes all entries first. After that, only the page being written is in memory.
  */
 export class BoltFile {
   readonly #buckets: readonly PlannedBucket[];
@@ -54,7 +54,7 @@ export class BoltFile {
     this.#rootPage = at;
   }
 
-  /** Plans a file, in parts. `buckets` are in the order of their names. */
+  /** Plans the file layout incrementally. `buckets` must be sorted by name. */
   static *plan(buckets: readonly Bucket[]): Generator<undefined, BoltFile, undefined> {
     const space = new PageSpace();
     const planned: PlannedBucket[] = [];
@@ -74,7 +74,7 @@ export class BoltFile {
     return this.#rootPage * PAGE_BYTES + this.#root.length;
   }
 
-  /** The file, a few KiB at a time, or a value that is larger. */
+  /** Yields the file in chunks of a few KiB, or more for a large value. */
   *pieces(): Generator<Uint8Array, void, undefined> {
     yield firstPages(this.#rootPage, this.bytes / PAGE_BYTES);
     for (const { bucket, leaves, branches } of this.#buckets) {
@@ -88,7 +88,7 @@ export class BoltFile {
   }
 }
 
-/** Gives out the pages of a file, one behind the other. */
+/** Allocates the file's pages sequentially. */
 class PageSpace {
   next = FIRST_PAGES;
 
@@ -99,7 +99,7 @@ class PageSpace {
   }
 }
 
-/** Elements whose sizes are looked at in one part. */
+/** Elements to size between two yields. */
 const partElements = 512;
 
 function* planLeaves(bucket: Bucket, space: PageSpace): Generator<undefined, Leaf[], undefined> {
@@ -126,7 +126,7 @@ function* planLeaves(bucket: Bucket, space: PageSpace): Generator<undefined, Lea
     count += 1;
     dataBytes += bytes;
   }
-  // An empty bucket has a page too.
+  // Even an empty bucket has a page.
   end();
   return leaves;
 }
@@ -137,7 +137,10 @@ function keyOf(element: LeafElement): Uint8Array {
   return writer.finish().slice(0, element.keyBytes);
 }
 
-/** Makes the pages over a level, each over two at least: the next level has half as many at most. */
+/**
+ * Builds the branch pages above one level. Each has at least two children, so every level is at
+ * most half the size of the one below.
+ */
 function planBranches(
   level: readonly BranchElement[],
   space: PageSpace,

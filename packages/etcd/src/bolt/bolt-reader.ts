@@ -9,27 +9,27 @@ import {
   PAGE_KIND,
 } from "./format.js";
 
-/** A file, of which parts are read when they are needed. */
+/** Random read access to a file. */
 export interface FileBytes {
   readonly size: number;
-  /** The part that begins at `at`; shorter than `length` at the end of the file. */
+  /** Reads `length` bytes at offset `at`, or fewer at the end of the file. */
   read(at: number, length: number): Buffer;
 }
 
 export interface BoltEntry {
-  /** Key and value are views of a page. */
+  /** Key and value are views into a page, not copies. */
   readonly key: Buffer;
   readonly value: Buffer;
   readonly isBucket: boolean;
 }
 
-/** Sizes that a page has on some system. */
+/** Page sizes that bbolt uses on different systems. */
 const pageSizes = [4_096, 8_192, 16_384, 32_768, 65_536];
 
 /**
- * Reads a file of bbolt, in the order of its keys. Whatever it says is checked before it is believed.
+ * Reads a bbolt file in key order, validating its structure along the way.
  *
- * @throws EngineError `DATA_CORRUPTION` for what bbolt has not written
+ * @throws EngineError `DATA_CORRUPTION` if the file is not valid bbolt
  */
 export class BoltReader {
   readonly #file: FileBytes;
@@ -40,18 +40,18 @@ export class BoltReader {
     this.#file = file;
     const metas = [0, ...pageSizes].flatMap((at) => metaAt(file, at) ?? []);
     const newest = metas.sort((a, b) => (a.transaction < b.transaction ? 1 : -1))[0];
-    if (newest === undefined) throw corrupt("has no valid first page");
+    if (newest === undefined) throw corrupt("has no valid meta page");
     this.#pageBytes = newest.pageBytes;
     this.#root = newest.root;
   }
 
-  /** The entries of a bucket; none if it is not there. */
+  /** Yields a bucket's entries, or nothing if the bucket does not exist. */
   *entries(bucket: string): Generator<BoltEntry> {
     for (const { key, value, isBucket } of this.#tree(this.#root)) {
       if (!isBucket || key.toString("latin1") !== bucket) continue;
       if (value.length < BUCKET_HEAD_BYTES) throw corrupt("has a bucket without a root");
       const root = numberAt(value, 0);
-      // A small bucket is a page within its own value.
+      // A small bucket is stored inline in its value.
       if (root === 0) yield* leafEntries(value.subarray(BUCKET_HEAD_BYTES));
       else yield* this.#tree(root);
       return;
@@ -61,7 +61,7 @@ export class BoltReader {
   *#tree(id: number, seen = { pages: 0 }): Generator<BoltEntry> {
     seen.pages += 1;
     if (seen.pages * this.#pageBytes > this.#file.size) {
-      throw corrupt("has pages that lead in circles");
+      throw corrupt("has a cycle in its pages");
     }
     const page = this.#page(id);
     if (page.readUInt16LE(8) === PAGE_KIND.leaf) return yield* leafEntries(page);
@@ -77,7 +77,7 @@ export class BoltReader {
     const at = id * this.#pageBytes;
     const head = this.#file.read(at, this.#pageBytes);
     if (head.length < PAGE_HEAD_BYTES || numberAt(head, 0) !== id) {
-      throw corrupt(`lacks page ${id}: it was cut short, or changed`);
+      throw corrupt(`is missing page ${id}: it was truncated or modified`);
     }
     const more = head.readUInt32LE(12);
     return more === 0 ? head : this.#file.read(at, (more + 1) * this.#pageBytes);
@@ -109,7 +109,7 @@ function* leafEntries(page: Buffer): Generator<BoltEntry> {
     const keyAt = element.readUInt32LE(4);
     const valueAt = keyAt + element.readUInt32LE(8);
     const end = valueAt + element.readUInt32LE(12);
-    if (end > element.length) throw corrupt("has an entry that goes beyond its page");
+    if (end > element.length) throw corrupt("has an entry that extends past its page");
     yield {
       key: element.subarray(keyAt, valueAt),
       value: element.subarray(valueAt, end),
@@ -118,7 +118,9 @@ function* leafEntries(page: Buffer): Generator<BoltEntry> {
   }
 }
 
-/** From the element on, as what it names is counted from there. */
+/**
+ * Returns the page from this element onward, because an element's offsets are relative to itself.
+ */
 function elementAt(page: Buffer, index: number): Buffer {
   const element = page.subarray(PAGE_HEAD_BYTES + ELEMENT_BYTES * index);
   if (element.length < ELEMENT_BYTES) throw corrupt("has a page with more entries than fit");
@@ -127,10 +129,10 @@ function elementAt(page: Buffer, index: number): Buffer {
 
 function numberAt(bytes: Buffer, at: number): number {
   const number = Number(bytes.readBigUInt64LE(at));
-  if (!Number.isSafeInteger(number)) throw corrupt("names a page that no file has");
+  if (!Number.isSafeInteger(number)) throw corrupt("refers to an impossible page number");
   return number;
 }
 
 export function corrupt(what: string): EngineError {
-  return new EngineError("DATA_CORRUPTION", `the file of etcd ${what}`);
+  return new EngineError("DATA_CORRUPTION", `the etcd database file ${what}`);
 }

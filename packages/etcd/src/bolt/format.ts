@@ -1,27 +1,28 @@
 /**
- * A file of bbolt, in which etcd keeps its data: pages of 4 KiB, in which numbers are little-endian. A page
- * begins with its id (u64), its kind and its number of elements (u16 each), and how many pages it goes on for
- * (u32). Pages 0 and 1 are meta pages, of which the valid one with the higher transaction counts.
+ * The format of bbolt, etcd's database: 4 KiB pages with little-endian numbers. A page header holds
+ * the page ID (u64), type and element count (u16 each), and number of overflow pages (u32). Pages 0
+ * and 1 are meta pages; the valid one with the higher transaction ID wins.
  *
- * The elements of a leaf say what they are (u32), where their key lies, counted from the element itself, and
- * how long key and value are. Those of a branch say where their key lies and how long it is, and which page
- * it is the first key of (u64). The root holds buckets, whose values begin with the page of their own root.
+ * A leaf element holds flags (u32), the key's offset relative to the element, and the key and value
+ * lengths. A branch element holds the key's offset and length, and the ID (u64) of the child page
+ * that starts with that key. The root holds buckets, whose values start with the ID of their own
+ * root page.
  */
 export const PAGE_BYTES = 4_096;
 export const PAGE_HEAD_BYTES = 16;
 export const ELEMENT_BYTES = 16;
-/** Of a bucket, as its value in the root: the page of its root, and a number that etcd does not use. */
+/** Size of a bucket header: its root page ID and a sequence number that etcd does not use. */
 export const BUCKET_HEAD_BYTES = 16;
 
 export const PAGE_KIND = Object.freeze({ branch: 1, leaf: 2, meta: 4, freeList: 16 });
 
-/** What marks a leaf's element as a bucket. */
+/** Marks a leaf element as a bucket. */
 export const BUCKET_FLAG = 1;
 
 export const META = Object.freeze({
   magic: 0xed0cdaed,
   version: 2,
-  /** From the end of the page's head on. */
+  /** Offsets are relative to the end of the page header. */
   pageSizeAt: 8,
   rootAt: 16,
   freeListAt: 32,
@@ -31,7 +32,7 @@ export const META = Object.freeze({
   bytes: 64,
 });
 
-/** FNV-1a with 64 bits: what a meta page is checked by. */
+/** Computes a meta page's checksum, a 64-bit FNV-1a hash. */
 export function metaChecksum(meta: Uint8Array): bigint {
   let hash = 0xcbf29ce484222325n;
   for (const byte of meta.subarray(0, META.checksumAt)) {

@@ -10,27 +10,29 @@ import {
   PAGE_KIND,
 } from "./format.js";
 
-/** What a leaf holds. */
+/** A key-value pair in a leaf page. */
 export interface LeafElement {
   readonly keyBytes: number;
   readonly valueBytes: number;
-  /** Writes the key, and the value behind it. */
+  /** Writes the key followed by the value. */
   write(writer: Writer): void;
   readonly isBucket?: boolean;
 }
 
-/** The first key of a page, and the page. */
+/** A child page and its first key. */
 export interface BranchElement {
   readonly key: Uint8Array;
   readonly page: number;
 }
 
-/** How many pages something takes that has so many bytes. */
 export function pagesFor(bytes: number): number {
   return Math.ceil(bytes / PAGE_BYTES);
 }
 
-/** Takes the next `count` elements, with `dataBytes` of keys and values; more need not be there. */
+/**
+ * Builds a leaf page from the next `count` elements, whose keys and values total `dataBytes`. Reads
+ * no further elements.
+ */
 export function leafPage(
   id: number,
   elements: Iterator<LeafElement>,
@@ -67,7 +69,7 @@ export function branchPage(id: number, elements: readonly BranchElement[]): Buff
   return page;
 }
 
-/** An element that is there already. */
+/** Wraps a key and value that are already in memory. */
 export function leafElement(key: Uint8Array, value: Uint8Array, isBucket = false): LeafElement {
   const write = (writer: Writer): void => {
     writer.raw(key);
@@ -76,14 +78,14 @@ export function leafElement(key: Uint8Array, value: Uint8Array, isBucket = false
   return { keyBytes: key.length, valueBytes: value.length, write, isBucket };
 }
 
-/** The root's element of a bucket whose own root is this page. */
+/** Builds the root-page element for a bucket with the given root page. */
 export function bucketElement(name: string, root: number): LeafElement {
   const value = Buffer.alloc(BUCKET_HEAD_BYTES);
   writeLong(value, root, 0);
   return leafElement(Buffer.from(name), value, true);
 }
 
-/** The pages that a file begins with: two that name its root, and an empty list of free pages. */
+/** Builds the start of the file: two meta pages and an empty freelist. */
 export function firstPages(root: number, pages: number): Buffer {
   const freeList = 2;
   const metas = [0, 1].map((id) => {

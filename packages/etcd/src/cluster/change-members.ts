@@ -24,7 +24,9 @@ import { membersOf } from "./members.js";
 
 type Change = Parameters<EtcdNode["node"]["membership"]["change"]>[0];
 
-/** Adds a member under the next id. It learns what the others have, and votes from then on. */
+/**
+ * Adds a member with the next ID. It joins as a learner and becomes a voter once it has caught up.
+ */
 export function serveMemberAdd(etcd: EtcdNode): ServeUnary {
   return async (bytes, call) => {
     checkMayChange(etcd, call);
@@ -68,8 +70,8 @@ export function serveMemberPromote(etcd: EtcdNode): ServeUnary {
 }
 
 /**
- * Confirms where a member is. It cannot be sent elsewhere: the cluster records members where it reaches them,
- * and so finds one by itself that is started with another address.
+ * Accepts only a member's current address. Addresses cannot be changed here: when a member restarts
+ * with a new address, the cluster records it automatically.
  */
 export function serveMemberUpdate(etcd: EtcdNode): ServeUnary {
   return (bytes, { caller, authority }) => {
@@ -89,7 +91,7 @@ export function serveMemberUpdate(etcd: EtcdNode): ServeUnary {
 const movesItself =
   "start the member with its new address: the cluster finds it there, and records that by itself";
 
-/** Before anything is told of the members. */
+/** Must run before any information about the members is revealed. */
 function checkMayChange({ node }: EtcdNode, { caller }: Pick<UnaryRequest, "caller">): void {
   node.auth.checkRoot(caller, "change the members");
 }

@@ -9,7 +9,7 @@ import { plain } from "../../test/comparable.js";
 
 const { memberAdd, memberRemove, memberPromote, memberList } = Cluster.method;
 
-describe("members that are changed through etcd's API", () => {
+describe("membership changes through the etcd API", () => {
   let nodes: Nodes;
   let beds: readonly Bed[];
   const follower = (): Bed => beds.find(({ running }) => running !== nodes.leader())!;
@@ -20,7 +20,7 @@ describe("members that are changed through etcd's API", () => {
     beds = Bed.ofCluster(nodes.nodes);
   });
 
-  it("come with the next id, and go", async () => {
+  it("adds a member with the next ID and removes it again", async () => {
     const added = plain(await follower().ask(memberAdd, { peerURLs: ["http://10.0.0.4:2380"] }));
     const member = { ID: "4", clientURLs: ["http://10.0.0.4:2380"], isLearner: true };
     expect(added).toMatchObject({ answer: { member } });
@@ -31,7 +31,7 @@ describe("members that are changed through etcd's API", () => {
     expect(answer).toMatchObject({ members: [{ ID: "1" }, { ID: "2" }, { ID: "3" }] });
   });
 
-  it("are confirmed where they are, and found where they move", async () => {
+  it("accepts an update only for the member's current address", async () => {
     const { memberUpdate } = Cluster.method;
     const at = (url: string) => follower().ask(memberUpdate, { ID: 2n, peerURLs: [url] });
     const { address } = nodes.nodes[0]!.node.driver.configuration.members[1]!;
@@ -47,13 +47,17 @@ describe("members that are changed through etcd's API", () => {
 
   it.each([
     { name: "no URL", ask: () => leader().ask(memberAdd, {}), text: /member URLs are invalid/ },
-    { name: "nobody", ask: () => leader().ask(memberRemove, { ID: 9n }), text: /member not found/ },
+    {
+      name: "an unknown member",
+      ask: () => leader().ask(memberRemove, { ID: 9n }),
+      text: /member not found/,
+    },
     { name: "a voter", ask: () => leader().ask(memberPromote, { ID: 1n }), text: /a learner/ },
-  ])("are refused in etcd's words: $name", async ({ ask, text }) => {
+  ])("rejects an invalid change with etcd's error text: $name", async ({ ask, text }) => {
     expect(await ask()).toMatchObject({ text: expect.stringMatching(text) });
   });
 
-  it("hand leadership on, if the leader is asked", async () => {
+  it("transfers leadership only when the request reaches the leader", async () => {
     const { nodeId } = follower().running.node.identity;
     const move = { targetID: BigInt(nodeId) };
     const refused = await follower().ask(Maintenance.method.moveLeader, move);

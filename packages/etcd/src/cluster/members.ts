@@ -1,7 +1,9 @@
 import { addressOf } from "@d-engine/node";
 import type { EtcdNode } from "../etcd-node.js";
 
-/** The members as this node has applied them. One port serves clients and peers. */
+/**
+ * Lists the members from this node's applied configuration. Clients and peers use the same port.
+ */
 export function membersOf({ setup }: EtcdNode, authority: string) {
   const { node, ownAddress, isSecure } = setup;
   const scheme = isSecure ? "https" : "http";

@@ -16,7 +16,7 @@ import { unknown } from "../errors.js";
 import { createdAt, Queue, type QueueSetup } from "../lock/queue.js";
 import type { OnBehalf } from "../own-calls.js";
 
-/** Answers when the caller leads: it is the first of the queue. */
+/** Responds once the caller is the leader, that is, first in the queue. */
 export function serveCampaign(setup: QueueSetup): ServeUnary {
   return async (bytes, call) => {
     const { name, lease: given, value } = decodeRequest(CampaignRequestSchema, bytes);
@@ -26,7 +26,7 @@ export function serveCampaign(setup: QueueSetup): ServeUnary {
     await queue.holding(place, async () => {
       const isOther = previous !== undefined && Buffer.compare(previous.value, value) !== 0;
       if (isOther) await proclaim(setup, { key, rev, lease }, value, call);
-      await queue.turnOf(place);
+      await queue.waitForTurn(place);
     });
     const answer = create(CampaignResponseSchema, {
       leader: { name, key, rev, lease },
@@ -45,7 +45,7 @@ export function serveProclaim(setup: QueueSetup): ServeUnary {
   };
 }
 
-/** Whoever does not lead any more resigns from nothing, and is not told. */
+/** Resigning is a silent no-op if the caller is no longer the leader. */
 export function serveResign(setup: QueueSetup): ServeUnary {
   return async (bytes, call) => {
     const { key, rev: revision } = given(decodeRequest(ResignRequestSchema, bytes).leader);
@@ -65,7 +65,7 @@ export function serveLeader(setup: QueueSetup): ServeUnary {
   };
 }
 
-/** @throws StatusError if the place is not there any more */
+/** @throws StatusError if the caller's leader key no longer exists */
 async function proclaim(
   { ask }: QueueSetup,
   { key, rev, lease }: Pick<LeaderKey, "key" | "rev" | "lease">,

@@ -11,10 +11,10 @@ import {
   LeaderRequestSchema,
   LeaderResponseSchema,
 } from "@d-engine/proto/etcd";
-import { answeredByText } from "../errors.js";
+import { toEtcdTextError } from "../errors.js";
 import { Queue, type QueueSetup } from "../lock/queue.js";
 
-/** Tells who leads, and from then on each other leader and value. */
+/** Streams the current leader, then every change of leader or value. */
 export function serveObserve(setup: QueueSetup): ServeStream {
   return (call) => new Observation(setup, call);
 }
@@ -31,7 +31,7 @@ class Observation implements ServedStream {
   }
 
   received(message: Uint8Array): void {
-    // There is one request: another would be a mistake of the client that changes nothing.
+    // The call takes one request. Ignore any extra ones from a faulty client.
     if (this.#isBegun) return;
     this.#isBegun = true;
     const { name } = decodeLastingRequest(LeaderRequestSchema, message);
@@ -39,7 +39,7 @@ class Observation implements ServedStream {
     const { signal } = this.#over;
     const queue = new Queue(this.#setup, name, { caller, authority, headers, signal });
     this.#observe(queue).catch((error: unknown) => {
-      if (!signal.aborted) this.#call.end(answeredByText(error));
+      if (!signal.aborted) this.#call.end(toEtcdTextError(error));
     });
   }
 
@@ -51,7 +51,10 @@ class Observation implements ServedStream {
     this.#over.abort();
   }
 
-  /** Until the call is over. When a leader is gone, or if something was missed, the next one is looked for. */
+  /**
+   * Runs until the call ends. Looks up the leader again when its key is deleted or events were
+   * missed.
+   */
   async #observe(queue: Queue): Promise<void> {
     const { leaseNames } = this.#setup.etcd.node.store;
     for (;;) {
@@ -60,18 +63,18 @@ class Observation implements ServedStream {
         await queue.follow(queue.span, revision, ({ record }) => record !== undefined);
         continue;
       }
-      await this.#tell(first, revision);
+      await this.#sendUpdate(first, revision);
       await queue.follow({ key: first.key }, revision, async (event) => {
         const { record } = event;
         if (record === undefined) return true;
-        await this.#tell(keyValueOf(event, record, leaseNames), event.revision);
+        await this.#sendUpdate(keyValueOf(event, record, leaseNames), event.revision);
         return false;
       });
     }
   }
 
-  /** Resolves when the client has room for more. */
-  async #tell(kv: MessageInitShape<typeof KeyValueSchema>, revision: number): Promise<void> {
+  /** Sends one update. Resolves when the client is ready for more. */
+  async #sendUpdate(kv: MessageInitShape<typeof KeyValueSchema>, revision: number): Promise<void> {
     const header = { ...this.#setup.etcd.headerMessage(), revision: BigInt(revision) };
     const answer = toBinary(LeaderResponseSchema, create(LeaderResponseSchema, { header, kv }));
     await new Promise<void>((taken) => this.#call.send(answer, taken));

@@ -1,7 +1,7 @@
 import type { Clock, Timer } from "@d-engine/core";
 
-/** Lets one part of a program wait until another has done something. */
-export class Bell {
+/** A condition variable: lets one task wait until another signals it. */
+export class Notifier {
   readonly #clock: Clock;
   readonly #waiting = new Set<() => void>();
 
@@ -9,13 +9,13 @@ export class Bell {
     this.#clock = clock;
   }
 
-  ring(): void {
+  notify(): void {
     for (const wake of this.#waiting) wake();
     this.#waiting.clear();
   }
 
-  /** Resolves at the next ring, or after `timeoutMs`. */
-  async heard(timeoutMs: number): Promise<void> {
+  /** Resolves on the next signal, or after `timeoutMs`. */
+  async wait(timeoutMs: number): Promise<void> {
     let timer: Timer | undefined;
     await new Promise<void>((resolve) => {
       this.#waiting.add(resolve);

@@ -11,7 +11,7 @@ import type { DescMessage, MessageInitShape, MessageShape } from "@d-engine/prot
 import { create, fromBinary, toBinary } from "@d-engine/proto";
 import { Auth, KV } from "@d-engine/proto/etcd";
 
-/** A method of one of etcd's services. */
+/** A method of an etcd service. */
 export interface Method<Request extends DescMessage, Response extends DescMessage> {
   readonly name: string;
   readonly parent: { readonly typeName: string };
@@ -21,17 +21,17 @@ export interface Method<Request extends DescMessage, Response extends DescMessag
 }
 
 export interface EtcdClientSetup {
-  /** What its errors call the other side: `etcd`. */
+  /** The server's name in error messages, such as `etcd`. */
   readonly name: string;
-  /** One is asked, and the next when that cannot answer. */
+  /** The client uses one endpoint at a time and fails over to the next. */
   readonly endpoints: readonly string[];
   readonly openChannel: (endpoint: string) => NodeChannel;
   readonly clock: Clock;
-  /** Who asks, if users have to log in. */
+  /** Credentials, if the server requires authentication. */
   readonly user?: { readonly name: string; readonly password: string } | undefined;
 }
 
-/** Messages that a call brings, in their order. */
+/** The responses of a streaming call, in order. */
 export type Messages<Request extends DescMessage, Response extends DescMessage> = InboundStream<
   MessageShape<Response>,
   MessageInitShape<Request>
@@ -40,14 +40,14 @@ export type Messages<Request extends DescMessage, Response extends DescMessage> 
 const answerTimeoutMs = 10_000;
 const connectTimeoutMs = 2_000;
 
-/** All keys, as etcd says it. */
+/** etcd's notation for the range of all keys. */
 export const everyKey = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
-/** Asks whoever speaks the API of etcd. */
+/** A minimal client for any server that implements the etcd API. */
 export class EtcdClient {
   readonly #setup: EtcdClientSetup;
   readonly #channels = new Map<string, NodeChannel>();
-  /** Which endpoint is asked next. */
+  /** Index of the endpoint to use next. */
   #at = 0;
   #token: Promise<string> | undefined;
 
@@ -56,10 +56,11 @@ export class EtcdClient {
   }
 
   /**
-   * Resolves with the answer.
+   * Makes a unary call and resolves with the response.
    *
-   * @throws EngineError `CLUSTER_UNAVAILABLE` for what may be tried again, at another endpoint then: it may
-   *   have had an effect; `COMPACTED`, `PERMISSION_DENIED`, `UNAUTHENTICATED`, `INVALID_REQUEST`
+   * @throws EngineError `CLUSTER_UNAVAILABLE` if the call can be retried (it may have taken effect,
+   *   and the retry uses another endpoint); also `COMPACTED`, `PERMISSION_DENIED`,
+   *   `UNAUTHENTICATED`, `INVALID_REQUEST`
    */
   async ask<Request extends DescMessage, Response extends DescMessage>(
     method: Method<Request, Response>,
@@ -86,19 +87,18 @@ export class EtcdClient {
     throw this.#failure(end, at);
   }
 
-  /** The newest revision, with all writes that were acknowledged before. */
+  /** Returns the latest revision, which includes all previously acknowledged writes. */
   async revision(): Promise<number> {
     const { header } = await this.ask(KV.method.range, { ...everyKey, countOnly: true, limit: 1n });
     return Number(header?.revision ?? 0n);
   }
 
-  /** What its members call their cluster. */
   async clusterId(): Promise<bigint> {
     const { header } = await this.ask(KV.method.range, { ...everyKey, countOnly: true, limit: 1n });
     return header?.clusterId ?? 0n;
   }
 
-  /** Opens a stream, which ends with a failure of the same kinds. */
+  /** Opens a stream. It fails with the same error codes as a unary call. */
   async open<Request extends DescMessage, Response extends DescMessage>(
     method: Method<Request, Response>,
   ): Promise<Messages<Request, Response>> {
@@ -117,7 +117,7 @@ export class EtcdClient {
         received: (bytes) =>
           messages.received(fromBinary(output, Uint8Array.from(bytes)), bytes.length),
         ended: (end) => {
-          // As if we had wanted it: all is there.
+          // The stream completed normally, so report it like a local cancel.
           if (end.code === CALL_STATUS.OK) return messages.ended({ kind: "aborted", message: "" });
           const { code, message } = this.#failure(end, at);
           const isLost = code === "CLUSTER_UNAVAILABLE";
@@ -128,7 +128,7 @@ export class EtcdClient {
     messages.from({
       send: (request) => {
         call.send(toBinary(input, create(input, request)));
-        // The answer begins when there is nothing more to ask.
+        // The server responds only after the request side is closed.
         if (method.methodKind === "server_streaming") call.end();
       },
       pause: () => call.pause(),
@@ -138,25 +138,28 @@ export class EtcdClient {
     return messages;
   }
 
-  /** What the end of a call means; the next goes to another endpoint if this one cannot answer. */
+  /**
+   * Converts a call's final status to an error. Fails over to the next endpoint if this one is
+   * unavailable.
+   */
   #failure({ code: status, details }: CallEnd, at: number): EngineError {
     const isOver = status === CALL_STATUS.UNAUTHENTICATED && this.#token !== undefined;
-    // A token ends, and then there is another.
+    // The token has expired; the next call logs in again.
     if (isOver) this.#token = undefined;
-    const code = (isOver ? undefined : meanings.get(status)) ?? "CLUSTER_UNAVAILABLE";
-    if (code === "CLUSTER_UNAVAILABLE") this.#leave(at);
+    const code = (isOver ? undefined : codeByStatus.get(status)) ?? "CLUSTER_UNAVAILABLE";
+    if (code === "CLUSTER_UNAVAILABLE") this.#failOver(at);
     const told = details === "" ? callStatusName(status) : details;
     const isOther = status === CALL_STATUS.UNIMPLEMENTED;
-    const reason = isOther ? `${told}; does it serve the API of etcd? (--etcd true)` : told;
-    return new EngineError(code, `${this.#setup.name} answers: ${reason}`);
+    const reason = isOther ? `${told}; does it serve the etcd API? (--etcd true)` : told;
+    return new EngineError(code, `${this.#setup.name} returned an error: ${reason}`);
   }
 
   close(): void {
     for (const channel of this.#channels.values()) channel.close();
   }
 
-  /** Many calls may fail at once, of which one is enough. */
-  #leave(at: number): void {
+  /** Advances to the next endpoint only once, even if many concurrent calls fail. */
+  #failOver(at: number): void {
     if (this.#at === at) this.#at += 1;
   }
 
@@ -178,7 +181,7 @@ export class EtcdClient {
       const { token } = await this.#ask(Auth.method.authenticate, user, {});
       return token;
     } catch (error) {
-      // Then nobody asks for a token either.
+      // With authentication off, no token is needed.
       if (isEngineError(error) && /authentication is not enabled/.test(error.message)) return "";
       throw error;
     }
@@ -194,15 +197,15 @@ export class EtcdClient {
       this.#channels.set(endpoint, channel);
       if (channel.isUp || (await channel.becomesUp(connectTimeoutMs))) return { channel, at };
       reason = await channel.noConnection();
-      this.#leave(at);
+      this.#failOver(at);
     }
     const message = `cannot reach ${name} at ${endpoints.join(", ")}: ${reason}`;
     throw new EngineError("CLUSTER_UNAVAILABLE", message);
   }
 }
 
-/** Statuses that say what is wrong with the request. */
-const meanings: ReadonlyMap<number, EngineErrorCode> = new Map<number, EngineErrorCode>([
+/** gRPC statuses that indicate a problem with the request, not the endpoint. */
+const codeByStatus: ReadonlyMap<number, EngineErrorCode> = new Map<number, EngineErrorCode>([
   [CALL_STATUS.INVALID_ARGUMENT, "INVALID_REQUEST"],
   [CALL_STATUS.NOT_FOUND, "INVALID_REQUEST"],
   [CALL_STATUS.FAILED_PRECONDITION, "INVALID_REQUEST"],

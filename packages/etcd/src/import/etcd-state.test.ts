@@ -4,7 +4,7 @@ import { Bed } from "../../test/bed.js";
 import { checkedBytes, savedSnapshot } from "../../test/saved-snapshot.js";
 import { readEtcdState } from "./etcd-state.js";
 
-it("reads what a snapshot was made of, but for the passwords", async () => {
+it("reads back everything in a snapshot except the passwords", async () => {
   const bed = await Bed.start();
   const key = Buffer.from("key");
   await bed.ask(Lease.method.leaseGrant, { ID: -7n, TTL: 60n });

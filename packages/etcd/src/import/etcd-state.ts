@@ -12,19 +12,19 @@ import { BoltReader, corrupt, type FileBytes } from "../bolt/bolt-reader.js";
 import { leaseNamed } from "../lease/lease-ids.js";
 import { readEtcdUsers } from "./etcd-users.js";
 
-/** What a file of etcd holds. */
+/** The contents of an etcd database file. */
 export interface EtcdState extends ForeignState {
-  /** The largest there are: a node refuses writes beyond its limits. */
+  /** The largest key and value sizes found. A node rejects writes that exceed its limits. */
   readonly keyBytesMax: number;
   readonly valueBytesMax: number;
 }
 
 /**
- * Reads a snapshot of etcd, or the file `member/snap/db` of one that does not run: the keys of its newest
- * revision, the leases, and the users without their passwords.
+ * Reads an etcd snapshot, or the `member/snap/db` file of a stopped etcd. Returns the keys at the
+ * latest revision, the leases, and the users without their passwords.
  *
- * @throws EngineError `DATA_CORRUPTION` for a file that etcd has not written, `INVALID_REQUEST` for a state
- *   that no store of ours can have
+ * @throws EngineError `DATA_CORRUPTION` if the file was not written by etcd, `INVALID_REQUEST` if
+ *   our store cannot represent its state
  */
 export function readEtcdState(file: FileBytes): EtcdState {
   const reader = new BoltReader(file);
@@ -43,7 +43,7 @@ export function readEtcdState(file: FileBytes): EtcdState {
   };
 }
 
-/** Each key as the last of its revisions has left it. */
+/** Reads the latest version of each key. */
 function readKeys(
   reader: BoltReader,
   leases: ReadonlyMap<bigint, ForeignLease>,
@@ -59,22 +59,25 @@ function readKeys(
       continue;
     }
     records.set(key, {
-      // The page that it lies in is not kept for it.
+      // Copy the value so that it does not keep its whole page alive.
       value: Uint8Array.from(pair.value),
       createRevision: numberOf(pair.createRevision),
       modRevision: numberOf(pair.modRevision),
       version: numberOf(pair.version),
-      // As etcd does: a key whose lease is gone stays.
+      // Like etcd, keep a key whose lease no longer exists.
       lease: leases.get(pair.lease)?.id ?? 0,
     });
   }
   return { records, newest };
 }
 
-/** By their numbers in etcd, which are their aliases here if they are no ids of ours. */
+/**
+ * Reads the leases, keyed by their etcd ID. An etcd ID that is not a valid native ID becomes an
+ * alias.
+ */
 function readLeases(reader: BoltReader): ReadonlyMap<bigint, ForeignLease> {
   const leases = new Map<bigint, ForeignLease>();
-  // As the store does it for a lease with an alias.
+  // Allocate IDs downward, as the store does for aliased leases.
   let free = highestId;
   for (const { value } of reader.entries("lease")) {
     const { ID: number, TTL: seconds } = fromBinary(StoredLeaseSchema, value);
@@ -87,7 +90,7 @@ function readLeases(reader: BoltReader): ReadonlyMap<bigint, ForeignLease> {
 }
 
 const highestId = 2 ** 52 - 1;
-/** Ten years, as for those that are granted. */
+/** Ten years, the same limit as for newly granted leases. */
 const ttlMsMax = 10 * 365 * 24 * 3_600_000;
 
 function checkLeases(
@@ -99,13 +102,16 @@ function checkLeases(
   for (const [number, { id }] of leases) {
     const count = keys.get(id) ?? 0;
     if (count <= LEASE_KEYS_MOST) continue;
-    const message = `lease ${number.toString(16)} of etcd has ${count} keys, and may have ${LEASE_KEYS_MOST} here`;
-    const way = "give some of them another lease in etcd, and try again";
+    const message = `etcd lease ${number.toString(16)} has ${count} keys, but d-engine allows at most ${LEASE_KEYS_MOST}`;
+    const way = "move some of them to another lease in etcd and try again";
     throw new EngineError("INVALID_REQUEST", `${message}: ${way}`);
   }
 }
 
-/** Behind a compaction the newest revision may have left no key. */
+/**
+ * Returns the compaction revision. After a compaction, no key may be left that carries the latest
+ * revision.
+ */
 function compactedAt(reader: BoltReader): number {
   const marks = [...reader.entries("meta")].filter(({ key }) =>
     /^(?:scheduled|finished)CompactRev$/.test(key.toString("latin1")),
@@ -113,7 +119,7 @@ function compactedAt(reader: BoltReader): number {
   return Math.max(0, ...marks.map(({ value }) => revisionOf(value)));
 }
 
-/** A revision has 17 bytes, and one more if it is that of a delete. */
+/** An encoded revision has 17 bytes, plus one for a tombstone. */
 const deleteAt = 17;
 
 function revisionOf(bytes: Buffer): number {
@@ -124,5 +130,8 @@ function revisionOf(bytes: Buffer): number {
 function numberOf(value: bigint): number {
   const number = Number(value);
   if (number >= 0 && Number.isSafeInteger(number)) return number;
-  throw new EngineError("INVALID_REQUEST", `etcd has a number that is too large here: ${value}`);
+  throw new EngineError(
+    "INVALID_REQUEST",
+    `etcd contains a number that is too large for d-engine: ${value}`,
+  );
 }

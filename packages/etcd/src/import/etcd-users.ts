@@ -6,8 +6,8 @@ import type { BoltReader } from "../bolt/bolt-reader.js";
 import { spanOf } from "../kv/spans.js";
 
 /**
- * Users and roles in a file of etcd. Passwords are hashed there in another way, so that nobody has one, and
- * authentication is off until somebody sets them.
+ * Reads the users and roles from an etcd database file. etcd hashes passwords differently, so users
+ * are imported without passwords and authentication stays off until they are set.
  */
 export function readEtcdUsers(reader: BoltReader): AuthState {
   const roles = Array.from(reader.entries("authRoles"), ({ value }) => readRole(value));
@@ -31,7 +31,7 @@ function readUser(bytes: Uint8Array, epoch: number): AuthUser {
 
 function readRole(bytes: Uint8Array): AuthRole {
   const { name, keyPermission } = fromBinary(StoredRoleSchema, bytes);
-  // It may do everything, and has no list.
+  // The root role may do everything and has no permission list.
   if (name === ROOT_ROLE) return { name, permissions: [] };
   const permissions = keyPermission
     .map((permission) => ({ ...spanRange(spanOf(permission)), right: rightOf(permission) }))

@@ -8,10 +8,10 @@ import type { RevisionFeed } from "./revision-feed.js";
 
 const copied = { clusterId: "0123456789abcdef", revision: 7 };
 
-/** Has no leases, and nothing newer than the copy. */
-function sideThat(isUp: () => boolean): EtcdClient {
+/** A fake server with no leases and no revisions newer than the copy. */
+function fakeServer(isUp: () => boolean): EtcdClient {
   const answer = async <Result>(result: Result): Promise<Result> => {
-    if (!isUp()) throw new EngineError("CLUSTER_UNAVAILABLE", "nobody is there");
+    if (!isUp()) throw new EngineError("CLUSTER_UNAVAILABLE", "server is down");
     return result;
   };
   return {
@@ -24,13 +24,13 @@ function sideThat(isUp: () => boolean): EtcdClient {
 it.each([
   { name: "finishes if the node was started", isStarted: true, end: { revision: 7, missing: 0 } },
   { name: "gives up if the node is still missing", isStarted: false, end: undefined },
-])("asks once more when it is stopped between two attempts, and $name", async (given) => {
+])("makes one last attempt when stopped between retries, and $name", async (given) => {
   const clock = new VirtualClock();
   const stop = new AbortController();
   let isUp = false;
   const follower = new Follower({
-    source: sideThat(() => true),
-    target: sideThat(() => isUp),
+    source: fakeServer(() => true),
+    target: fakeServer(() => isUp),
     openSession: () => Promise.reject(new Error("there is nothing to write")),
     clock,
     copy: { ...copied, feed: { close: () => undefined } as RevisionFeed },

@@ -1,6 +1,6 @@
 import { type Clock, EngineError, isEngineError } from "@d-engine/core";
 import { clusterNumber } from "../wire/header.js";
-import { Bell } from "./bell.js";
+import { Notifier } from "./bell.js";
 import type { EtcdClient } from "./etcd-client.js";
 import { LeaseMirror } from "./lease-mirror.js";
 import { RevisionFeed } from "./revision-feed.js";
@@ -10,76 +10,79 @@ import { type Session, WriteSession } from "./write-session.js";
 
 export interface FollowerSetup {
   readonly source: EtcdClient;
-  /** A node that began with a copy of etcd. */
+  /** A node that was initialized from a copy of etcd. */
   readonly target: EtcdClient;
-  /** Opens a session of a client of the target. */
+  /** Opens a client session on the target. */
   readonly openSession: () => Promise<Session>;
   readonly clock: Clock;
-  /** Of the copy, if this process has made it. */
+  /** The initial copy, if this process made it. */
   readonly copy?: Copy | undefined;
-  /** Told when something has changed in it. */
+  /** Called whenever the progress changes. */
   readonly onProgress: (progress: Progress) => void;
 }
 
 export interface Copy {
-  /** Of the cluster that began with it. */
+  /** ID of the cluster that was initialized from the copy. */
   readonly clusterId: string;
   readonly revision: number;
-  /** All that has come since. */
+  /** All revisions since the copy. */
   readonly feed: RevisionFeed;
 }
 
 export interface Progress {
-  /** The newest revision of the target, which is the same in etcd; `undefined` while it cannot be reached. */
+  /**
+   * The target's latest revision, numbered as in etcd; `undefined` while the target is unreachable.
+   */
   readonly revision: number | undefined;
-  /** Whether etcd had nothing more. */
+  /** Whether the target has caught up with etcd. */
   readonly isInStep: boolean;
-  /** Why it does not go on at the moment. */
+  /** Why the import is currently stalled. */
   readonly problem: string | undefined;
 }
 
-/** How it stands at the end. */
+/** The final state of an import. */
 export interface Switched {
-  /** The target has everything up to here. */
+  /** The target has every revision up to this one. */
   readonly revision: number;
-  /** Revisions that etcd has made since: somebody still writes to it. */
+  /** Number of later revisions in etcd. Nonzero means that a client is still writing to etcd. */
   readonly missing: number;
 }
 
 const takenMax = 1_024;
 const waitMs = 200;
 
-/** Has d-engine do what etcd does, with the same revisions, until somebody asks for the end. */
+/** Replays etcd's writes on d-engine with the same revision numbers until it is stopped. */
 export class Follower {
   readonly #setup: FollowerSetup;
-  readonly #bell: Bell;
+  readonly #bell: Notifier;
   readonly #leases: LeaseMirror;
   #progress: Progress = { revision: undefined, isInStep: false, problem: undefined };
 
   constructor(setup: FollowerSetup) {
     this.#setup = setup;
-    this.#bell = new Bell(setup.clock);
+    this.#bell = new Notifier(setup.clock);
     this.#leases = new LeaseMirror(setup.source, setup.target, setup.clock);
   }
 
   /**
-   * Follows until `signal` aborts, and then to the newest revision of etcd at that time. Resolves with
-   * `undefined` if one of the two was never reached, and does not answer then either.
+   * Follows etcd until `signal` aborts, then catches up to etcd's revision at that moment. Resolves
+   * with `undefined` if either side was never reached and is still down.
    *
-   * @throws EngineError `COMPACTED` if etcd does not have all revisions any more that the target lacks,
-   *   `INVALID_REQUEST` if the target is no copy, `VERSION_CONFLICT` if somebody else writes to it
+   * @throws EngineError `COMPACTED` if etcd has compacted revisions that the target needs,
+   *   `INVALID_REQUEST` if the target is not a copy of etcd, `VERSION_CONFLICT` if another client
+   *   writes to the target
    */
   async run(signal: AbortSignal): Promise<Switched | undefined> {
     const { target, copy, openSession } = this.#setup;
     const revision = await this.#untilReached(() => target.revision(), signal);
     if (revision === undefined) return undefined;
-    this.#tell({ revision, problem: undefined });
+    this.#reportProgress({ revision, problem: undefined });
     const stop = new AbortController();
     const renewing = this.#leases.run(stop.signal);
     const session = new WriteSession(openSession);
     let feed = copy?.feed;
     try {
-      feed = await this.#untilReached(() => this.#feedBehind(revision), signal);
+      feed = await this.#untilReached(() => this.#feedAfter(revision), signal);
       if (feed === undefined) return undefined;
       return await this.#follow(new RevisionWriter(target, session, revision), feed, signal);
     } finally {
@@ -90,23 +93,27 @@ export class Follower {
     }
   }
 
-  /** What is asked, once somebody answers; `undefined` if nobody does even after `signal` has aborted. */
+  /**
+   * Retries `ask` until it succeeds. Returns `undefined` if it still fails after `signal` has
+   * aborted.
+   */
   async #untilReached<Result>(
     ask: () => Promise<Result>,
     signal: AbortSignal,
   ): Promise<Result | undefined> {
     for (;;) {
-      // The node may have been started since the attempt before.
+      // Try once more after the abort: the node may have started since the last attempt.
       const isLast = signal.aborted;
       const result = await this.#attempt(ask);
       if (result !== undefined || isLast) return result;
     }
   }
 
-  async #feedBehind(revision: number): Promise<RevisionFeed> {
+  async #feedAfter(revision: number): Promise<RevisionFeed> {
     const { source, target, clock, copy } = this.#setup;
     if (copy !== undefined && (await target.clusterId()) === clusterNumber(copy.clusterId)) {
-      // What etcd has compacted since does not matter: all that followed has been received.
+      // The feed has buffered every revision since the copy, so later compactions in etcd do not
+      // matter.
       if (revision === copy.revision) return copy.feed;
       throw new EngineError("VERSION_CONFLICT", changedMessage(copy.revision, revision));
     }
@@ -142,40 +149,43 @@ export class Follower {
       if (isDone === undefined) continue;
       const { problem } = feed;
       const isInStep = revisions.length === 0 && problem === undefined;
-      this.#tell({ revision: writer.revision, isInStep, problem });
+      this.#reportProgress({ revision: writer.revision, isInStep, problem });
     }
   }
 
-  /** Whoever goes on at the target finds all leases there, and as much time as they ever have. */
+  /**
+   * Syncs and renews all leases, so that clients switching to the target find theirs with a full
+   * TTL.
+   */
   async #settle(revision: number): Promise<number> {
     await this.#leases.compare();
     await this.#leases.renewAll();
     return (await this.#newest(revision)) - revision;
   }
 
-  /** The newest revision of etcd, which is not behind a target that follows it. */
+  /** Returns etcd's latest revision and checks that the target is not ahead of it. */
   async #newest(revision: number): Promise<number> {
     const newest = await this.#setup.source.revision();
     if (newest >= revision) return newest;
-    const message = `d-engine is at revision ${revision}, and etcd only at ${newest}`;
-    const why = "somebody else has written to d-engine, or this is another etcd";
-    const way = "import everything anew, into another directory";
+    const message = `d-engine is at revision ${revision}, but etcd is only at ${newest}`;
+    const why = "another client has written to d-engine, or this is a different etcd cluster";
+    const way = "restart the import in a new directory";
     throw new EngineError("VERSION_CONFLICT", `${message}: ${why}; ${way}`);
   }
 
-  /** What came of it; `undefined`, after a pause, if one of the two could not be reached. */
+  /** Makes one attempt. If either side is unreachable, waits and returns `undefined`. */
   async #attempt<Result>(ask: () => Promise<Result>): Promise<Result | undefined> {
     try {
       return await ask();
     } catch (error) {
       if (!isEngineError(error, "CLUSTER_UNAVAILABLE")) throw error;
-      this.#tell({ problem: error.message, isInStep: false });
-      await this.#bell.heard(waitMs);
+      this.#reportProgress({ problem: error.message, isInStep: false });
+      await this.#bell.wait(waitMs);
       return undefined;
     }
   }
 
-  #tell(change: Partial<Progress>): void {
+  #reportProgress(change: Partial<Progress>): void {
     const before = this.#progress;
     this.#progress = { ...before, ...change };
     const names = Object.keys(change) as (keyof Progress)[];
@@ -185,7 +195,7 @@ export class Follower {
 
 function changedMessage(copied: number, found: number): string {
   return (
-    `the node began at revision ${copied} and is at ${found} already: somebody else has written to it, or a ` +
-    "lease has ended there. Import everything anew, into another directory"
+    `the node started at revision ${copied} but is already at ${found}: another client has ` +
+    "written to it, or a lease has expired on it. Restart the import in a new directory"
   );
 }

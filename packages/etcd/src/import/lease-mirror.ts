@@ -1,26 +1,26 @@
 import { type Clock, isEngineError } from "@d-engine/core";
 import { Lease } from "@d-engine/proto/etcd";
-import { Bell } from "./bell.js";
+import { Notifier } from "./bell.js";
 import type { EtcdClient } from "./etcd-client.js";
 import type { Revision } from "./revision-feed.js";
 import { isDelete } from "./revision-txn.js";
 
-/** Seconds of a lease that etcd has ended before it was looked at: its keys are about to be deleted. */
+/** TTL in seconds for a lease that has already ended in etcd. Its keys are about to be deleted. */
 const endedTtl = 60n;
-/** Between two looks at which leases to renew. */
-const lookMs = 250;
+/** How often to check for leases that need renewal. */
+const renewCheckMs = 250;
 const tidyEveryMs = 60_000;
 const noLeases = { leases: [] };
 
 /**
- * Keeps the leases of d-engine like those of etcd. None may end there by itself: that would take a revision
- * which etcd does not have, so they are renewed from here until somebody else does it.
+ * Mirrors etcd's leases in d-engine. A lease expiring in d-engine would use up a revision that etcd
+ * does not have, so the mirror renews all leases until their owners take over.
  */
 export class LeaseMirror {
   readonly #source: EtcdClient;
   readonly #target: EtcdClient;
   readonly #clock: Clock;
-  /** When each lease of the target has to be renewed. */
+  /** When each of the target's leases is next due for renewal. */
   readonly #dueMs = new Map<bigint, number>();
 
   #tidyMs = 0;
@@ -31,10 +31,10 @@ export class LeaseMirror {
     this.#clock = clock;
   }
 
-  /** Renews the leases of the target in time, until `signal` aborts. */
+  /** Keeps the target's leases alive until `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    const bell = new Bell(this.#clock);
-    signal.addEventListener("abort", () => bell.ring(), { once: true });
+    const bell = new Notifier(this.#clock);
+    signal.addEventListener("abort", () => bell.notify(), { once: true });
     let isBegun = false;
     while (!signal.aborted) {
       try {
@@ -44,14 +44,15 @@ export class LeaseMirror {
         await this.#renew([...leases.map(({ ID }) => ID), ...this.#due()]);
         isBegun = true;
       } catch (error) {
-        // The others tell of it, and it is tried again before a lease ends.
+        // The follower reports connection problems. The renewal is retried before any lease
+        // expires.
         if (!isEngineError(error)) throw error;
       }
-      await bell.heard(lookMs);
+      await bell.wait(renewCheckMs);
     }
   }
 
-  /** Has the target know the leases that keys of these revisions are bound to. */
+  /** Grants on the target all leases that the keys in these revisions are attached to. */
   async prepare(revisions: readonly Revision[]): Promise<void> {
     const needed = new Set<bigint>();
     for (const { changes } of revisions) {
@@ -63,19 +64,22 @@ export class LeaseMirror {
     await this.#grant([...needed]);
   }
 
-  /** Looks now and then for leases that no key is bound to any more, so that they do not become many. */
+  /** Periodically removes leases that have ended in etcd, so that they do not pile up. */
   async tidy(): Promise<void> {
     if (this.#clock.nowMs() >= this.#tidyMs) await this.compare();
   }
 
-  /** Grants the leases that etcd has more, and ends those that it has no more, unless they have keys. */
+  /**
+   * Grants leases that exist only in etcd. Revokes leases that exist only on the target, unless
+   * they still have keys.
+   */
   async compare(): Promise<void> {
     const { leases } = await this.#source.ask(Lease.method.leaseLeases, {});
     const there = new Set(leases.map(({ ID }) => ID));
     await this.#grant([...there].filter((id) => !this.#dueMs.has(id)));
     for (const id of [...this.#dueMs.keys()].filter((known) => !there.has(known))) {
       const { keys } = await this.#target.ask(Lease.method.leaseTimeToLive, { ID: id, keys: true });
-      // The revision that deletes them is still to come.
+      // The revision that deletes these keys has not been replayed yet.
       if (keys.length > 0) continue;
       await this.#target.ask(Lease.method.leaseRevoke, { ID: id }).catch(unlessGone);
       this.#dueMs.delete(id);
@@ -83,7 +87,7 @@ export class LeaseMirror {
     this.#tidyMs = this.#clock.nowMs() + tidyEveryMs;
   }
 
-  /** Lets all leases live for their whole time from now on. */
+  /** Renews every lease to its full TTL. */
   async renewAll(): Promise<void> {
     await this.#renew([...this.#dueMs.keys()]);
   }
@@ -106,7 +110,7 @@ export class LeaseMirror {
       for (const ID of ids) messages.send({ ID });
       for (const _ of ids) {
         const event = await messages.next();
-        // They are renewed at the next look, of which there are several before they end.
+        // The next check retries; there are several checks before a lease expires.
         if (event.kind === "failed") return;
         const { ID: id, TTL: ttl } = event.message;
         if (ttl > 0n) this.#granted(id, ttl);
@@ -131,7 +135,7 @@ function unlessGone(error: unknown): void {
   if (!isEngineError(error) || !/lease not found/.test(error.message)) throw error;
 }
 
-/** Asks for many things, some at a time. */
+/** Calls `ask` for each item, with limited concurrency. */
 async function inGroups<Item>(
   items: readonly Item[],
   ask: (item: Item) => Promise<void>,

@@ -5,19 +5,22 @@ import type { EtcdClient } from "./etcd-client.js";
 import type { Revision } from "./revision-feed.js";
 import { isDelete, operationOf } from "./revision-txn.js";
 
-/** Of what nodes allow that speak the API of etcd. */
+/** The transaction size limit of nodes that serve the etcd API. */
 const operationsMax = 4_096;
 
-/** Whether a revision needs a transaction that is made for the keys that are there. */
+/**
+ * Whether a revision has too many changes for one operation each, so that its deletes must be
+ * merged into ranges.
+ */
 export function isLong({ changes }: Revision): boolean {
   return changes.length > operationsMax;
 }
 
 /**
- * The operations of a revision that has deleted many keys: one for each run of them between which no other key
- * lies. `target` must have done all revisions before.
+ * Builds the operations for a revision that deleted many keys, with one range delete per run of
+ * adjacent keys. `target` must have applied all earlier revisions.
  *
- * @throws EngineError `INVALID_REQUEST` if that are still too many
+ * @throws EngineError `INVALID_REQUEST` if there are still too many operations
  */
 export async function operationsOf(
   target: EtcdClient,
@@ -26,7 +29,7 @@ export async function operationsOf(
   const operations = changes.filter((change) => !isDelete(change)).map(operationOf);
   const deleted = changes.filter(isDelete).map(({ kv }) => Buffer.from(kv.key));
   deleted.sort(Buffer.compare);
-  /** Where the run begins that is gone along. */
+  /** The first key of the current run of deleted keys. */
   let from: Buffer | undefined;
   let at = 0;
   for await (const key of keysFrom(target, deleted[0])) {
@@ -41,19 +44,19 @@ export async function operationsOf(
     if (!isDeleted && at === deleted.length) break;
   }
   if (from !== undefined) {
-    operations.push({ kind: "deleteRange", key: from, rangeEnd: behind(deleted.at(-1)!) });
+    operations.push({ kind: "deleteRange", key: from, rangeEnd: keyAfter(deleted.at(-1)!) });
   }
   if (operations.length <= operationsMax) return operations;
   throw new EngineError(
     "INVALID_REQUEST",
-    `revision ${number} of etcd changes ${changes.length} keys, more than a transaction can; ` +
-      "import everything anew, into another directory",
+    `etcd revision ${number} changes ${changes.length} keys, too many for one transaction; ` +
+      "restart the import in a new directory",
   );
 }
 
 const pageKeys = 5_000n;
 
-/** The keys of the target in their order. */
+/** Yields the target's keys in order, starting at `first`. */
 async function* keysFrom(target: EtcdClient, first: Buffer | undefined): AsyncGenerator<Buffer> {
   let key = first;
   while (key !== undefined) {
@@ -61,11 +64,11 @@ async function* keysFrom(target: EtcdClient, first: Buffer | undefined): AsyncGe
     const { kvs, more } = await target.ask(KV.method.range, page);
     for (const pair of kvs) yield Buffer.from(pair.key);
     const last = kvs.at(-1)?.key;
-    key = more && last !== undefined ? behind(last) : undefined;
+    key = more && last !== undefined ? keyAfter(last) : undefined;
   }
 }
 
-/** The first key that can come behind another. */
-export function behind(key: Uint8Array): Buffer {
+/** Returns the smallest key that sorts after `key`. */
+export function keyAfter(key: Uint8Array): Buffer {
   return Buffer.concat([key, Uint8Array.of(0)]);
 }

@@ -1,9 +1,9 @@
 import { type Clock, EngineError, isEngineError } from "@d-engine/core";
 import { type Event, type KeyValue, Watch, type WatchResponse } from "@d-engine/proto/etcd";
-import { Bell } from "./bell.js";
+import { Notifier } from "./bell.js";
 import { type EtcdClient, everyKey } from "./etcd-client.js";
 
-/** What one revision of etcd did to a key. */
+/** A change to one key in an etcd revision. */
 export interface Change extends Event {
   readonly kv: KeyValue;
 }
@@ -13,51 +13,54 @@ export interface Revision {
   readonly changes: readonly Change[];
 }
 
-/** Changes that wait here, so that etcd may compact them meanwhile. Beyond this etcd is not read from. */
+/**
+ * Maximum size of the buffered changes, which etcd is then free to compact. Reading from etcd
+ * pauses at this limit.
+ */
 const waitingBytesMax = 256 * 1024 * 1024;
 const pauseMs = 500;
 
-/** The revisions of etcd, one after the other and none left out, however often the connection breaks. */
+/** Delivers etcd's revisions in order and without gaps, reconnecting as needed. */
 export class RevisionFeed {
   readonly #source: EtcdClient;
-  readonly #bell: Bell;
+  readonly #bell: Notifier;
   readonly #waiting: Revision[] = [];
   #waitingBytes = 0;
-  /** The revision that is to come next. */
+  /** The next revision expected from etcd. */
   #next: number;
   #failure: unknown;
   #problem: string | undefined;
   #messages: { cancel(): void } | undefined;
   #isClosed = false;
 
-  /** From the revision `next` on. */
+  /** Starts at revision `next`. */
   constructor(source: EtcdClient, clock: Clock, next: number) {
     this.#source = source;
-    this.#bell = new Bell(clock);
+    this.#bell = new Notifier(clock);
     this.#next = next;
     void this.#run();
   }
 
-  /** Why nothing comes at the moment, if etcd cannot be reached. */
+  /** Why etcd is currently unreachable, if it is. */
   get problem(): string | undefined {
     return this.#problem;
   }
 
   /**
-   * The next revisions, at most `max` of them; none if none came within `waitMs`.
+   * Returns up to `max` revisions, or none if none arrive within `waitMs`.
    *
-   * @throws EngineError `COMPACTED` if etcd does not have them any more, `PERMISSION_DENIED`
+   * @throws EngineError `COMPACTED` if etcd has compacted the revisions, `PERMISSION_DENIED`
    */
   async take(max: number, waitMs: number): Promise<readonly Revision[]> {
-    if (this.#waiting.length === 0 && this.#failure === undefined) await this.#bell.heard(waitMs);
+    if (this.#waiting.length === 0 && this.#failure === undefined) await this.#bell.wait(waitMs);
     const taken = this.#waiting.splice(0, max);
     if (taken.length === 0 && this.#failure !== undefined) throw this.#failure;
     for (const revision of taken) this.#waitingBytes -= bytesOf(revision);
-    this.#bell.ring();
+    this.#bell.notify();
     return taken;
   }
 
-  /** Gives back what was taken and not used, to be taken again. */
+  /** Puts unused revisions back at the front of the feed. */
   giveBack(revisions: readonly Revision[]): void {
     this.#waiting.unshift(...revisions);
     for (const revision of revisions) this.#waitingBytes += bytesOf(revision);
@@ -66,7 +69,7 @@ export class RevisionFeed {
   close(): void {
     this.#isClosed = true;
     this.#messages?.cancel();
-    this.#bell.ring();
+    this.#bell.notify();
   }
 
   async #run(): Promise<void> {
@@ -77,12 +80,12 @@ export class RevisionFeed {
         if (isEngineError(error, "CLUSTER_UNAVAILABLE")) this.#problem = error.message;
         else this.#failure = error;
       }
-      if (this.#failure === undefined) await this.#bell.heard(pauseMs);
+      if (this.#failure === undefined) await this.#bell.wait(pauseMs);
     }
-    this.#bell.ring();
+    this.#bell.notify();
   }
 
-  /** Follows one connection to its end. */
+  /** Reads one watch stream until it ends. */
   async #watch(): Promise<void> {
     const messages = await this.#source.open(Watch.method.watch);
     this.#messages = messages;
@@ -96,7 +99,7 @@ export class RevisionFeed {
         this.#problem = undefined;
         this.#add(event.message);
         while (this.#waitingBytes > waitingBytesMax && !this.#isClosed) {
-          await this.#bell.heard(pauseMs);
+          await this.#bell.wait(pauseMs);
         }
       }
     } finally {
@@ -123,11 +126,11 @@ export class RevisionFeed {
       this.#waitingBytes += bytesOf(revision);
       this.#next = number + 1;
     }
-    if (events.length > 0) this.#bell.ring();
+    if (events.length > 0) this.#bell.notify();
   }
 }
 
-/** The error that the end of a stream stands for. */
+/** Converts a stream failure to an error. */
 export function failureOf(failure: {
   readonly kind: string;
   readonly message: string;
@@ -137,11 +140,11 @@ export function failureOf(failure: {
 }
 
 function compacted(next: number, oldest: bigint): EngineError {
-  const message = `etcd has compacted what follows revision ${next - 1}: it begins at ${oldest} now`;
-  return new EngineError("COMPACTED", `${message}; import everything anew, into another directory`);
+  const message = `etcd has compacted the revisions after ${next - 1}: its history now starts at ${oldest}`;
+  return new EngineError("COMPACTED", `${message}; restart the import in a new directory`);
 }
 
-/** What it takes in memory, roughly. */
+/** Estimates a revision's memory use. */
 function bytesOf({ changes }: Revision): number {
   return changes.reduce((sum, { kv }) => sum + kv.key.length + kv.value.length + 500, 0);
 }

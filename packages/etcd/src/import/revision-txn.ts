@@ -7,7 +7,10 @@ export function isDelete({ type }: Change): boolean {
   return type === Event_EventType.DELETE;
 }
 
-/** The transaction that does the same again, unless the revision that `mark` is of is not done yet. */
+/**
+ * Builds the transaction that replays a revision. It takes effect only if the revision containing
+ * `mark` has been applied.
+ */
 export function txnOf(
   { changes }: Revision,
   mark: Change | undefined,
@@ -16,7 +19,7 @@ export function txnOf(
   return { kind: "txn", compares: mark === undefined ? [] : [isDone(mark)], success, failure: [] };
 }
 
-/** Holds when the change is the last that was done. */
+/** Builds a compare that succeeds when `mark` is the latest change to its key. */
 function isDone(mark: Change): Compare {
   const { key, modRevision } = mark.kv;
   const keyAlone = { key, rangeEnd: undefined, result: "equal", value: noBytes } as const;
@@ -26,8 +29,9 @@ function isDone(mark: Change): Compare {
 }
 
 /**
- * A change of each revision by which the next can tell that it is done, as far as there is one: that a key is
- * gone says nothing if it was made by one of these revisions too. What follows then has to wait.
+ * Picks one change from each revision that the next transaction can test to confirm that the
+ * revision was applied. Deleting a key created within this batch proves nothing, so the list stops
+ * at a revision with no other change, and later revisions must wait.
  */
 export function marksOf(revisions: readonly Revision[]): readonly Change[] {
   const made = new Set<string>();

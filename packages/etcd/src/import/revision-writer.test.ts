@@ -14,7 +14,7 @@ import { WriteSession } from "./write-session.js";
 const keys = fc.integer({ min: 0, max: 5 }).map((n) => Buffer.from(`${n}`));
 const write = fc.record({ keys: fc.uniqueArray(keys, { minLength: 1 }), isDelete: fc.boolean() });
 
-/** Does these writes; resolves with the revisions that a watch is told of. */
+/** Performs the writes and resolves with the revisions that a watch reports. */
 async function revisionsOf(
   bed: Bed,
   writes: readonly { readonly keys: readonly Buffer[]; readonly isDelete: boolean }[],
@@ -49,7 +49,7 @@ async function writerTo(target: Bed, fate: () => Fate = () => "answered"): Promi
 const contentOf = async (bed: Bed) => plain(await bed.ask(KV.method.range, everyKey));
 
 describe("RevisionWriter", () => {
-  it("does each revision once and in order, whatever becomes of the calls", async () => {
+  it("applies each revision once and in order despite lost and late calls", async () => {
     const fates = fc.constantFrom<Fate>("answered", "request lost", "answer lost", "late");
     const runs = fc.tuple(
       fc.array(write, { minLength: 1, maxLength: 12 }),
@@ -59,7 +59,7 @@ describe("RevisionWriter", () => {
       fc.asyncProperty(runs, async ([writes, coming]) => {
         const [source, target] = [await Bed.start(), await Bed.start()];
         const revisions = await revisionsOf(source, writes);
-        // After a while the network is well again.
+        // The network recovers after 40 calls.
         let calls = 0;
         const fate = (): Fate => (calls++ > 40 ? "answered" : coming.next().value!);
         const writer = await writerTo(target, fate);
@@ -76,7 +76,7 @@ describe("RevisionWriter", () => {
     );
   });
 
-  it("deletes more keys than a transaction has operations", async () => {
+  it("replays a revision that deletes more keys than a transaction allows operations", async () => {
     const target = await Bed.start();
     const names = Array.from({ length: 10_400 }, (_, n) => Buffer.from(`${10_000 + n}`));
     const revisionOf = (number: number, type: Event_EventType, changed: readonly Buffer[]) => {
@@ -106,23 +106,23 @@ describe("RevisionWriter", () => {
     expect(content.answer).toMatchObject({ kvs: left, header: { revision: "5" } });
   });
 
-  it("writes nothing behind a gap", async () => {
+  it("writes nothing after a missing revision", async () => {
     const [source, target] = [await Bed.start(), await Bed.start()];
     const put = { keys: [Buffer.from("k")], isDelete: false };
     const [first, , third] = await revisionsOf(source, [put, put, put]);
     const writer = await writerTo(target);
     const writing = resolved(target.running.clock, writer.write([first!, third!]));
-    await expect(writing).rejects.toThrow(/has not told what revision 3 did/);
+    await expect(writing).rejects.toThrow(/did not deliver the changes of revision 3/);
     expect(target.running.store.revision).toBe(1);
   });
 
-  it("notices that somebody else has written", async () => {
+  it("detects a write by another client", async () => {
     const [source, target] = [await Bed.start(), await Bed.start()];
     const key = Buffer.from("k");
     const revisions = await revisionsOf(source, [{ keys: [key], isDelete: false }]);
     await target.ask(KV.method.put, { key });
     const writer = await writerTo(target);
     const writing = resolved(target.running.clock, writer.write(revisions));
-    await expect(writing).rejects.toThrow(/changed by somebody else/);
+    await expect(writing).rejects.toThrow(/changed by another client/);
   });
 });

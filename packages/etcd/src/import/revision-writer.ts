@@ -5,42 +5,45 @@ import type { Change, Revision } from "./revision-feed.js";
 import { marksOf, txnOf } from "./revision-txn.js";
 import type { WriteSession } from "./write-session.js";
 
-/** Transactions that are sent without waiting for each other. */
-const underWayMax = 256;
+/** Maximum number of transactions in flight. */
+const inFlightMax = 256;
 
-/** Does in d-engine what the revisions of etcd did, each by a transaction that takes the same number. */
+/**
+ * Replays etcd revisions on d-engine, each as one transaction that gets the same revision number.
+ */
 export class RevisionWriter {
   readonly #target: EtcdClient;
   readonly #session: WriteSession;
   #revision: number;
 
-  /** `target`, of which `session` is, is at `revision`, as etcd was. */
+  /** `session` belongs to `target`, which must match etcd at `revision`. */
   constructor(target: EtcdClient, session: WriteSession, revision: number) {
     this.#target = target;
     this.#session = session;
     this.#revision = revision;
   }
 
-  /** The newest that the target has. */
+  /** The target's latest revision. */
   get revision(): number {
     return this.#revision;
   }
 
   /**
-   * Writes the first of these revisions, which follow `revision` without a gap; resolves with how many.
+   * Writes a prefix of `revisions`, which must follow `revision` without gaps. Resolves with the
+   * number written.
    *
-   * @throws EngineError `CLUSTER_UNAVAILABLE` when the target cannot be reached: call it again;
-   *   `INVALID_REQUEST` for what the target does not take; `VERSION_CONFLICT` when somebody else has written
-   *   to it; `INVALID_RESPONSE` if there is a gap
+   * @throws EngineError `CLUSTER_UNAVAILABLE` if the target is unreachable (retry the call);
+   *   `INVALID_REQUEST` if the target rejects a write; `VERSION_CONFLICT` if another client has
+   *   written to it; `INVALID_RESPONSE` if there is a gap
    */
   async write(revisions: readonly Revision[]): Promise<number> {
-    const first = together(revisions);
+    const first = nextBatch(revisions);
     const marks = marksOf(first);
-    // The last needs no mark.
+    // The last revision needs no mark, because no transaction follows it.
     const sent = first.slice(0, marks.length + 1);
     if (sent.length === 0) return 0;
     const missing = sent.findIndex(({ number }, at) => number !== this.#revision + at + 1);
-    if (missing !== -1) throw untold(this.#revision + missing + 1);
+    if (missing !== -1) throw missingRevisionError(this.#revision + missing + 1);
     const failures = await this.#send(sent, marks);
     const strange = failures.find((failure) => isEngineError(failure, "VERSION_CONFLICT"));
     if (strange !== undefined) throw strange;
@@ -48,7 +51,7 @@ export class RevisionWriter {
     const revision = isDone ? sent.at(-1)!.number : await this.#settledRevision();
     const count = revision - this.#revision;
     const failure = failures[count];
-    if (count < 0 || count > sent.length) throw foreign(revision, this.#revision);
+    if (count < 0 || count > sent.length) throw foreignWriteError(revision, this.#revision);
     this.#revision = revision;
     if (typeof failure === "object") {
       if (failure.code === "INVALID_REQUEST") throw unwritable(sent[count]!, failure);
@@ -57,7 +60,10 @@ export class RevisionWriter {
     return count;
   }
 
-  /** Why each was not done; one whose answer is missing may have been. */
+  /**
+   * Returns each revision's failure, or `undefined` for success. A write that got no response may
+   * still have been applied.
+   */
   async #send(
     revisions: readonly Revision[],
     marks: readonly Change[],
@@ -70,7 +76,7 @@ export class RevisionWriter {
         const written = await this.#session.write(txn);
         if (!written.succeeded) return "not its turn";
         const isSame = written.revision === revision.number;
-        return isSame ? undefined : foreign(written.revision, revision.number);
+        return isSame ? undefined : foreignWriteError(written.revision, revision.number);
       } catch (error) {
         if (isEngineError(error)) return error;
         throw error;
@@ -85,29 +91,36 @@ export class RevisionWriter {
   }
 }
 
-/** Those that can be sent at once: a long one needs to know what all before it have left. */
-function together(revisions: readonly Revision[]): readonly Revision[] {
+/**
+ * Picks the revisions to send concurrently. An oversized revision goes alone, because it depends on
+ * the keys that earlier ones leave.
+ */
+function nextBatch(revisions: readonly Revision[]): readonly Revision[] {
   const long = revisions.findIndex(isLong);
   const end = long === -1 ? revisions.length : Math.max(1, long);
-  return revisions.slice(0, Math.min(end, underWayMax));
+  return revisions.slice(0, Math.min(end, inFlightMax));
 }
 
-/** Nothing of what follows may be written: it would take other numbers. */
-function untold(revision: number): EngineError {
-  const message = `etcd has not told what revision ${revision} did; run this again`;
+/**
+ * The error for a missing revision. Later revisions must not be written, or they would get the
+ * wrong numbers.
+ */
+function missingRevisionError(revision: number): EngineError {
+  const message = `etcd did not deliver the changes of revision ${revision}; run the import again`;
   return new EngineError("INVALID_RESPONSE", message, { outcome: "rejected" });
 }
 
 function unwritable({ number }: Revision, { message }: EngineError): EngineError {
-  const way = "Set that right and run this again, or import everything anew into another directory";
-  const text = `revision ${number} of etcd cannot be written: ${message}. ${way}`;
+  const way = "Fix the cause and run the import again, or restart it in a new directory";
+  const text = `cannot write etcd revision ${number}: ${message}. ${way}`;
   return new EngineError("INVALID_REQUEST", text);
 }
 
-function foreign(revision: number, expected: number): EngineError {
+function foreignWriteError(revision: number, expected: number): EngineError {
   return new EngineError(
     "VERSION_CONFLICT",
-    `d-engine was changed by somebody else, or a lease has ended there (it is at revision ${revision}, and ` +
-      `${expected} was the last of etcd's): import everything anew, into another directory`,
+    "d-engine was changed by another client, or a lease has expired on it (it is at " +
+      `revision ${revision}, but the last one from etcd was ${expected}): restart the import ` +
+      "in a new directory",
   );
 }

@@ -2,16 +2,18 @@ import { EngineError, isEngineError } from "@d-engine/core";
 import type { MessageShape } from "@d-engine/proto";
 import { type KeyValue, KV } from "@d-engine/proto/etcd";
 import { type EtcdClient, everyKey } from "./etcd-client.js";
-import { behind } from "./long-revision.js";
+import { keyAfter } from "./long-revision.js";
 
-/** Bytes that a page should have. */
+/** Target page size in bytes. */
 const pageBytes = 4 * 1024 * 1024;
 const pageKeysMax = 5_000;
 
 /**
- * Resolves if both have the same keys, values and numbers at a revision: then one can go on where the other is.
+ * Checks that both sides have the same keys, values and metadata at `revision`, so that the import
+ * can resume from there.
  *
- * @throws EngineError `COMPACTED` if etcd does not know the revision any more, `INVALID_REQUEST` if they differ
+ * @throws EngineError `COMPACTED` if etcd has compacted the revision, `INVALID_REQUEST` if the two
+ *   sides differ
  */
 export async function checkSameKeys(
   source: EtcdClient,
@@ -33,15 +35,15 @@ export async function checkSameKeys(
     const last = theirs.kvs.at(-1);
     if (!theirs.more || last === undefined) return;
     const bytes = theirs.kvs.reduce((sum, pair) => sum + pair.key.length + pair.value.length, 1);
-    // Twice as many at most: the next keys may have larger values.
+    // At most double the page size, because the next keys may have larger values.
     limit = Math.min(pageKeysMax, 2 * limit, Math.ceil((limit * pageBytes) / bytes));
-    key = behind(last.key);
+    key = keyAfter(last.key);
   }
 }
 
 type Page = MessageShape<typeof KV.method.range.output>;
 
-/** The first key that is not the same. */
+/** Returns the first key that differs. */
 function differenceOf(theirs: Page, ours: Page): string | undefined {
   const at = theirs.kvs.findIndex((pair, index) => !isSame(pair, ours.kvs[index]));
   if (at !== -1) return Buffer.from(theirs.kvs[at]!.key).toString();
@@ -62,15 +64,15 @@ function isSame(one: KeyValue, other: KeyValue | undefined): boolean {
 }
 
 function compacted(revision: number): EngineError {
-  const message = `etcd does not know revision ${revision} any more, at which d-engine is`;
-  return new EngineError("COMPACTED", `${message}; import everything anew, into another directory`);
+  const message = `d-engine is at revision ${revision}, which etcd has already compacted`;
+  return new EngineError("COMPACTED", `${message}; restart the import in a new directory`);
 }
 
 function differs(key: string, revision: number): EngineError {
   return new EngineError(
     "INVALID_REQUEST",
-    `d-engine has other keys than etcd had at revision ${revision}, as in ${JSON.stringify(key)}: it did not begin ` +
-      "with a copy of it, or was changed since, if only by a lease that ended. Import everything anew, into " +
-      "another directory",
+    `d-engine's keys differ from etcd's at revision ${revision}, for example ` +
+      `${JSON.stringify(key)}: it did not start from a copy of this etcd, or has changed ` +
+      "since, possibly through an expired lease. Restart the import in a new directory",
   );
 }

@@ -4,9 +4,9 @@ import type { EtcdClient } from "./etcd-client.js";
 import { failureOf } from "./revision-feed.js";
 
 /**
- * A snapshot of a running etcd, as it arrives.
+ * Streams a snapshot from a running etcd.
  *
- * @throws EngineError `CLOSED` when `signal` aborts, and as `EtcdClient.ask`
+ * @throws EngineError `CLOSED` if `signal` aborts, and the same errors as `EtcdClient.ask`
  */
 export async function* snapshotPieces(
   etcd: EtcdClient,
@@ -19,7 +19,8 @@ export async function* snapshotPieces(
     messages.send({});
     for (;;) {
       const event = await messages.next();
-      if (signal.aborted) throw new EngineError("CLOSED", "stopped before etcd was copied");
+      if (signal.aborted)
+        throw new EngineError("CLOSED", "stopped before the copy of etcd was complete");
       if (event.kind === "received") yield event.message.blob;
       else if (event.failure.kind === "aborted") return;
       else throw failureOf(event.failure);

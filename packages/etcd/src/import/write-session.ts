@@ -2,16 +2,16 @@ import type { ClientSession } from "@d-engine/client";
 import type { TxnCommand } from "@d-engine/codec";
 import { EngineError, isEngineError } from "@d-engine/core";
 
-/** What the session of a client is used for. */
+/** The parts of a client session that the import uses. */
 export type Session = Pick<ClientSession, "execute" | "settle" | "close">;
 
-/** What came of a write that was answered: the revision behind it, and whether its compares held. */
+/** The result of a write: the revision after it, and whether its compares succeeded. */
 export interface Written {
   readonly succeeded: boolean;
   readonly revision: number;
 }
 
-/** Writes of which each has an effect once, or surely none. */
+/** Sends writes through an exactly-once session, so each takes effect at most once. */
 export class WriteSession {
   readonly #open: () => Promise<Session>;
   #session: Promise<Session> | undefined;
@@ -25,12 +25,12 @@ export class WriteSession {
     return await session.execute(txn);
   }
 
-  /** Resolves when writes that were not answered have had their effect, or never will. */
+  /** Resolves once every write that got no response has either been applied or can no longer be. */
   async settle(): Promise<void> {
     try {
       await (await this.#current()).settle();
     } catch (error) {
-      // The store takes no more writes of one that has ended.
+      // An expired session is settled too: the store rejects its writes.
       if (!isEngineError(error, "SESSION_EXPIRED")) throw unavailable(error);
       this.#session = undefined;
     }
@@ -52,7 +52,7 @@ export class WriteSession {
   }
 }
 
-/** What may be tried again, by the one code that says so here. */
+/** Maps all retryable errors to `CLUSTER_UNAVAILABLE`, the only code that the import retries. */
 function unavailable(error: unknown): unknown {
   if (!isEngineError(error) || final.has(error.code)) return error;
   return new EngineError("CLUSTER_UNAVAILABLE", error.message, { cause: error });

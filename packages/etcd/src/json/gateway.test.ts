@@ -6,14 +6,14 @@ import { jsonGateway } from "./gateway.js";
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 const a = base64("a");
 
-describe("etcd's API as JSON", () => {
+describe("the etcd JSON gateway", () => {
   let bed: Bed;
 
   beforeEach(async () => {
     bed = await Bed.start();
   });
 
-  /** What was answered: the status, and each line. */
+  /** Sends a request and returns the response's status and lines. */
   const ask = async (path: string, body: unknown, method = "POST", query = "") => {
     const told: { status: number; lines: unknown[] } = { status: 0, lines: [] };
     let isOver = false;
@@ -44,7 +44,7 @@ describe("etcd's API as JSON", () => {
     return told;
   };
 
-  it("takes names and numbers in either spelling, and passes over what it does not know", async () => {
+  it("accepts both spellings of names and numbers, and ignores unknown fields", async () => {
     await ask("/v3/kv/put", { key: a, value: a });
     const snake = { key: a, range_end: "AA==", limit: "1", sort_order: "DESCEND", unknown: 1 };
     const camel = { key: a, rangeEnd: "AA==", limit: 1, sortOrder: 2 };
@@ -57,13 +57,13 @@ describe("etcd's API as JSON", () => {
   it.each([
     { name: "a future revision", body: { key: a, revision: 9 }, status: 400, code: 11 },
     { name: "no key", body: {}, status: 400, code: 3 },
-    { name: "no JSON", body: "{", status: 400, code: 3 },
-  ])("tells errors as its gateway does: $name", async ({ body, status, code }) => {
+    { name: "invalid JSON", body: "{", status: 400, code: 3 },
+  ])("reports errors like etcd's gateway: $name", async ({ body, status, code }) => {
     const message = expect.any(String);
     expect(await ask("/v3/kv/range", body)).toEqual({ status, lines: [{ code, message }] });
   });
 
-  it("drops a connection to which not even the error can be written, and reports that", async () => {
+  it("drops the connection and reports a bug if even the error cannot be written", async () => {
     const failure = new Error("cannot write");
     const drop = vi.fn();
     const reported = await new Promise((onBug) => {
@@ -80,12 +80,12 @@ describe("etcd's API as JSON", () => {
     expect(drop).toHaveBeenCalledOnce();
   });
 
-  it("gives a stream that fails before its first message an error status", async () => {
+  it("returns an error status if a stream fails before its first message", async () => {
     const lines = [{ error: { code: 3, message: expect.any(String) } }];
     expect(await ask("/v3/lease/keepalive", "{")).toEqual({ status: 400, lines });
   });
 
-  it("has one line for each message of a stream", async () => {
+  it("writes one line per stream message", async () => {
     await ask("/v3/kv/put", { key: a });
     const { lines } = await ask("/v3/watch", { create_request: { key: a, start_revision: 1 } });
     expect(lines).toMatchObject([
@@ -96,7 +96,7 @@ describe("etcd's API as JSON", () => {
     expect(renewed.lines).toMatchObject([{ result: { ID: "9" } }]);
   });
 
-  it("has pages for whoever looks after a node, and nothing else", async () => {
+  it("serves the health and metrics pages and rejects unknown routes", async () => {
     expect(await ask("/health", "", "GET")).toEqual({
       status: 200,
       lines: [{ health: "true", reason: "" }],

@@ -31,8 +31,8 @@ export interface GatewaySetup {
 }
 
 /**
- * etcd's API as JSON over HTTP, for programs without gRPC: the same services, with messages as protobuf
- * writes them in JSON.
+ * Serves the etcd API as JSON over HTTP, for clients without gRPC. It uses the same handlers and
+ * protobuf's JSON mapping.
  */
 export function jsonGateway(setup: GatewaySetup): ServeHttp {
   return (call) => {
@@ -69,7 +69,10 @@ async function serve(setup: GatewaySetup, call: HttpCall): Promise<void> {
 const base64Growth = 4 / 3;
 const notPost = new StatusError("UNIMPLEMENTED", "Method Not Allowed");
 
-/** etcd refuses a caller watch by watch, not the stream. This leaves room for a watch of long keys. */
+/**
+ * etcd authorizes each watch, not the stream as a whole. This limit still fits a watch on long
+ * keys.
+ */
 const uncheckedStreamBytesMax = 16 * UNCHECKED_BYTES_MAX;
 
 async function answerPage(call: HttpCall, page: Page): Promise<void> {
@@ -95,7 +98,10 @@ async function answerOnce(
   call.answer(200, "application/json", await setup.inTurns(jsonInParts(method.output, body)));
 }
 
-/** The messages of a body, encoded. A body beyond `uncheckedBytesMax` is only parsed for a user. */
+/**
+ * Converts a body's messages to protobuf. A body larger than `uncheckedBytesMax` is parsed only for
+ * an authenticated caller.
+ */
 async function requestsOf(
   setup: GatewaySetup,
   { body, caller, signal }: HttpCall,

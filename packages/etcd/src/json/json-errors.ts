@@ -1,7 +1,7 @@
 import { CALL_STATUS } from "@d-engine/client";
 import { endOf } from "@d-engine/node";
 
-/** How etcd's gateway tells an error: the number of gRPC's status, and its text. */
+/** An error in the format of etcd's gateway: the gRPC status code and message. */
 export interface JsonError {
   readonly code: number;
   readonly message: string;
@@ -12,7 +12,7 @@ export function jsonError(error: unknown): JsonError {
   return { code, message: details };
 }
 
-/** The status of HTTP for one of gRPC, as its gateway for Go has them. */
+/** Maps a gRPC status to an HTTP status, as grpc-gateway does. */
 export function httpStatusOf({ code }: JsonError): number {
   return statuses[code] ?? 500;
 }

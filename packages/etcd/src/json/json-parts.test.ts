@@ -1,4 +1,4 @@
-import { wholeOf } from "@d-engine/kv";
+import { runToCompletion } from "@d-engine/kv";
 import { create, fromBinary, toBinary } from "@d-engine/proto";
 import { RangeResponseSchema, TxnResponseSchema, toJson } from "@d-engine/proto/etcd";
 import { expect, it } from "vitest";
@@ -20,10 +20,10 @@ it.each([
     message: create(TxnResponseSchema, { header, succeeded: true, responses: [inner, inner] }),
   },
   { name: "nothing", schema: RangeResponseSchema, message: create(RangeResponseSchema, {}) },
-])("writes the same JSON in parts as at once: $name", ({ schema, message }) => {
+])("produces the same JSON incrementally as in one step: $name", ({ schema, message }) => {
   const bytes = toBinary<typeof schema>(schema, message as never);
   const whole = toJson(schema, fromBinary(schema, bytes), { useProtoFieldName: true });
-  expect(`${wholeOf(jsonInParts(schema, bytes))}`).toBe(JSON.stringify(whole));
+  expect(`${runToCompletion(jsonInParts(schema, bytes))}`).toBe(JSON.stringify(whole));
   const parts = [...jsonInParts(schema, bytes)].length;
   expect(parts).toBeGreaterThanOrEqual(Math.floor(bytes.length / 128 / 1024));
 });

@@ -3,18 +3,21 @@ import type { InParts } from "@d-engine/kv";
 import { type DescMessage, fromBinary } from "@d-engine/proto";
 import { KeyValueSchema, toJson } from "@d-engine/proto/etcd";
 
-/** What is written in one part, in characters. */
+/** Characters to write between two yields. */
 const JSON_PART_LENGTH = 128 * 1024;
 
-/** Bytes of a message that the generated code converts at once. A transaction packs 1,000 results into them. */
+/**
+ * Maximum size of a message that the generated code converts in one step. A transaction can fit
+ * 1,000 results in this size.
+ */
 export const JSON_WHOLE_BYTES_MAX = 8 * 1024;
 
-/** Does the parts one by one, with other work in between. */
+/** Runs incremental work, yielding to the event loop between steps. */
 export type InTurns = <Result>(parts: InParts<Result>) => Promise<Result>;
 
 /**
- * An encoded message as JSON, in parts: lists of keys may have a hundred thousand, and the generated code takes
- * long for each.
+ * Converts an encoded message to JSON incrementally. A response may list 100,000 keys, and the
+ * generated code is slow for each.
  */
 export function* jsonInParts(schema: DescMessage, bytes: Uint8Array): InParts<Buffer> {
   const json = new JsonParts();
@@ -24,7 +27,7 @@ export function* jsonInParts(schema: DescMessage, bytes: Uint8Array): InParts<Bu
 
 class JsonParts {
   readonly #parts: Buffer[] = [];
-  /** Of the part that is being written. */
+  /** The text of the current chunk. */
   #text = "";
 
   finish(): Buffer {
@@ -47,7 +50,7 @@ class JsonParts {
     this.#text = "";
   }
 
-  /** One field after the other, in the order of their numbers, as the generated code has them. */
+  /** Writes the fields in field-number order, like the generated code. */
   *#writeFields(schema: DescMessage, bytes: Uint8Array): InParts<void> {
     const { messages, others } = fieldsOf(schema, bytes);
     const plain = JSON.parse(wholeJson(schema, others)) as Readonly<Record<string, unknown>>;
@@ -75,7 +78,7 @@ class JsonParts {
   }
 }
 
-/** The messages within a message by their fields, and the rest of it. */
+/** Splits a message into its nested messages, grouped by field, and its remaining fields. */
 function fieldsOf(schema: DescMessage, bytes: Uint8Array) {
   const messages = new Map<DescMessage["fields"][number], Uint8Array[]>();
   const others: Uint8Array[] = [];
@@ -100,10 +103,13 @@ function wholeJson(schema: DescMessage, bytes: Uint8Array): string {
   return JSON.stringify(toJson(schema, fromBinary(schema, bytes), { useProtoFieldName: true }));
 }
 
-/** By the numbers of `KeyValue`. */
+/** The field names of `KeyValue`, indexed by field number. */
 const names = ["", "key", "create_revision", "mod_revision", "version", "value"];
 
-/** Most of what is long consists of these. `undefined`: it has more than the usual fields. */
+/**
+ * Fast path for `KeyValue`, which makes up most of a large response. Returns `undefined` if the
+ * message has other fields.
+ */
 function keyValueJson(bytes: Uint8Array): string | undefined {
   const reader = new Reader(bytes);
   let members = "";

@@ -9,23 +9,26 @@ import { beginNested, nestedSize } from "../wire/key-values.js";
 type Json = Parameters<typeof fromJson>[1];
 type Field = DescMessage["fields"][number];
 
-/** Messages in one body: as many as a connection may have watches by default. */
+/** Maximum messages per body. Matches the default limit of watches per connection. */
 export const JSON_MESSAGES_MAX = 10_000;
 
 /** The largest transaction has three objects per operation and compare, with 23 values. */
 const objectsMax = 4 * KV_LIMIT_BOUNDS.txnOperationsMax[1];
 const valuesMax = 30 * KV_LIMIT_BOUNDS.txnOperationsMax[1];
 
-/** Values that are parsed at once. Only lists of messages may have more. */
+/** Maximum number of values parsed in one step. Only lists of messages may have more. */
 const pieceValuesMax = REQUEST_FIELDS_MAX;
 
-/** Values converted between two yields, a few milliseconds of work. 256 bytes count as one. */
+/**
+ * Values to convert between two yields, a few milliseconds of work. Every 256 bytes count as one
+ * value.
+ */
 const partValues = 2_000;
 const partBytes = 256 * partValues;
 
 /**
- * Converts the JSON messages of a body to protobuf. Counts the whole body before it parses any of it,
- * and converts a large message piece by piece.
+ * Converts a body's JSON messages to protobuf. Checks the whole body against the limits before
+ * parsing, and converts large messages incrementally.
  *
  * @throws StatusError `INVALID_ARGUMENT`
  */
@@ -61,7 +64,7 @@ function checkCounts(schema: DescMessage, json: Uint8Array): void {
 class JsonConversion {
   readonly #json: Uint8Array;
   readonly #scanner: JsonScanner;
-  /** Since the last yield. */
+  /** Work done since the last yield. */
   #work = 0;
 
   constructor(json: Uint8Array) {
@@ -85,7 +88,10 @@ class JsonConversion {
     return yield* this.#members(schema, depth);
   }
 
-  /** Converts the fields that hold messages one by one, and the rest together. Protobuf concatenates. */
+  /**
+   * Converts message-typed fields one by one and all other fields together. Concatenated protobuf
+   * fields form a valid message.
+   */
   *#members(schema: DescMessage, depth: number): InParts<Uint8Array> {
     const scanner = this.#scanner;
     const nested = new Map<Field, readonly Uint8Array[]>();
@@ -120,7 +126,10 @@ class JsonConversion {
     return items;
   }
 
-  /** As `JsonScanner.skipValue`. Yields when enough was skipped, and so converted, since the last time. */
+  /**
+   * Like `JsonScanner.skipValue`, but yields once enough input has been processed since the last
+   * yield.
+   */
   *#skip(max: number): InParts<number> {
     const from = this.#scanner.position;
     const values = this.#scanner.skipValue(max);
@@ -169,7 +178,10 @@ function fieldNamed({ fields }: DescMessage, name: unknown): Field | undefined {
   return fields.find((field) => field.name === name || field.jsonName === name);
 }
 
-/** Fields that hold messages have numbers below 16 in all of etcd's requests, so their tags take a byte. */
+/**
+ * Appends the nested messages to `rest`. In all etcd requests their field numbers are below 16, so
+ * each tag is one byte.
+ */
 function joined(rest: Uint8Array, nested: ReadonlyMap<Field, readonly Uint8Array[]>): Uint8Array {
   const size = [...nested.values()].flat().reduce((sum, { length }) => sum + nestedSize(length), 0);
   const writer = new Writer(new Uint8Array(rest.length + size));

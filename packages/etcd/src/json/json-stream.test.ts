@@ -22,7 +22,7 @@ const answerOf = (watchId: bigint, keys: number): Uint8Array => {
   return toBinary(WatchResponseSchema, create(WatchResponseSchema, { watchId, events }));
 };
 
-it("tells messages in their order, also behind one that takes long, and then ends", async () => {
+it("keeps messages in order after a slow one, then ends the response", async () => {
   const told: string[] = [];
   const ended = new Promise<void>((resolve) => {
     const http: HttpCall = {
@@ -61,7 +61,7 @@ describe("a JSON stream", () => {
   const requests = (length: number) =>
     Promise.resolve(Array.from({ length }, () => new Uint8Array(0)));
 
-  it("feeds its messages in slices", async () => {
+  it("delivers request messages in batches", async () => {
     const { service, setup, stream } = open();
     await stream.feed(requests(3 * FED_MESSAGES_MAX));
     expect(setup.inTurns).toHaveBeenCalledTimes(2);
@@ -69,7 +69,7 @@ describe("a JSON stream", () => {
     expect(service.inputEnded).toHaveBeenCalledOnce();
   });
 
-  it("feeds nothing while it is paused, and stops waiting when the caller has gone", async () => {
+  it("delivers nothing while paused, and stops waiting when the caller disconnects", async () => {
     const { gone, service, stream } = open();
     service.received.mockImplementation(() => stream.setPaused(true));
     const feeding = stream.feed(requests(5));
@@ -82,11 +82,11 @@ describe("a JSON stream", () => {
     expect(service.received).toHaveBeenCalledTimes(2);
   });
 
-  it("has the path of its gRPC method, under which a follower passes it on", () => {
+  it("uses its gRPC method's path, so that a follower can forward it", () => {
     expect(open().stream.path).toBe("/etcdserverpb.Watch/Watch");
   });
 
-  it("reports a late write that fails, and drops the response instead of ending it", async () => {
+  it("reports a failed deferred write and drops the response instead of ending it", async () => {
     const { http, setup, stream } = open();
     const failure = new Error("cannot write");
     http.write.mockImplementation(() => {

@@ -1,5 +1,5 @@
 import { pathOf } from "@d-engine/client";
-import { type InParts, wholeOf } from "@d-engine/kv";
+import { type InParts, runToCompletion } from "@d-engine/kv";
 import { type BugListener, CarriedCall, type HttpCall, isAnswer } from "@d-engine/node";
 import type { DescMethod } from "@d-engine/proto";
 import { httpStatusOf, jsonError } from "./json-errors.js";
@@ -15,7 +15,7 @@ export interface JsonStreamSetup {
   readonly onBug: BugListener;
 }
 
-/** The node's end of a stream whose caller gets one line of JSON for each message. */
+/** The server side of a stream that sends one line of JSON per message. */
 export class JsonStream extends CarriedCall {
   readonly path: string;
   readonly caller: HttpCall["caller"];
@@ -27,16 +27,16 @@ export class JsonStream extends CarriedCall {
   readonly #setup: JsonStreamSetup;
   #isPaused = false;
   #isBroken = false;
-  /** With the first result, the response has the status 200. */
+  /** Once a result has been sent, the HTTP status is fixed at 200. */
   #hasResult = false;
-  /** Wakes `feed` up. */
+  /** Wakes up `feed`. */
   #resume: (() => void) | undefined;
-  /** What is being written, and what waits for it; `undefined`: nothing is. */
+  /** The chain of pending writes; `undefined` if there are none. */
   #writing: Promise<void> | undefined;
 
   constructor(http: HttpCall, method: DescMethod, setup: JsonStreamSetup) {
     super();
-    // Not the HTTP path: a follower passes the call on to the leader over gRPC.
+    // Use the gRPC path, not the HTTP one: a follower forwards the call to the leader over gRPC.
     this.path = pathOf(method);
     this.caller = http.caller;
     this.authority = http.authority;
@@ -48,7 +48,10 @@ export class JsonStream extends CarriedCall {
     http.signal.addEventListener("abort", () => this.#guard(() => this.over()), { once: true });
   }
 
-  /** Hands the body's messages to the service, a few at a time and not while it is paused. Never rejects. */
+  /**
+   * Delivers the body's messages to the service a few at a time, waiting while it is paused. Never
+   * rejects.
+   */
   async feed(requests: Promise<readonly Uint8Array[]>): Promise<void> {
     try {
       for (const [at, request] of (await requests).entries()) {
@@ -73,7 +76,7 @@ export class JsonStream extends CarriedCall {
   }
 
   greet(): void {
-    // It is begun with the first message.
+    // The response headers are sent with the first message.
   }
 
   setPaused(paused: boolean): void {
@@ -88,7 +91,7 @@ export class JsonStream extends CarriedCall {
       this.#http.write(contentType, `{"result":${result}}\n`, taken && (() => this.#guard(taken)));
     };
     if (this.#writing === undefined && message.length <= JSON_WHOLE_BYTES_MAX)
-      return tell(wholeOf(json));
+      return tell(runToCompletion(json));
     this.#writeLater(async () => tell(await this.#setup.inTurns(json)));
   }
 
@@ -107,7 +110,9 @@ export class JsonStream extends CarriedCall {
     else this.#writeLater(async () => finish());
   }
 
-  /** Behind what is being written, unless the caller has gone by then. */
+  /**
+   * Queues a write after the pending ones. It is skipped if the caller has disconnected by then.
+   */
   #writeLater(write: () => Promise<void>): void {
     const writing = (this.#writing ?? Promise.resolve()).then(async () => {
       try {
@@ -120,7 +125,7 @@ export class JsonStream extends CarriedCall {
     this.#writing = writing;
   }
 
-  /** Runs work for a callback, which has no caller to throw to. */
+  /** Runs `work` from a callback, where there is no caller to catch an exception. */
   #guard(work: () => void): void {
     try {
       work();

@@ -1,7 +1,7 @@
 import type { DescMethod } from "@d-engine/proto";
 import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch } from "@d-engine/proto/etcd";
 
-/** The paths behind `/v3`, or `/v3beta` of older clients. */
+/** Routes, relative to `/v3` (or `/v3beta` for older clients). */
 export const ROUTES: Readonly<Record<string, DescMethod>> = {
   "/kv/range": KV.method.range,
   "/kv/put": KV.method.put,
@@ -54,7 +54,7 @@ export const ROUTES: Readonly<Record<string, DescMethod>> = {
   "/maintenance/status": Maintenance.method.status,
 };
 
-/** The method that a path stands for. */
+/** Returns the gRPC method for an HTTP path. */
 export function routeOf(path: string): DescMethod | undefined {
   const [, rest = ""] = /^\/v3(?:beta)?(\/.*)$/.exec(path) ?? [];
   return Object.hasOwn(ROUTES, rest) ? ROUTES[rest] : undefined;

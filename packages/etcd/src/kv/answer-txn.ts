@@ -1,27 +1,30 @@
 import type { TxnResult } from "@d-engine/codec";
 import { invariant } from "@d-engine/core";
-import { type ReadSource, spanRange, wholeOf } from "@d-engine/kv";
+import { type ReadSource, runToCompletion, spanRange } from "@d-engine/kv";
 import { PROGRAM } from "@d-engine/node";
 import type { RangeRequest, TxnRequest } from "@d-engine/proto/etcd";
-import type { Answering, EtcdNode } from "../etcd-node.js";
+import type { EtcdNode, PendingResponse } from "../etcd-node.js";
 import { PART_PAIRS } from "../wire/encoded-pairs.js";
 import { type RangeFound, readingOf } from "./read-range.js";
 import { isPast, OPERATION_PAIRS, TxnComposer, type TxnState } from "./txn-answer.js";
 
 /**
- * What a transaction answers that `store` has just applied. If that is much, only the state is held now, and
- * what composes the answer is returned.
+ * Builds the response to a transaction that `store` has just applied. For a large response,
+ * captures the state and returns a function that builds it later.
  */
 export function answerTxn(
   etcd: EtcdNode,
   store: ReadSource,
   request: TxnRequest,
   result: TxnResult,
-): Answering {
+): PendingResponse {
   const { revision, records, leases } = store;
   const changes = changesIn(result);
   const events = changes === 0 ? undefined : store.history.latest();
-  invariant((events?.length ?? 0) === changes, "a transaction has other events than changes");
+  invariant(
+    (events?.length ?? 0) === changes,
+    "a transaction's event count differs from its change count",
+  );
   const state = { revision, leases, events };
   if (workOf(store, request, result, changes) <= PART_PAIRS) {
     const composer = new TxnComposer(
@@ -29,13 +32,13 @@ export function answerTxn(
       { kind: "atOnce", store },
       etcd.answerBytesMax,
     );
-    return etcd.answer(wholeOf(composer.compose(request, result)));
+    return etcd.answer(runToCompletion(composer.compose(request, result)));
   }
   const held = { ...state, records: etcd.node.store.view().state.records };
   return () => answerInParts(etcd, held, request, result);
 }
 
-/** Composes the response over a state that does not change, yielding to the event loop. */
+/** Builds the response from a frozen state, yielding to the event loop. */
 export async function answerInParts(
   etcd: EtcdNode,
   state: TxnState,
@@ -47,7 +50,7 @@ export async function answerInParts(
   return etcd.answer(await etcd.inTurns(composer.compose(request, result)));
 }
 
-/** Reads the ranges that are of older revisions, which nothing changes any more. */
+/** Reads the ranges that ask for past revisions, which are immutable. */
 async function readPast(
   { node, answerBytesMax }: EtcdNode,
   ranges: readonly RangeRequest[],
@@ -61,7 +64,8 @@ async function readPast(
     if (!isPast(query, { revision })) continue;
     const options = { caller: PROGRAM, consistency: "eventual", bytesMax } as const;
     const result = await node.query(query, options);
-    if (result.kind !== "range") throw new TypeError(`a range was answered by ${result.kind}`);
+    if (result.kind !== "range")
+      throw new TypeError(`a range query returned a result of kind ${result.kind}`);
     for (const { key, value } of result.entries) bytesMax -= key.length + value.length;
     found.set(request, result);
   }
@@ -77,7 +81,10 @@ function rangesIn(request: TxnRequest, { succeeded, results }: TxnResult): Range
   });
 }
 
-/** Estimates the work of a response, in key-value pairs. Stops counting beyond one part. */
+/**
+ * Estimates the cost of a response in key-value pairs. Stops counting once it exceeds one time
+ * slice.
+ */
 function workOf(
   store: ReadSource,
   request: TxnRequest,
@@ -103,17 +110,20 @@ function workOf(
   return work;
 }
 
-/** What is sorted or filtered takes a look at each key, whatever its limit. */
+/**
+ * Estimates the pairs that a range examines. Sorting or filtering visits every key, regardless of
+ * the limit.
+ */
 function pairsOf(store: ReadSource, request: RangeRequest): number {
   const { query } = readingOf(request);
   if (query.rangeEnd === undefined) return 1;
   const limit = query.limit === 0 || query.selection ? Number.POSITIVE_INFINITY : query.limit;
-  // Counting the keys of a past revision examines every event since.
+  // Counting the keys at a past revision examines every event since then.
   if (isPast(query, store)) return Math.max(limit, PART_PAIRS / 2);
   return query.countOnly ? 1 : Math.min(limit, store.records.count(spanRange(query)));
 }
 
-/** Keys that the operations have changed. */
+/** Counts the keys that the operations changed. */
 function changesIn({ results }: TxnResult): number {
   return results.reduce((sum, result) => {
     if (result.kind === "put") return sum + 1;

@@ -6,7 +6,7 @@ import { refusal } from "../errors.js";
 import type { EtcdNode } from "../etcd-node.js";
 import { bounded } from "../numbers.js";
 
-/** Gives up what was overwritten or deleted before a revision. */
+/** Discards values that were overwritten or deleted before a revision. */
 export function serveCompact(etcd: EtcdNode): ServeUnary {
   return async (bytes, call) => {
     const revision = bounded(decodeRequest(CompactionRequestSchema, bytes).revision);
@@ -14,7 +14,7 @@ export function serveCompact(etcd: EtcdNode): ServeUnary {
     const command = encodeKvWrite(etcd.commands, { kind: "compact", revision });
     const applied = etcd.write(command, call, (outcome) => etcd.done(outcome.revision));
     const body = await applied.catch((error: unknown) => {
-      // There is nothing else that could be wrong with it.
+      // A future revision is the only way that this request can be invalid.
       throw isEngineError(error, "INVALID_REQUEST") ? refusal("futureRevision") : error;
     });
     return { body };

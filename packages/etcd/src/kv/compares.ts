@@ -2,7 +2,7 @@ import type { Compare, CompareResult, CompareTarget } from "@d-engine/codec";
 import type { Compare as GivenCompare } from "@d-engine/proto/etcd";
 import { spanOf } from "./spans.js";
 
-/** By their numbers, with the member of the request that says what to compare with. */
+/** Compare targets, indexed by enum value, each with the request field that holds its operand. */
 const targets: readonly (readonly [CompareTarget, GivenCompare["targetUnion"]["case"]])[] = [
   ["version", "version"],
   ["createRevision", "createRevision"],
@@ -13,8 +13,9 @@ const targets: readonly (readonly [CompareTarget, GivenCompare["targetUnion"]["c
 const results: readonly CompareResult[] = ["equal", "greater", "less", "notEqual"];
 
 /**
- * The same compare as one of ours, whose numbers go from 0 to 2^53 - 1 as all that is stored does, but for
- * what clients call a lease. With a number beyond them, or with what etcd does not know, it always holds or never.
+ * Converts an etcd compare to a native one. Native numbers range from 0 to 2^53 - 1, except for
+ * client lease IDs. A compare with an out-of-range number or an unknown enum value becomes a
+ * constant true or false.
  */
 export function compareOf(given: GivenCompare): Compare {
   const { key, rangeEnd } = spanOf(given);
@@ -37,12 +38,15 @@ export function compareOf(given: GivenCompare): Compare {
   return { ...same, number: Number(number), value: noBytes };
 }
 
-/** Of the same keys, as whoever asks must be allowed to read them in any case. */
+/**
+ * Builds a compare with a fixed result. It keeps the key range, because the caller still needs read
+ * permission for it.
+ */
 function constant(span: Pick<Compare, "key" | "rangeEnd">, holds: boolean): Compare {
   const result = holds ? "notEqual" : "equal";
   return { ...span, target: "version", result, number: Number(numberMax), value: noBytes };
 }
 
-/** No key has so many versions. */
+/** No key can reach this version. */
 const numberMax = BigInt(Number.MAX_SAFE_INTEGER);
 const noBytes = new Uint8Array(0);

@@ -2,13 +2,13 @@ import { encodeKvWrite } from "@d-engine/codec";
 import { decodeRequest, type ServeUnary } from "@d-engine/node";
 import { DeleteRangeRequestSchema } from "@d-engine/proto/etcd";
 import { refusal } from "../errors.js";
-import { answeredLater, type EtcdNode } from "../etcd-node.js";
+import { type EtcdNode, finishResponse } from "../etcd-node.js";
 import { encodePairs, PART_PAIRS } from "../wire/encoded-pairs.js";
 import { checkStillReader } from "./put.js";
 import { checkReader, spanOf } from "./spans.js";
 import { previousPairs } from "./txn-answer.js";
 
-/** Deletes keys, by one revision; none if there are none. */
+/** Deletes a range of keys in one revision. An empty range creates no revision. */
 export function serveDeleteRange(etcd: EtcdNode): ServeUnary {
   return async (bytes, call) => {
     const request = decodeRequest(DeleteRangeRequestSchema, bytes);
@@ -31,6 +31,6 @@ export function serveDeleteRange(etcd: EtcdNode): ServeUnary {
         return etcd.answer({ ...answer, previous });
       };
     });
-    return { body: await answeredLater(answering) };
+    return { body: await finishResponse(answering) };
   };
 }

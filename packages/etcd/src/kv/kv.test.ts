@@ -14,8 +14,8 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const [a, b] = [bytes("a"), bytes("b")];
 const toLast = bytes("\0");
 
-/** What etcd 3.4.23 has answered to the same requests. */
-describe("the KV service of etcd", () => {
+/** The expected values are the responses of etcd 3.4.23 to the same requests. */
+describe("the etcd KV service", () => {
   let bed: Bed;
   const told = async (...asked: Parameters<Bed["ask"]>) => plain(await bed.ask(...asked));
 
@@ -23,12 +23,12 @@ describe("the KV service of etcd", () => {
     bed = await Bed.start();
   });
 
-  it("begins with revision 1, and makes its first change the second", async () => {
+  it("starts at revision 1 and gives the first write revision 2", async () => {
     expect(await told(range, { key: a })).toMatchObject({ answer: { header: { revision: "1" } } });
     expect(await told(put, { key: a })).toMatchObject({ answer: { header: { revision: "2" } } });
   });
 
-  it("shows what a change has found", async () => {
+  it("returns the previous values of a put and a delete", async () => {
     await bed.ask(put, { key: a, value: b });
     const found = { key: "a", value: "b", createRevision: "2", modRevision: "2", version: "1" };
     const overwritten = await told(put, { key: a, prevKv: true });
@@ -38,7 +38,7 @@ describe("the KV service of etcd", () => {
     expect(deleted).toMatchObject({ answer: { deleted: "1", prevKvs, header: { revision: "4" } } });
   });
 
-  it("answers each range of a transaction with what it has seen", async () => {
+  it("shows each range in a transaction the effects of the operations before it", async () => {
     await bed.ask(put, { key: a, value: a });
     const all = { request: { case: "requestRange", value: { key: a, rangeEnd: toLast } } } as const;
     const success = [
@@ -64,7 +64,7 @@ describe("the KV service of etcd", () => {
     );
   });
 
-  it("answers long transactions as it answers their ranges one by one", async () => {
+  it("returns the same results in a large transaction as for separate ranges", async () => {
     for (let batch = 0; batch < 25; batch++) {
       const success = Array.from({ length: 100 }, (_, at) => {
         const value = { key: bytes(`k${(at * 25 + batch) % 2_500}`), value: bytes(`${at % 7}`) };
@@ -113,7 +113,7 @@ describe("the KV service of etcd", () => {
     expect(again).toEqual(seen.slice(6, 11));
   });
 
-  it("takes only the first keys where a limit has a target and no order", async () => {
+  it("sorts only the first keys if a limit has a sort target but no sort order", async () => {
     for (const key of ["a", "b", "c"]) await bed.ask(put, { key: bytes(key) });
     await bed.ask(put, { key: a });
     const first = { key: a, rangeEnd: toLast, limit: 1n };
@@ -147,13 +147,13 @@ describe("the KV service of etcd", () => {
     ["invalid sort option", range, { key: a, sortTarget: 9 }],
     ["mvcc: required revision is a future revision", range, { key: a, revision: 9n }],
     ["mvcc: required revision is a future revision", compact, { revision: 9n }],
-  ] as const)("refuses with: %s", async (text, method, request) => {
+  ] as const)("rejects a bad request with: %s", async (text, method, request) => {
     expect(await told(method as typeof put, request)).toMatchObject({
       text: `etcdserver: ${text}`,
     });
   });
 
-  it("refuses what was compacted, by a read and by another compaction", async () => {
+  it("rejects reads and compactions of a compacted revision", async () => {
     for (let i = 0; i < 3; i++) await bed.ask(put, { key: a });
     expect(await told(compact, { revision: 3n })).toMatchObject({ answer: {} });
     const compacted = {
@@ -164,7 +164,7 @@ describe("the KV service of etcd", () => {
     expect(await told(compact, { revision: 3n })).toEqual(compacted);
   });
 
-  it("tells who the members are, and how this one is", async () => {
+  it("reports the member list and the node's status", async () => {
     const member = { ID: "1", name: "node-1", clientURLs: ["http://10.0.0.1:2379"] };
     const members = await told(Cluster.method.memberList, {});
     expect(members).toMatchObject({ answer: { members: [{ ...member, isLearner: false }] } });

@@ -28,14 +28,14 @@ const anyFields = {
 const encoded = (fields: object) =>
   toBinary(RangeRequestSchema, create(RangeRequestSchema, fields));
 
-/** What the generated code makes of a request; it throws for one that is refused. */
+/** Decodes a request with the generated code. Throws if the request is invalid. */
 function inFull(bytes: Uint8Array) {
   const request = fromBinary(RangeRequestSchema, bytes);
   checkRange(request);
   return { query: readingOf(request).query, serializable: request.serializable };
 }
 
-it("reads a plain range as the generated code does", () => {
+it("decodes a plain range like the generated code", () => {
   fc.assert(
     fc.property(fc.record(plainFields).map(encoded), (bytes) => {
       expect(plainRangeOf(bytes)).toEqual(inFull(bytes));
@@ -43,9 +43,9 @@ it("reads a plain range as the generated code does", () => {
   );
 });
 
-it("leaves everything that it would read otherwise to the generated code", () => {
+it("falls back to the generated code for any request it would decode differently", () => {
   const part = fc.oneof(fc.record(anyFields, { requiredKeys: [] }).map(encoded), fc.uint8Array());
-  // Fields that come twice, and messages that end too early.
+  // Include duplicate fields and truncated messages.
   const request = fc.tuple(fc.array(part, { maxLength: 2 }), fc.nat(1)).map(([parts, cut]) => {
     const whole = new Uint8Array(Buffer.concat(parts));
     return whole.subarray(0, Math.max(0, whole.length - cut));

@@ -1,15 +1,16 @@
 import { CodecError, Reader, type SelectiveRangeQuery } from "@d-engine/codec";
 import { spanOf } from "./spans.js";
 
-/** A range in the order of its keys, without bounds on their revisions. */
+/** A range in key order with no revision filters. */
 export interface PlainRange {
   readonly query: SelectiveRangeQuery;
   readonly serializable: boolean;
 }
 
 /**
- * Reads a `RangeRequest` of the kind that nearly all are, without the generated code, which takes longer than
- * the read itself. Its bytes are views of `request`. Anything else, odd or broken, is `undefined`.
+ * Fast path for decoding the common form of `RangeRequest`; the generated code takes longer than
+ * the read itself. The result holds views into `request`. Returns `undefined` for any unusual or
+ * malformed request.
  */
 export function plainRangeOf(request: Uint8Array): PlainRange | undefined {
   try {
@@ -20,7 +21,7 @@ export function plainRangeOf(request: Uint8Array): PlainRange | undefined {
   }
 }
 
-/** Each of the fields below once. */
+/** Enough for each of the fields below to appear once. */
 const fieldsMax = 7;
 
 function read(reader: Reader): PlainRange | undefined {

@@ -3,13 +3,13 @@ import { PlainPut, pairOf, type ReadSource, type WriteOutcome } from "@d-engine/
 import { type Answer, decodeRequest, type ServeUnary } from "@d-engine/node";
 import { type PutRequest, PutRequestSchema } from "@d-engine/proto/etcd";
 import { refusal } from "../errors.js";
-import { type EtcdNode, unseen } from "../etcd-node.js";
+import { type EtcdNode, readRevokedError } from "../etcd-node.js";
 import { leaseNamed } from "../lease/lease-ids.js";
 import { checkReader } from "./spans.js";
 
 /**
- * Sets a key. Nearly all requests have a key and a value alone: those are, byte for byte, what the log
- * has of them, and are not decoded at all.
+ * Serves Put. Most requests have only a key and a value. Their bytes are identical to the log
+ * encoding, so they are not decoded at all.
  */
 export function servePut(etcd: EtcdNode): ServeUnary {
   const plain = new PlainPut();
@@ -30,7 +30,7 @@ export function servePut(etcd: EtcdNode): ServeUnary {
   };
 }
 
-/** @throws StatusError for what is no put */
+/** @throws StatusError if the put is invalid */
 export function checkPut({ key, value, lease, ignoreValue, ignoreLease }: PutRequest): void {
   if (key.length === 0) throw refusal("emptyKey");
   if (ignoreValue && value.length > 0) throw refusal("valueProvided");
@@ -47,12 +47,15 @@ export function putCommandOf({ ignoreValue, ignoreLease, ...request }: PutReques
   };
 }
 
-/** What was applied may not be told as refused. */
+/**
+ * Rechecks read permission after a write. A write that was applied must not be reported as
+ * rejected.
+ */
 export function checkStillReader(check: () => void): void {
   try {
     check();
   } catch {
-    throw unseen();
+    throw readRevokedError();
   }
 }
 
@@ -61,7 +64,10 @@ function previousOf({ history }: ReadSource) {
   return previous === undefined ? [] : [pairOf(key, previous, false)];
 }
 
-/** The request as `WriteCommand.insert`, copied: the log keeps it, and not what it was received in. */
+/**
+ * Wraps the request as `WriteCommand.insert`. It is copied so that the log does not retain the
+ * receive buffer.
+ */
 function plainCommand({ commands }: EtcdNode, request: Uint8Array): Uint8Array {
   const writer = new Writer(commands.take(1 + varintSize(request.length) + request.length));
   writer.byte(0x0a);

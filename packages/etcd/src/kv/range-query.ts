@@ -5,7 +5,7 @@ import { refusal } from "../errors.js";
 import { bounded } from "../numbers.js";
 import { spanOf } from "./spans.js";
 
-/** By the numbers of `SortTarget`. */
+/** Indexed by `SortTarget` enum value. */
 const sortTargets: readonly SortTarget[] = [
   "key",
   "version",
@@ -14,14 +14,14 @@ const sortTargets: readonly SortTarget[] = [
   "value",
 ];
 
-/** @throws StatusError for what is no range */
+/** @throws StatusError if the range is invalid */
 export function checkRange({ key, sortOrder, sortTarget }: RangeRequest): void {
   if (key.length === 0) throw refusal("emptyKey");
   const isKnown = sortTargets[sortTarget] !== undefined && sortOrder in RangeRequest_SortOrder;
   if (!isKnown) throw refusal("badSort");
 }
 
-/** The same range as a query of ours. */
+/** Converts an etcd range request to a native query. */
 export function rangeQueryOf(request: RangeRequest): SelectiveRangeQuery {
   const selection = selectionOf(request);
   return {
@@ -40,7 +40,10 @@ export function sortTargetOf({ sortTarget }: Pick<RangeRequest, "sortTarget">): 
   return sortTargets[sortTarget] ?? "key";
 }
 
-/** What is more than the order of the keys, which the store walks along anyway. A bound of 0 is none. */
+/**
+ * Returns the request's sorting and filtering, or `undefined` for plain key order. A bound of 0
+ * means no bound.
+ */
 function selectionOf(request: RangeRequest): RangeSelection | undefined {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
   const bounds = { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision };

@@ -9,7 +9,10 @@ import { type PlainRange, plainRangeOf } from "./plain-range.js";
 import { checkRange } from "./range-query.js";
 import { type RangeFound, type RangeReading, readingOf } from "./read-range.js";
 
-/** Reads keys. What takes long goes on in later turns, over the state as it was. */
+/**
+ * Serves Range. A large read continues across event-loop iterations on a consistent view of the
+ * state.
+ */
 export function serveRange(etcd: EtcdNode): ServeUnary {
   const { node, answerBytesMax } = etcd;
   return async (bytes, call) => {
@@ -31,12 +34,13 @@ export function serveRange(etcd: EtcdNode): ServeUnary {
         isEngineError(error, "INVALID_REQUEST") && query.revision > node.store.revision;
       throw isToCome ? refusal("futureRevision") : error;
     }
-    if (result.kind !== "range") throw new TypeError(`a range was answered by ${result.kind}`);
+    if (result.kind !== "range")
+      throw new TypeError(`a range query returned a result of kind ${result.kind}`);
     if (isCut(result, query) || exceeds(result.entries[0], answerBytesMax)) {
       throw tooLarge(answerBytesMax);
     }
     call.reserve?.(queryAnswerBytes(result));
-    // Of a past revision the header tells the present one.
+    // The header carries the current revision, even for a read of a past one.
     const revision = query.revision === 0 ? result.revision : node.store.revision;
     const { entries: found, count, more } = answer?.(result) ?? result;
     const entries =
@@ -47,7 +51,7 @@ export function serveRange(etcd: EtcdNode): ServeUnary {
   };
 }
 
-/** Without `answer`, what the query finds is the answer. */
+/** If `answer` is absent, the query's result is the response. */
 type AskedRange = PlainRange & Partial<Pick<RangeReading, "answer">>;
 
 function decoded(bytes: Uint8Array): AskedRange {
@@ -57,17 +61,20 @@ function decoded(bytes: Uint8Array): AskedRange {
   return { query, answer, serializable: request.serializable };
 }
 
-/** Whether an answer lacks keys for its size, and not for the limit of the query. */
+/** Whether a result was truncated by its size rather than by the query's limit. */
 export function isCut({ more, entries }: RangeFound, { limit }: SelectiveRangeQuery): boolean {
   return more && (limit === 0 || entries.length < limit);
 }
 
-/** A query returns its first pair whatever its size. */
+/** Needed because a query always returns its first pair, however large. */
 function exceeds(first: KvPair | undefined, bytesMax: number): boolean {
   return first !== undefined && first.key.length + first.value.length > bytesMax;
 }
 
-/** etcd never truncates a response, and its clients would not notice it. */
+/**
+ * The error for an oversized response. etcd never truncates responses, so its clients would not
+ * notice a partial one.
+ */
 export function tooLarge(
   answerBytesMax: number,
   hint = "ask for it in pages, with a limit",

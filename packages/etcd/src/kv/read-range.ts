@@ -2,18 +2,18 @@ import type { KvPair, RangeResult, SelectiveRangeQuery } from "@d-engine/codec";
 import { type RangeRequest, RangeRequest_SortOrder } from "@d-engine/proto/etcd";
 import { rangeQueryOf, sortTargetOf } from "./range-query.js";
 
-/** What is answered of a range, whichever way the keys were read. */
+/** The result of a range, however its keys were read. */
 export type RangeFound = Pick<RangeResult, "entries" | "count" | "more">;
 
 export interface RangeReading {
   readonly query: SelectiveRangeQuery;
-  /** What the request is answered with, from what the query has found. */
+  /** Converts the query's result to the response. */
   answer(found: RangeFound): RangeFound;
 }
 
 /**
- * Which query to ask for a request. With a target and no order etcd sorts upwards, but only the keys that
- * it has read: with a limit those are the first by their names, and one more.
+ * Plans the query for a request. Given a sort target but no order, etcd sorts ascending, but only
+ * the keys it has read: with a limit, the first `limit + 1` in key order.
  */
 export function readingOf(request: RangeRequest): RangeReading {
   const query = rangeQueryOf(request);

@@ -2,7 +2,10 @@ import type { KeySpan } from "@d-engine/codec";
 import { readDenialOf, shortSpan, spanRange } from "@d-engine/kv";
 import { accessOf, type Caller, type KvNode, throwDenial } from "@d-engine/node";
 
-/** The keys that a request means. `rangeEnd` is empty for the key alone, one zero byte for all to the last. */
+/**
+ * Converts a request's key range. An empty `rangeEnd` means the single key; a zero byte means all
+ * keys from `key` on.
+ */
 export function spanOf({
   key,
   rangeEnd,
@@ -14,7 +17,10 @@ export function spanOf({
 
 const toLast = new Uint8Array(0);
 
-/** @throws EngineError `PERMISSION_DENIED`, `UNAUTHENTICATED` unless the caller may read all of them */
+/**
+ * @throws EngineError `PERMISSION_DENIED` or `UNAUTHENTICATED` unless the caller may read every
+ *   span
+ */
 export function checkReader(
   { store }: Pick<KvNode, "store">,
   caller: Caller,

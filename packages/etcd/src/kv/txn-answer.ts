@@ -17,33 +17,36 @@ import type { KvAnswer, Pairs, RangeAnswer, TxnAnswer } from "../wire/kv-answers
 import { isCut, tooLarge } from "./range.js";
 import { type RangeFound, readingOf } from "./read-range.js";
 
-/** Composing the response to one operation takes about as long as encoding this many pairs. */
+/** Building the response to one operation takes about as long as encoding this many pairs. */
 export const OPERATION_PAIRS = 4;
 
-/** The state that a transaction has left. */
+/** The state after a transaction. */
 export interface TxnState extends Omit<ReadSource, "history"> {
-  /** Of the transaction; none if it has changed nothing. */
+  /** The transaction's events; `undefined` if it changed nothing. */
   readonly events: RevisionEvents | undefined;
 }
 
-/** How that is read: at once, or in parts, for which ranges of the past were read before. */
+/**
+ * How the state is read: synchronously, or incrementally with the ranges at past revisions fetched
+ * in advance.
+ */
 export type TxnReading =
   | { readonly kind: "atOnce"; readonly store: ReadSource }
   | { readonly kind: "inParts"; past(request: RangeRequest): RangeFound };
 
 /**
- * Composes what a transaction answers: what each operation has found is told by the events of its revision,
- * and what a range has seen is the state that it has left without the events behind the range.
+ * Builds a transaction's response. Previous values come from the events of its revision. Each range
+ * sees the final state with the events of later operations undone.
  *
- * A short answer is composed in the turn in which the transaction was applied, over the store itself; a
- * long one later, in parts, over a state that stays as it is.
+ * A small response is built from the live store in the event-loop iteration that applied the
+ * transaction. A large one is built later, incrementally, from a frozen state.
  */
 export class TxnComposer {
   readonly #state: TxnState;
   readonly #reading: TxnReading;
-  /** How many events the operations so far have made. */
+  /** Number of events produced by the operations so far. */
   #done = 0;
-  /** Since the last yield, in pairs. */
+  /** Work done since the last yield, in pairs. */
   #work = 0;
   readonly #bytesMax: number;
   #bytesLeft: number;
@@ -56,7 +59,10 @@ export class TxnComposer {
     this.#reading = reading;
   }
 
-  /** @throws StatusError if the answer would be too large: the transaction was applied nevertheless */
+  /**
+   * @throws StatusError if the response would be too large. The transaction has been applied
+   *   regardless.
+   */
   *compose(request: TxnRequest, { succeeded, results }: TxnResult): InParts<TxnAnswer> {
     const branch = succeeded ? request.success : request.failure;
     const answers: KvAnswer[] = [];
@@ -70,7 +76,7 @@ export class TxnComposer {
     return { kind: "txn", revision: this.#revision, succeeded, answers };
   }
 
-  /** As the next operation would see it. */
+  /** The revision as the next operation sees it. */
   get #revision(): number {
     const { revision, events } = this.#state;
     return events !== undefined && this.#done === 0 ? revision - 1 : revision;
@@ -90,14 +96,17 @@ export class TxnComposer {
         return { kind: "deleteRange", revision: this.#revision, deleted, previous };
       }
       default: {
-        invariant(request.case === "requestTxn" && result.kind === "txn", "an answer of its kind");
-        // etcd leaves the header of an inner transaction empty.
+        invariant(
+          request.case === "requestTxn" && result.kind === "txn",
+          "expected a transaction result for a nested transaction",
+        );
+        // etcd leaves the header of a nested transaction empty.
         return { ...(yield* this.compose(request.value, result)), revision: 0 };
       }
     }
   }
 
-  /** Moves on behind so many events; what they have found, if it is wanted. */
+  /** Advances past `events` events. Returns their previous values if `isWanted`. */
   *#take(events: number, isWanted: boolean, tag: number): InParts<Pairs> {
     const from = this.#done;
     this.#done += events;
@@ -116,7 +125,7 @@ export class TxnComposer {
     const revision = this.#revision;
     const found = yield* this.#find(request, query);
     for (const { key, value } of found.entries) this.#bytesLeft -= key.length + value.length;
-    // Counting a range examines the events that it must not see.
+    // Counting a range also examines the later events that are hidden from it.
     const unseen =
       query.rangeEnd === undefined ? 0 : (this.#state.events?.length ?? 0) - this.#done;
     this.#work += found.entries.length + unseen;
@@ -137,7 +146,7 @@ export class TxnComposer {
     return isOfPast ? reading.past(request) : yield* recordsInParts(now, query, this.#bytesLeft);
   }
 
-  /** What the next operation sees. Ranges that follow each other see the same. */
+  /** The records as the next operation sees them. Consecutive ranges share the same view. */
   get #records(): RecordReader {
     const { records: present, events } = this.#state;
     if (events === undefined || this.#done === events.length) return present;
@@ -150,7 +159,7 @@ export class TxnComposer {
   }
 }
 
-/** Whether a range is of a revision before that which the transaction has left. */
+/** Whether a range reads a revision older than the transaction's. */
 export function isPast(
   query: Pick<SelectiveRangeQuery, "revision">,
   { revision }: Pick<TxnState, "revision">,
@@ -158,7 +167,7 @@ export function isPast(
   return query.revision !== 0 && query.revision !== revision;
 }
 
-/** What the events [`from`, `to`) of a revision have found. */
+/** Yields the previous key-value pairs of a revision's events in [`from`, `to`). */
 export function* previousPairs(
   events: RevisionEvents | undefined,
   from: number,

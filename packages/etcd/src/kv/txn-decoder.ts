@@ -12,15 +12,16 @@ import {
 import { refusal } from "../errors.js";
 import { ETCD_TXN_OPERATIONS_MAX } from "./txn-request.js";
 
-/** Bytes that the generated code decodes at once: a few milliseconds, however dense they are. */
+/** Bytes that the generated code decodes in one step: a few milliseconds at worst. */
 export const TXN_PART_BYTES = 4_096;
 
 /**
- * Decodes a `TxnRequest`, a large one in parts. Nested transactions can have 10,000 operations and as
- * many compares, for which the generated code needs longer than a heartbeat may wait.
+ * Decodes a `TxnRequest`, incrementally if it is large. Nested transactions can have 10,000
+ * operations and as many compares; decoding those in one step would delay heartbeats.
  *
- * @throws StatusError for more operations than the store or etcd allows, before any is decoded
- * @throws EngineError `INVALID_REQUEST` as `decodeRequest`
+ * @throws StatusError if there are more operations than the store or etcd allows, before decoding
+ *   any
+ * @throws EngineError `INVALID_REQUEST`, like `decodeRequest`
  */
 export function* decodeTxn(bytes: Uint8Array, txnOperationsMax: number): InParts<TxnRequest> {
   // A flat read-only transaction bypasses the log, so only etcd's limit applies to its three lists.
@@ -41,7 +42,7 @@ const [successTag, failureTag, requestTxnTag] = [0x12, 0x1a, 0x22];
 const dropUnknown = { readUnknownFields: false };
 
 class TxnParts {
-  /** Decoded since the last yield. */
+  /** Bytes decoded since the last yield. */
   #bytes = 0;
 
   *readTxn(bytes: Uint8Array, txn: TxnRequest): InParts<void> {
@@ -80,7 +81,7 @@ class TxnParts {
   }
 }
 
-/** Each field of a message, including its tag. */
+/** Yields each field of a message, including its tag. */
 function* fieldsOf(bytes: Uint8Array): Generator<{ tag: number; field: Uint8Array }, void> {
   const reader = new Reader(bytes);
   while (reader.hasMore()) {

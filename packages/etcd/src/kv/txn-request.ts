@@ -9,13 +9,14 @@ import { checkPut, putCommandOf } from "./put.js";
 import { checkRange } from "./range-query.js";
 import { spanOf } from "./spans.js";
 
-/** What the largest of the three lists may have; inner transactions have what it leaves. */
+/** Limit on the longest of a transaction's three lists. Nested transactions get the remainder. */
 export const ETCD_TXN_OPERATIONS_MAX = 128;
 
 /**
- * The same transaction as a command of ours; `isLarge` yields after each inner one.
+ * Converts an etcd transaction to a native command. With `isLarge`, yields after each nested
+ * transaction.
  *
- * @throws StatusError as etcd refuses it
+ * @throws StatusError if etcd would reject the transaction
  */
 export function* txnCommandOf(request: TxnRequest, isLarge: boolean): InParts<TxnCommand> {
   checkTxn(request, ETCD_TXN_OPERATIONS_MAX);
@@ -29,25 +30,25 @@ export function* txnCommandOf(request: TxnRequest, isLarge: boolean): InParts<Tx
   return command;
 }
 
-/** Whether it only reads, and so needs no entry of the log. */
+/** Whether a transaction only reads and so needs no log entry. */
 export function isReadOnly({ success, failure }: TxnRequest): boolean {
   return [...success, ...failure].every(({ request }) => request.case === "requestRange");
 }
 
-/** Whether what this node has applied is fresh enough for all that it reads. */
+/** Whether all of a transaction's reads are serializable and can be served from local state. */
 export function isSerializable({ success, failure }: TxnRequest): boolean {
   return [...success, ...failure].every(
     ({ request }) => request.case === "requestRange" && request.value.serializable,
   );
 }
 
-/** The keys that a transaction without changes reads, in whichever branch. */
+/** Returns the key ranges that a read-only transaction reads, in either branch. */
 export function spansRead({ compares, success, failure }: TxnCommand): readonly KeySpan[] {
   const ranges = [...success, ...failure].filter((operation) => operation.kind === "range");
   return [...compares, ...ranges];
 }
 
-/** The keys that are to be shown as a change has found them, which the log does not say. */
+/** Returns the key ranges whose previous values are requested. The log does not record this. */
 export function spansShown({ success, failure }: TxnRequest): readonly KeySpan[] {
   return [...success, ...failure].flatMap(({ request }) => {
     if (request.case === "requestTxn") return spansShown(request.value);
@@ -60,7 +61,7 @@ export function spansShown({ success, failure }: TxnRequest): readonly KeySpan[]
   });
 }
 
-/** The newest revision that a range of it names. */
+/** Returns the highest revision that any of the transaction's ranges asks for. */
 export function newestRead({ success, failure }: TxnCommand): number {
   const revisions = [...success, ...failure].map((operation) => {
     if (operation.kind === "txn") return newestRead(operation);
@@ -118,7 +119,10 @@ function* operationsOf(branch: readonly RequestOp[], isLarge: boolean): InParts<
   return operations;
 }
 
-/** Of a range the log has only which keys it reads: the node that answers composes what it shows. */
+/**
+ * Converts one operation. For a range, the log records only which keys are read; the responding
+ * node builds the results.
+ */
 function operationOf(request: RequestOp["request"]): TxnOperation {
   switch (request.case) {
     case "requestRange":

@@ -5,13 +5,18 @@ import {
   planInParts,
   type ReadSource,
   revisionRefusal,
+  runToCompletion,
   type TxnPlan,
-  wholeOf,
 } from "@d-engine/kv";
 import type { ServeUnary } from "@d-engine/node";
 import type { TxnRequest } from "@d-engine/proto/etcd";
 import { refusal } from "../errors.js";
-import { type Answering, answeredLater, type Bounds, type EtcdNode } from "../etcd-node.js";
+import {
+  type CallOptions,
+  type EtcdNode,
+  finishResponse,
+  type PendingResponse,
+} from "../etcd-node.js";
 import { atLeader } from "../leader/at-leader.js";
 import { answerInParts, answerTxn } from "./answer-txn.js";
 import { checkStillReader } from "./put.js";
@@ -26,14 +31,14 @@ import {
   txnCommandOf,
 } from "./txn-request.js";
 
-/** Executes one of two lists of operations, by one revision for all of their changes. */
+/** Serves Txn: runs one of two branches, with all changes in a single revision. */
 export function serveTxn(etcd: EtcdNode): ServeUnary {
   return async (bytes, call) => {
     const isLarge = bytes.length > TXN_PART_BYTES;
     const preparing = prepare(etcd, bytes, isLarge);
     const { request, command, encoded } = isLarge
       ? await etcd.inTurns(preparing)
-      : wholeOf(preparing);
+      : runToCompletion(preparing);
     if (encoded === undefined) return { body: await read(etcd, request, command, call) };
     const writing = atLeader(etcd, async (_, bounds) => ({
       body: await write(etcd, { request, command, encoded }, bounds),
@@ -45,7 +50,7 @@ export function serveTxn(etcd: EtcdNode): ServeUnary {
 interface Prepared<Encoded> {
   readonly request: TxnRequest;
   readonly command: TxnCommand;
-  /** The command as the log holds it; `undefined` for a transaction that only reads. */
+  /** The command in log encoding; `undefined` for a read-only transaction. */
   readonly encoded: Encoded;
 }
 
@@ -65,13 +70,13 @@ async function read(
   etcd: EtcdNode,
   request: TxnRequest,
   command: TxnCommand,
-  bounds: Bounds,
+  bounds: CallOptions,
 ): Promise<Uint8Array> {
-  const answering = await etcd.read(isSerializable(request), bounds, (store): Answering => {
+  const answering = await etcd.read(isSerializable(request), bounds, (store): PendingResponse => {
     checkReader(etcd.node, bounds.caller, spansRead(command));
     const first = planInParts(store, command).next();
     if (first.done === true) return answerTxn(etcd, store, request, resultOf(store, first.value));
-    // The compares examine many keys: start again, over a view that later writes do not change.
+    // The compares examine many keys, so restart on a view that later writes cannot change.
     const { revision, leases, history } = store;
     const held = { revision, leases, records: etcd.node.store.view().state.records };
     return async () => {
@@ -85,7 +90,7 @@ async function read(
 
 const noEvents = { visitPutsBack: () => false };
 
-/** @throws StatusError for a range at a revision that cannot be read */
+/** @throws StatusError if a range asks for a compacted or future revision */
 function resultOf(store: ReadSource, { succeeded, operations }: TxnPlan): TxnResult {
   for (const operation of operations) {
     if (operation.kind === "range") checkRevision(store, operation.revision);
@@ -95,7 +100,7 @@ function resultOf(store: ReadSource, { succeeded, operations }: TxnPlan): TxnRes
 
 const unchanged = { kind: "deleted", deleted: 0 } as const;
 
-/** @throws StatusError for a revision that cannot be read */
+/** @throws StatusError for a compacted or future revision */
 function checkRevision(store: ReadSource, revision: number): void {
   const problem = revisionRefusal(store, revision);
   if (problem === undefined) return;
@@ -105,13 +110,13 @@ function checkRevision(store: ReadSource, revision: number): void {
 async function write(
   etcd: EtcdNode,
   { request, command, encoded }: Prepared<Uint8Array>,
-  bounds: Bounds,
+  bounds: CallOptions,
 ): Promise<Uint8Array> {
   const shown = spansShown(request);
   const check = (): void => checkReader(etcd.node, bounds.caller, shown);
   check();
   const applied = etcd.write(encoded, bounds, ({ detail }, store) => {
-    invariant(detail?.kind === "txn", "a transaction has an outcome of its kind");
+    invariant(detail?.kind === "txn", "expected a transaction outcome for a transaction");
     checkStillReader(check);
     return answerTxn(etcd, store, request, detail);
   });
@@ -120,5 +125,5 @@ async function write(
     const isToCome = isEngineError(error, "INVALID_REQUEST") && newestRead(command) > revision;
     throw isToCome ? refusal("futureRevision") : error;
   });
-  return await answeredLater(answering);
+  return await finishResponse(answering);
 }

@@ -6,7 +6,7 @@ import { plain } from "../../test/comparable.js";
 
 const key = Buffer.from("a");
 
-describe("a member that does not lead", () => {
+describe("a follower", () => {
   let cluster: Cluster;
   let follower: Bed;
   let leader: Bed;
@@ -18,7 +18,7 @@ describe("a member that does not lead", () => {
     follower = beds.find((bed) => bed !== leader)!;
   });
 
-  it("has the leader write, and then shows the write itself", async () => {
+  it("forwards a write to the leader and then serves it in local reads", async () => {
     const { nodeId } = follower.running.node.identity;
     const written = await follower.ask(KV.method.put, { key });
     if (!("answer" in written)) throw new Error(written.text);
@@ -27,26 +27,26 @@ describe("a member that does not lead", () => {
     expect(plain(read)).toMatchObject({ answer: { kvs: [{ key: "a" }] } });
   });
 
-  it("begins with revision 1 as well, whoever is asked first", async () => {
+  it("starts at revision 1 even if a follower gets the first request", async () => {
     const read = plain(await follower.ask(KV.method.range, { key, serializable: true }));
     expect(read).toMatchObject({ answer: { header: { revision: "1" } } });
     expect(leader.running.store.revision).toBe(1);
   });
 
-  it("shows what takes no revision too, when it has answered", async () => {
+  it("applies a compaction locally before it responds", async () => {
     for (let i = 0; i < 3; i++) await follower.ask(KV.method.put, { key });
     await follower.ask(KV.method.compact, { revision: 3n });
     expect(follower.running.store.oldestRevision).toBe(3);
   });
 
-  it("tells what the leader refuses in the same words", async () => {
+  it("relays the leader's errors unchanged", async () => {
     const refused = await follower.ask(KV.method.put, { key, lease: 9n });
     expect(refused).toEqual({ status: "NOT_FOUND", text: "etcdserver: requested lease not found" });
     const revoked = await follower.ask(Lease.method.leaseRevoke, { ID: 9n });
     expect(revoked).toEqual(refused);
   });
 
-  it("waits for another leader, and writes once", async () => {
+  it("waits for a new leader and applies the write once", async () => {
     await follower.ask(KV.method.put, { key });
     void leader.running.node.driver.close();
     const written = plain(await follower.ask(KV.method.put, { key }));
@@ -54,7 +54,7 @@ describe("a member that does not lead", () => {
     expect(cluster.leader()).not.toBe(leader.running);
   });
 
-  it("makes a new stream of renewals wait for a leader, until its time is over", async () => {
+  it("makes a new keep-alive stream wait for a leader until it times out", async () => {
     await follower.ask(KV.method.put, { key });
     for (const { node } of cluster.nodes) {
       if (node !== follower.running.node) void node.driver.close();
@@ -66,7 +66,7 @@ describe("a member that does not lead", () => {
     expect(cluster.clock.nowMs() - sinceMs).toBeGreaterThanOrEqual(requestTimeoutMs);
   });
 
-  it("says at once that it has stopped itself", async () => {
+  it("fails immediately once the node has stopped", async () => {
     await follower.ask(KV.method.put, { key });
     const stoppedMs = cluster.clock.nowMs();
     void follower.running.node.driver.close();
@@ -75,7 +75,7 @@ describe("a member that does not lead", () => {
     expect(cluster.clock.nowMs() - stoppedMs).toBeLessThan(100);
   });
 
-  it("says that nobody leads when its time is over", async () => {
+  it("reports no leader when the call times out", async () => {
     await follower.ask(KV.method.put, { key });
     for (const { node } of cluster.nodes) {
       if (node !== follower.running.node) void node.driver.close();

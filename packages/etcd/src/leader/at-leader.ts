@@ -15,15 +15,15 @@ import { promised } from "../promised.js";
 import { leaderChange } from "./leader-change.js";
 import { type Effect, withOwnHeader } from "./own-header.js";
 
-/** Tells the member that passed a call on that nothing was done. */
+/** Trailer value that tells the forwarding member that the call had no effect. */
 const untouched = String(sessionNumberOf("NOT_LEADER"));
 
 type ServeAsync = (...call: Parameters<ServeUnary>) => Promise<Answer>;
 
 /**
- * Serves a call at the member that leads: clients of etcd spread their calls over all members, and repeat
- * no write. While nobody leads the call waits, within its time. It is tried again only if it surely had no
- * effect, and passed on once, so that it cannot go in circles.
+ * Serves a call on the leader, because etcd clients spread calls over all members and never retry
+ * writes. Without a leader, the call waits until its deadline. It is retried only if it certainly
+ * had no effect, and forwarded at most once so that it cannot loop.
  */
 export function atLeader(
   etcd: EtcdNode,
@@ -46,25 +46,28 @@ export function atLeader(
         }
         if (!driver.serving) throw refusal("stopped");
       } catch (error) {
-        if (!isUntouched(error)) throw error;
+        if (!hadNoEffect(error)) throw error;
       }
       await leaderChange(etcd, leftMs);
     }
   };
   return (request, call) => {
-    if (isPassed(call)) return serveOnly(serve, request, call);
+    if (isForwarded(call)) return serveForwarded(serve, request, call);
     const endMs = clock.nowMs() + (call.timeoutMs ?? driver.options.requestTimeoutMs);
     if (!driver.leads) return findLeader(request, call, endMs);
     return promised(serve, request, call).catch(async (error: unknown) => {
-      if (!isUntouched(error)) throw error;
+      if (!hadNoEffect(error)) throw error;
       await leaderChange(etcd, Math.max(0, endMs - clock.nowMs()));
       return await findLeader(request, call, endMs);
     });
   };
 }
 
-/** For a member that could not serve it itself, and is told whether anything was done. */
-async function serveOnly(
+/**
+ * Serves a forwarded call without forwarding it again. Marks errors that had no effect, so that the
+ * sender can retry.
+ */
+async function serveForwarded(
   serve: ServeUnary,
   request: Uint8Array,
   call: UnaryRequest,
@@ -72,18 +75,18 @@ async function serveOnly(
   try {
     return await serve(request, call);
   } catch (error) {
-    // One that is closing has done nothing either.
+    // A node that is closing has not applied the call either.
     if (!mayBeForwarded(error) && !isEngineError(error, "CLOSED")) throw error;
     const { status, message } = refusal("leaderChanged");
     throw new StatusError(status, message, { [CODE_TRAILER]: untouched });
   }
 }
 
-export function isPassed({ headers }: ServedRequest): boolean {
+export function isForwarded({ headers }: ServedRequest): boolean {
   return headers.get(PASSED_HEADER)[0] !== undefined;
 }
 
-export function isUntouched(error: unknown): boolean {
+export function hadNoEffect(error: unknown): boolean {
   if (error instanceof StatusError) return error.headers[CODE_TRAILER] === untouched;
   return mayBeForwarded(error);
 }
@@ -94,7 +97,7 @@ export function leaderAddress({ node }: EtcdNode): string | undefined {
   return node.driver.configuration.members.find(({ id }) => id === leader)?.address;
 }
 
-/** The same call with less time. Its signal is made only if it is asked for. */
+/** Wraps a call with a shorter timeout. The signal is still created lazily. */
 class BoundedCall implements UnaryRequest {
   readonly path: string;
   readonly caller: UnaryRequest["caller"];

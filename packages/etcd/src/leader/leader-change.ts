@@ -1,10 +1,10 @@
 import type { Timer } from "@d-engine/core";
 import type { EtcdNode } from "../etcd-node.js";
 
-/** Between two attempts while the same member seems to lead. */
+/** Delay between attempts while the leader appears unchanged. */
 const pauseMs = 50;
 
-/** Resolves when another member leads, or this one, and soon in any case, after `leftMs` at the latest. */
+/** Resolves when the leader changes, or else after a short delay of at most `leftMs`. */
 export async function leaderChange({ node, setup }: EtcdNode, leftMs: number): Promise<void> {
   let timer: Timer | undefined;
   let unsubscribe: (() => void) | undefined;

@@ -6,12 +6,12 @@ import type { EtcdNode } from "../etcd-node.js";
 import { beginNested, nestedSize } from "../wire/key-values.js";
 import { leaderChange } from "./leader-change.js";
 
-/** Whether what a call has changed shows in the revision, as keys do, or not, as leases and compactions. */
+/** Whether a call's effect advances the revision (keys) or not (leases and compactions). */
 export type Effect = "revision" | "hidden";
 
 /**
- * The leader's answer as one of this node, which it gives when it has applied what the answer speaks of:
- * whoever then reads here, or begins a watch, sees the write.
+ * Puts this node's header on the leader's response. First waits until this node has applied the
+ * write, so that later reads and watches here see it.
  */
 export async function withOwnHeader(
   etcd: EtcdNode,
@@ -24,7 +24,7 @@ export async function withOwnHeader(
   const told = fromBinary(ResponseHeaderSchema, reader.byteField("answer.header"));
   const rest = answer.subarray(reader.position);
   const isApplied = effect === "revision" && etcd.node.store.revision >= told.revision;
-  if (!isApplied) await caughtUp(etcd, endMs);
+  if (!isApplied) await waitForCatchUp(etcd, endMs);
   const header = etcd.headers.encode(Number(told.revision), Number(told.raftTerm));
   const writer = new Writer(new Uint8Array(nestedSize(header.length) + rest.length));
   beginNested(writer, headerTag, header.length);
@@ -34,10 +34,10 @@ export async function withOwnHeader(
 }
 
 /**
- * Resolves when this node has applied what the leader has, or at `endMs`. What was written stands whatever
- * happens to the leader then, so nothing of that is told.
+ * Resolves when this node has caught up with the leader, or at `endMs`. The write is already
+ * committed, so errors such as a lost leader are not reported.
  */
-async function caughtUp(etcd: EtcdNode, endMs: number): Promise<void> {
+async function waitForCatchUp(etcd: EtcdNode, endMs: number): Promise<void> {
   const { node, setup } = etcd;
   const { clock } = setup.streams.watch;
   for (let leftMs = endMs - clock.nowMs(); leftMs >= 1; leftMs = endMs - clock.nowMs()) {

@@ -1,26 +1,27 @@
 import type { ServedCall, ServedStream, ServeStream } from "@d-engine/node";
 import { refusal } from "../errors.js";
 import type { EtcdNode } from "../etcd-node.js";
-import { isPassed, isUntouched, leaderAddress } from "./at-leader.js";
+import { hadNoEffect, isForwarded, leaderAddress } from "./at-leader.js";
 import { leaderChange } from "./leader-change.js";
 
 /**
- * Serves a stream at the leader. It ends when another member takes over, and its client opens a new one.
+ * Serves a stream on the leader. The stream ends when leadership changes, and the client opens a
+ * new one.
  *
- * A new stream waits for an election, because a JSON client such as Patroni opens one for each renewal and does
- * not retry. Clients that set `hasleader` ask not to wait.
+ * A new stream waits for an election, because a JSON client such as Patroni opens one per renewal
+ * and does not retry. Clients that set `hasleader` fail immediately instead.
  */
 export function streamAtLeader(etcd: EtcdNode, serve: ServeStream): ServeStream {
   return (call) => {
     if (etcd.node.driver.leads) return serve(call);
     const needsLeader = call.headers.get("hasleader")[0] === "true";
-    const isRefused = isPassed(call) || (needsLeader && leaderAddress(etcd) === undefined);
+    const isRefused = isForwarded(call) || (needsLeader && leaderAddress(etcd) === undefined);
     if (isRefused) throw refusal("noLeader");
     return new WaitingStream(etcd, call, serve);
   };
 }
 
-/** Keeps its call paused until this node leads or has reached the leader. */
+/** Keeps the call paused until this node is the leader or has connected to it. */
 class WaitingStream implements ServedStream {
   readonly #call: ServedCall;
   #stream: ServedStream | undefined;
@@ -65,7 +66,7 @@ class WaitingStream implements ServedStream {
           return (call) => members.serve(address, call);
         }
       } catch (error) {
-        if (!isUntouched(error)) throw error;
+        if (!hadNoEffect(error)) throw error;
       }
       await leaderChange(etcd, Math.max(0, endMs - clock.nowMs()));
     }
@@ -74,7 +75,7 @@ class WaitingStream implements ServedStream {
 
   #start(serve: ServeStream): void {
     if (this.#isClosed) return;
-    // First, because `serve` may pause the call again.
+    // Unpause first, because `serve` may pause the call again.
     this.#call.setPaused(false);
     this.#stream = serve(this.#call);
     if (this.#hasInputEnded) this.#stream.inputEnded();

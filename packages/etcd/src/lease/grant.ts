@@ -8,7 +8,10 @@ import { refusal } from "../errors.js";
 import type { EtcdNode } from "../etcd-node.js";
 import { leaseNamed } from "./lease-ids.js";
 
-/** Seconds. As in etcd, shorter leases live for the least; longer ones than ours for the most. */
+/**
+ * TTL limits in seconds. As in etcd, a shorter TTL is raised to the minimum; a longer one is capped
+ * at our maximum.
+ */
 const ttlMin = 2n;
 const ttlMax = 10n * 365n * 24n * 3_600n;
 const ttlRefused = 9_000_000_000n;
@@ -23,7 +26,7 @@ export function serveGrant(etcd: EtcdNode): ServeUnary {
       ...{ session: false, keysMax: LEASE_KEYS_MOST },
     });
     const body = await etcd.write(command, call, ({ detail }) => {
-      invariant(detail?.kind === "lease", "a grant has an outcome of its kind");
+      invariant(detail?.kind === "lease", "expected a lease outcome for a grant");
       const granted = { ID: id === 0n ? BigInt(detail.id) : id, TTL: seconds };
       const message = create(LeaseGrantResponseSchema, {
         header: etcd.headerMessage(),

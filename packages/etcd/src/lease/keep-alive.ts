@@ -8,19 +8,19 @@ import {
 } from "@d-engine/node";
 import { create, toBinary } from "@d-engine/proto";
 import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from "@d-engine/proto/etcd";
-import { answered } from "../errors.js";
+import { toEtcdError } from "../errors.js";
 import type { EtcdNode } from "../etcd-node.js";
 import { leaseNamed } from "./lease-ids.js";
 
-/** Renewals of one client that are under way before more are read. */
+/** Maximum renewals in flight per stream. Reading pauses at this limit. */
 const renewalsMax = 256;
 
-/** Renews leases, for as long as their client asks. */
+/** Serves the lease keep-alive stream. */
 export function serveKeepAlive(etcd: EtcdNode): ServeStream {
   return (call) => new Renewals(etcd, call);
 }
 
-/** One stream of renewals. Its answers come in the order of the requests, as clients expect them. */
+/** One keep-alive stream. Responses are sent in request order, as clients expect. */
 class Renewals implements ServedStream {
   readonly #etcd: EtcdNode;
   readonly #call: ServedCall;
@@ -35,10 +35,11 @@ class Renewals implements ServedStream {
 
   received(message: Uint8Array): void {
     const { ID: id } = decodeRequest(LeaseKeepAliveRequestSchema, message);
-    // Taken before the renewal: who sees it must not believe that the lease was there at a later revision.
+    // Take the header before renewing, so that it never implies that the lease existed at a later
+    // revision.
     const header = this.#etcd.headerMessage();
     const renewal = this.#renew(id);
-    // Waited for below, in its turn.
+    // Errors are handled below, in request order.
     renewal.catch(() => undefined);
     this.#open += 1;
     if (this.#open === renewalsMax) this.#call.setPaused(true);
@@ -47,7 +48,7 @@ class Renewals implements ServedStream {
         const answer = create(LeaseKeepAliveResponseSchema, { header, ID: id, TTL: await renewal });
         this.#call.send(toBinary(LeaseKeepAliveResponseSchema, answer));
       } catch (error) {
-        this.#call.end(answered(error));
+        this.#call.end(toEtcdError(error));
       }
       if (this.#open === renewalsMax) this.#call.setPaused(false);
       this.#open -= 1;
@@ -61,10 +62,10 @@ class Renewals implements ServedStream {
   }
 
   closed(): void {
-    // Renewals that are under way do no harm.
+    // Renewals still in flight are harmless.
   }
 
-  /** Seconds that the lease lives from now on; 0: there is none. */
+  /** Renews a lease and returns its TTL in seconds, or 0 if it does not exist. */
   async #renew(id: bigint): Promise<bigint> {
     if (id === 0n) return 0n;
     const { commands } = this.#etcd;

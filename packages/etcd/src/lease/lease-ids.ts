@@ -1,12 +1,14 @@
 import { isAlias } from "@d-engine/kv";
 
-/** How a command names a lease: by an id of ours, or by an alias in its place. */
+/** A command's reference to a lease: a native ID or an alias. */
 export interface NamedLease {
   readonly id: number;
   readonly alias?: bigint;
 }
 
-/** The lease that a client names, by any number of 64 bits with a sign; 0: none, or one of our choice. */
+/**
+ * Converts a client's signed 64-bit lease ID. 0 means no lease or, in a grant, a server-chosen ID.
+ */
 export function leaseNamed(id: bigint): NamedLease {
   return isAlias(id) ? { id: 0, alias: id } : { id: Number(id) };
 }

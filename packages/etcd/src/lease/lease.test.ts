@@ -5,11 +5,11 @@ import { plain } from "../../test/comparable.js";
 
 const key = Buffer.from("a");
 
-/** A lease is what its client calls it: any number of 64 bits with a sign. */
-describe.each([-7n, 2n ** 63n - 1n, 2n ** 52n, 12n])("a lease of etcd's clients: %s", (ID) => {
+/** A client may choose any signed 64-bit number as a lease ID. */
+describe.each([-7n, 2n ** 63n - 1n, 2n ** 52n, 12n])("an etcd lease with ID %s", (ID) => {
   const lease = `${ID}`;
 
-  it("is granted, kept, shown and revoked by its number", async () => {
+  it("grants, renews, reports and revokes the lease by its ID", async () => {
     const bed = await Bed.start();
     const told = async (...asked: Parameters<Bed["ask"]>) => plain(await bed.ask(...asked));
     const { leaseGrant, leaseLeases, leaseTimeToLive, leaseRevoke } = Lease.method;

@@ -16,7 +16,7 @@ import {
 import type { EtcdNode } from "../etcd-node.js";
 import { leaseNamed } from "./lease-ids.js";
 
-/** What is left of a lease, in whole seconds; -1 if there is none. */
+/** Returns a lease's remaining TTL in whole seconds, or -1 if the lease does not exist. */
 export function serveTimeToLive(etcd: EtcdNode): ServeUnary {
   return async (bytes, { caller, headers, timeoutMs }) => {
     const { ID: id, keys } = decodeRequest(LeaseTimeToLiveRequestSchema, bytes);
@@ -38,7 +38,7 @@ export function serveTimeToLive(etcd: EtcdNode): ServeUnary {
   };
 }
 
-/** The ids of all leases. */
+/** Lists the IDs of all leases. */
 export function serveLeases(etcd: EtcdNode): ServeUnary {
   return async (_request, { caller, headers, timeoutMs }) => {
     await etcd.begun({ caller, headers });
@@ -53,7 +53,9 @@ export function serveLeases(etcd: EtcdNode): ServeUnary {
 
 const leasesPerPart = 5_000;
 
-/** The leases of an answer, encoded. @throws EngineError `PERMISSION_DENIED`, `UNAUTHENTICATED` */
+/**
+ * Encodes the lease list incrementally. @throws EngineError `PERMISSION_DENIED`, `UNAUTHENTICATED`
+ */
 function* encodeLeases(
   node: KvNode,
   caller: Caller,
@@ -71,7 +73,7 @@ function* encodeLeases(
   return pieces;
 }
 
-/** As in etcd, only whoever may read the keys of all leases sees which there are. */
+/** As in etcd, listing leases requires read permission for the keys of every lease. */
 function checkLeases({ store }: KvNode, caller: Caller, ids: readonly number[]): void {
   const access = accessOf(store.auth, caller);
   if (access === undefined || access.root) return;

@@ -5,7 +5,7 @@ import { refusal } from "../errors.js";
 import type { EtcdNode } from "../etcd-node.js";
 import { leaseNamed } from "./lease-ids.js";
 
-/** Ends a lease, and its keys with it. */
+/** Revokes a lease and deletes its keys. */
 export function serveRevoke(etcd: EtcdNode): ServeUnary {
   return async (bytes, call) => {
     const { ID: id } = decodeRequest(LeaseRevokeRequestSchema, bytes);

@@ -10,15 +10,15 @@ import {
 import { unknown } from "../errors.js";
 import { Queue, type QueueSetup } from "./queue.js";
 
-/** Answers when the caller has the lock: it is the first of the queue. */
+/** Responds once the caller holds the lock, that is, is first in the queue. */
 export function serveLock(setup: QueueSetup): ServeUnary {
   return async (bytes, call) => {
     const { name, lease } = decodeRequest(LockRequestSchema, bytes);
     const queue = new Queue(setup, name, call);
     const place = await queue.enter(lease, noValue);
     const header = await queue.holding(place, async () => {
-      await queue.turnOf(place);
-      // It may have ended with its lease while the caller waited.
+      await queue.waitForTurn(place);
+      // The caller's lease may have expired while it waited, deleting its key.
       const { kvs, header } = await setup.ask(KV.method.range, { key: place.key }, call);
       if (kvs[0]?.createRevision !== place.revision) throw unknown("mutex: session is expired");
       return header;

@@ -7,7 +7,7 @@ import { Bed } from "../../test/bed.js";
 import { plain } from "../../test/comparable.js";
 
 const bytes = (text: string): Buffer => Buffer.from(text);
-describe("a lock of etcd's service", () => {
+describe("the etcd Lock service", () => {
   const name = bytes("jobs");
   let beds: readonly Bed[];
   let bed: Bed;
@@ -15,7 +15,7 @@ describe("a lock of etcd's service", () => {
   beforeEach(async () => {
     const cluster = await startCluster();
     beds = Bed.ofCluster(cluster.nodes);
-    // Any member serves it: this one does not lead.
+    // Use a follower: any member serves these calls.
     bed = beds.find(({ running }) => running !== cluster.leader())!;
     for (const ID of [0xan, 0xbn, 0xcn]) await bed.ask(Lease.method.leaseGrant, { ID, TTL: 600n });
   });
@@ -33,8 +33,8 @@ describe("a lock of etcd's service", () => {
     return (found.answer as { kvs: { key: string }[] }).kvs.map(({ key }) => key);
   };
 
-  it("goes from one to the next in the order in which they came, by the keys of Go's clients", async () => {
-    // As the concurrency package of etcd's client for Go does it.
+  it("grants the lock in arrival order, sharing the queue with Go clients", async () => {
+    // Join the queue like the concurrency package of etcd's Go client.
     await bed.ask(KV.method.put, { key: bytes("jobs/c"), lease: 0xcn });
     const [first, second] = [lock(0xbn), lock(0xan)];
     await pass();
@@ -50,7 +50,7 @@ describe("a lock of etcd's service", () => {
     expect(plain(second.standing())).toMatchObject({ value: { answer: { key: "jobs/a" } } });
   });
 
-  it("is not kept for a caller that is gone", async () => {
+  it("removes a waiter that disconnects", async () => {
     await lock(0xan).until();
     const caller = new AbortController();
     const second = lock(0xbn, caller.signal);
@@ -65,7 +65,7 @@ describe("a lock of etcd's service", () => {
     expect(plain(third.standing())).toMatchObject({ value: { answer: { key: "jobs/c" } } });
   });
 
-  it("is waited for no longer where the node stops", async () => {
+  it("fails a waiting call when the node stops", async () => {
     await lock(0xan).until();
     const second = lock(0xbn);
     await pass();
@@ -76,11 +76,11 @@ describe("a lock of etcd's service", () => {
     const stopped = { status: "UNAVAILABLE", text: "etcdserver: server stopped" };
     expect(second.standing()).toEqual({ kind: "resolved", value: stopped });
     expect(clock.nowMs() - stoppedMs).toBeLessThan(100);
-    // Whoever goes on with its lease elsewhere has not lost its place.
+    // The waiter keeps its queue entry and can resume on another node with the same lease.
     expect(await keys(beds.find((other) => other !== bed))).toEqual(["jobs/a", "jobs/b"]);
   });
 
-  it("is not got by a lease that has ended meanwhile", async () => {
+  it("does not grant the lock to a waiter whose lease has ended", async () => {
     await lock(0xan).until();
     const second = lock(0xbn);
     await pass();
@@ -93,7 +93,7 @@ describe("a lock of etcd's service", () => {
   });
 });
 
-describe("an election of etcd's service", () => {
+describe("the etcd Election service", () => {
   const name = bytes("scheduler");
   const { campaign, leader, observe, proclaim, resign } = Election.method;
   let bed: Bed;
@@ -109,7 +109,7 @@ describe("an election of etcd's service", () => {
   };
   const valueIn = ({ kv }: LeaderResponse): string => Buffer.from(kv!.value).toString();
 
-  it("has one leader at a time, whose value can change", async () => {
+  it("elects one leader at a time and lets it change its value", async () => {
     const first = await elected("a");
     const second = follow(bed.begin(campaign, { name, value: bytes("b") }));
     await bed.running.clock.advance(1_000);
@@ -127,7 +127,7 @@ describe("an election of etcd's service", () => {
     expect(late).toEqual({ status: "UNKNOWN", text: "election: not leader" });
   });
 
-  it("leaves a lease the place that it has, with another value", async () => {
+  it("keeps the queue position when a lease campaigns again with a new value", async () => {
     const { lease, rev } = await elected("a");
     const again = await bed.ask(campaign, { name, lease, value: bytes("b") });
     expect(again).toMatchObject({ answer: { leader: { rev } } });
@@ -136,7 +136,7 @@ describe("an election of etcd's service", () => {
     });
   });
 
-  it("tells whoever observes it each leader and each value", async () => {
+  it("reports every leader and value to an observer", async () => {
     const seen: string[] = [];
     const observing = bed.open(observe, (answer) => seen.push(valueIn(answer)));
     observing.send({ name });

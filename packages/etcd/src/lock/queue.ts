@@ -12,29 +12,29 @@ import {
   Compare_CompareTarget as Target,
 } from "@d-engine/proto/etcd";
 import type { EtcdNode } from "../etcd-node.js";
-import type { AskOwn, OnBehalf } from "../own-calls.js";
+import type { InternalCall, OnBehalf } from "../own-calls.js";
 
 type Header = MessageShape<typeof ResponseHeaderSchema> | undefined;
 
-/** What queues are made of. */
+/** Dependencies of a queue. */
 export interface QueueSetup {
   readonly etcd: EtcdNode;
-  readonly ask: AskOwn;
+  readonly ask: InternalCall;
 }
 
 interface Span {
   readonly key: Uint8Array;
-  /** Absent: the key alone. */
+  /** Omitted for a single key. */
   readonly rangeEnd?: Uint8Array;
 }
 
-/** A key in a queue. */
+/** An entry in a queue. */
 export interface Place {
   readonly key: Uint8Array;
-  /** That made the key: places are in this order. */
+  /** The key's create revision, which determines the queue order. */
   readonly revision: bigint;
   readonly lease: bigint;
-  /** What the key had before, if this lease stood in the queue already. */
+  /** The key's previous value, if this lease was already in the queue. */
   readonly previous: KeyValue | undefined;
   readonly header: Header;
 }
@@ -45,19 +45,19 @@ interface First {
   readonly revision: number;
 }
 
-/** Seconds. Of whoever names no lease, as in etcd. */
+/** TTL in seconds of the lease granted to a caller that gives none, as in etcd. */
 const leaseTtl = 60n;
 
 /**
- * Whoever wants the same thing, by keys `NAME/LEASE` with the lease in hexadecimal digits: the oldest one has
- * it, and each key ends with its lease. Go's locks and elections are made of the same keys, so that their
- * clients and those of these services wait for each other.
+ * The queue of a lock or election. Each entry is a key `NAME/LEASE` (the lease ID in hex) attached
+ * to its lease, and the oldest entry is the holder. etcd's Go client uses the same keys, so its
+ * locks and elections share the queue with these services.
  */
 export class Queue {
   readonly #setup: QueueSetup;
   readonly #call: OnBehalf;
   readonly #prefix: Buffer;
-  /** All of its keys. */
+  /** The range of all keys in the queue. */
   readonly span: Span;
 
   constructor(setup: QueueSetup, name: Uint8Array, call: OnBehalf) {
@@ -67,7 +67,10 @@ export class Queue {
     this.span = { key: this.#prefix, rangeEnd: Buffer.concat([name, Buffer.from("0")]) };
   }
 
-  /** Takes the last place, or the one that the lease has. @throws StatusError as a put does */
+  /**
+   * Joins the end of the queue, or reuses the lease's existing entry. @throws StatusError like a
+   * put
+   */
   async enter(givenLease: bigint, value: Uint8Array): Promise<Place> {
     const lease = givenLease === 0n ? await this.#newLease() : givenLease;
     const key = Buffer.concat([this.#prefix, Buffer.from(lease.toString(16))]);
@@ -86,7 +89,7 @@ export class Queue {
     return { key, revision: revision ?? 0n, lease, previous, header };
   }
 
-  /** Whoever has the oldest place, at which revision of the store. */
+  /** Returns the oldest entry and the revision it was read at. */
   async first(): Promise<First> {
     const oldest = { limit: 1n, sortOrder: Order.ASCEND, sortTarget: SortTarget.CREATE };
     const { kvs, header } = await this.#setup.ask(
@@ -97,8 +100,11 @@ export class Queue {
     return { first: kvs[0], header, revision: Number(header?.revision ?? 0n) };
   }
 
-  /** Resolves when all places before this one are free. Rejects with the reason of the call's signal. */
-  async turnOf({ revision }: Pick<Place, "revision">): Promise<void> {
+  /**
+   * Resolves when all earlier entries are gone. Rejects with the abort reason if the call is
+   * canceled.
+   */
+  async waitForTurn({ revision }: Pick<Place, "revision">): Promise<void> {
     const newest = { limit: 1n, sortOrder: Order.DESCEND, sortTarget: SortTarget.CREATE };
     const before = { ...this.span, ...newest, maxCreateRevision: revision - 1n };
     for (;;) {
@@ -110,9 +116,9 @@ export class Queue {
     }
   }
 
-  /** Gives a place up, whether or not the caller is still there. */
+  /** Removes an entry, even if the caller has disconnected. */
   async leave({ key, revision }: Pick<Place, "key" | "revision">): Promise<Header> {
-    // Ports' calls are no plain objects, so they are not spread.
+    // A transport's call object is a class instance, so spreading it would lose fields.
     const { caller, authority, headers } = this.#call;
     const call = { caller, authority, headers, signal: new AbortController().signal };
     const { header } = await this.#setup.ask(
@@ -127,8 +133,8 @@ export class Queue {
   }
 
   /**
-   * Runs what follows `enter`. If it fails, or if the caller is gone by then, the place is given up: nobody
-   * would know that it is taken.
+   * Runs the work that follows `enter`. If it fails or the caller has disconnected, removes the
+   * entry, because no client would know that it holds it.
    */
   async holding<T>(place: Place, work: () => Promise<T>): Promise<T> {
     try {
@@ -136,8 +142,8 @@ export class Queue {
       this.#call.signal.throwIfAborted();
       return result;
     } catch (error) {
-      // Where that fails too, as on a node that stops, the place ends with its lease, if the caller does not
-      // take it up again elsewhere; the first error is the one to tell.
+      // If removal fails too, as on a stopping node, the entry expires with its lease unless the
+      // caller resumes elsewhere. Report the original error.
       await this.leave(place).catch(() => undefined);
       throw error;
     }
@@ -153,8 +159,8 @@ export class Queue {
   }
 
   /**
-   * Calls `isLast` with each event of keys behind a revision until it answers `true`. Resolves earlier if
-   * events were missed: the caller has to look again in any case.
+   * Calls `isLast` for each event on the span after `revision` until it returns true. Also resolves
+   * if events were missed, so the caller must always recheck.
    */
   async follow(
     { key, rangeEnd }: Span,
@@ -176,7 +182,7 @@ export class Queue {
   }
 }
 
-/** Whether a key is still the one that this revision made; 0: there is none. */
+/** Builds a compare that checks a key's create revision. 0 means that the key must not exist. */
 export function createdAt(key: Uint8Array, revision: bigint) {
   return {
     ...{ key, result: Result.EQUAL, target: Target.CREATE },

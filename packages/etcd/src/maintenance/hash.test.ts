@@ -11,8 +11,8 @@ async function hashOf(bed: Bed, revision = 0n): Promise<unknown> {
   return "answer" in told ? told.answer.hash : told.text;
 }
 
-describe("the hash of the keys", () => {
-  it("is the same at all members, and another for other data", async () => {
+describe("the key hash", () => {
+  it("is equal on all members and changes with the data", async () => {
     const { nodes } = await startCluster();
     const beds = Bed.ofCluster(nodes);
     for (const bed of beds) await put(bed, "a", "same length");
@@ -25,7 +25,7 @@ describe("the hash of the keys", () => {
     expect(await hashOf(beds[0]!, 5n)).toBe(hashes[0]);
   });
 
-  it("depends on no page, and on no past that one member has given up", async () => {
+  it("does not depend on paging or on compacted history", async () => {
     const bed = await Bed.start();
     for (let batch = 0; batch < 11; batch++) {
       const success = Array.from({ length: 100 }, (_, at) => {

@@ -8,13 +8,13 @@ import {
   HashResponseSchema,
 } from "@d-engine/proto/etcd";
 import { refusal } from "../errors.js";
-import type { Bounds, EtcdNode } from "../etcd-node.js";
+import type { CallOptions, EtcdNode } from "../etcd-node.js";
 import { pairsSize, writePairs } from "../wire/key-values.js";
 
-/** Keys that are hashed in one turn. */
+/** Keys to hash per event-loop iteration. */
 const pageKeys = 1_000;
 
-/** A number that members have in common exactly if they have the same keys, at the present revision. */
+/** Hashes the keys at the current revision. Members with the same keys return the same hash. */
 export function serveHash(etcd: EtcdNode): ServeUnary {
   return async (_request, call) => {
     etcd.node.auth.checkRoot(call.caller, "hash all keys");
@@ -25,7 +25,7 @@ export function serveHash(etcd: EtcdNode): ServeUnary {
   };
 }
 
-/** The same at any revision that can be read, so that members can be compared while they are written to. */
+/** Hashes the keys at any readable revision, so that members can be compared during writes. */
 export function serveHashKv(etcd: EtcdNode): ServeUnary {
   return async (bytes, call) => {
     etcd.node.auth.checkRoot(call.caller, "hash all keys");
@@ -37,7 +37,7 @@ export function serveHashKv(etcd: EtcdNode): ServeUnary {
     const answer = create(HashKVResponseSchema, {
       header: etcd.headerMessage(),
       hash,
-      // etcd says that nothing was compacted by a number that no revision has.
+      // etcd reports -1 if nothing has been compacted.
       compactRevision: BigInt(store.oldestRevision || -1),
       hashRevision: BigInt(revision),
     });
@@ -45,11 +45,11 @@ export function serveHashKv(etcd: EtcdNode): ServeUnary {
   };
 }
 
-/** Does not depend on how much of the past is kept, in which members may differ for a moment. */
+/** The hash ignores how much history is retained, which can briefly differ between members. */
 async function hashAt(
   { node }: EtcdNode,
   asked: number,
-  { caller, timeoutMs }: Bounds,
+  { caller, timeoutMs }: CallOptions,
 ): Promise<{ readonly hash: number; readonly revision: number }> {
   const hash = createHash("sha256");
   const range = { kind: "range", rangeEnd: noBytes, limit: pageKeys } as const;
@@ -59,7 +59,8 @@ async function hashAt(
   for (;;) {
     const options = { caller, timeoutMs, consistency: "eventual" } as const;
     const page = await node.query({ ...range, ...flags, key, revision }, options);
-    if (page.kind !== "range") throw new TypeError(`a range was answered by ${page.kind}`);
+    if (page.kind !== "range")
+      throw new TypeError(`a range query returned a result of kind ${page.kind}`);
     revision = page.revision;
     hash.update(encoded(page.entries));
     const last = page.entries.at(-1);

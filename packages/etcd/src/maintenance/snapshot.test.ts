@@ -13,7 +13,10 @@ const everything = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
 const leases = [-42n, 42n, 2n ** 62n];
 
-/** A store with more keys than fit below one branch, some of one revision, some deleted again. */
+/**
+ * Builds a store with more keys than fit under one branch page, including keys that share a
+ * revision and deleted keys.
+ */
 async function filledBed(): Promise<Bed> {
   const bed = await Bed.start();
   for (const ID of leases) await bed.ask(Lease.method.leaseGrant, { ID, TTL: 3_600n });
@@ -42,7 +45,7 @@ describe("a snapshot", () => {
     snapshot = await savedSnapshot(bed);
   });
 
-  it("holds each key under the revision that wrote it", async () => {
+  it("stores each key under the revision that wrote it", async () => {
     const reader = new BoltReader(checkedBytes(snapshot));
     const keys = [...reader.entries("key")].map(({ key }) => key.toString("hex"));
     expect(keys).toEqual([...new Set(keys)].sort());
@@ -50,19 +53,21 @@ describe("a snapshot", () => {
     expect(reader.entries("no such bucket").next().done).toBe(true);
   });
 
-  it("is refused when a page is missing or another", () => {
+  it("rejects a file with a missing or corrupt page", () => {
     const { size, read } = checkedBytes(snapshot);
     const cut = new BoltReader({ size, read: (at, length) => read(at, at > 20_000 ? 0 : length) });
-    expect(() => [...cut.entries("key")]).toThrow(/lacks page/);
-    expect(() => new BoltReader({ size, read: () => Buffer.alloc(80) })).toThrow(/no valid first/);
+    expect(() => [...cut.entries("key")]).toThrow(/is missing page/);
+    expect(() => new BoltReader({ size, read: () => Buffer.alloc(80) })).toThrow(
+      /no valid meta page/,
+    );
   });
 
-  it.runIf(hasEtcd)("is what etcd goes on from: keys, numbers and leases", async () => {
+  it.runIf(hasEtcd)("restores into etcd with the same keys, revisions and leases", async () => {
     const directory = mkdtempSync(join(tmpdir(), "snapshot-"));
     try {
       const file = join(directory, "saved.db");
       writeFileSync(file, snapshot);
-      // It tells the newest key's, and the newest revision has deleted some.
+      // etcdctl reports the revision of the newest key, and the latest revision only deleted keys.
       const { revision } = JSON.parse(etcdctl("snapshot", "status", file, "-w=json"));
       expect(revision).toBe(bed.running.store.revision - 1);
       await using etcd = await EtcdProcess.start(file);

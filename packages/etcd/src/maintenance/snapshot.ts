@@ -3,21 +3,23 @@ import { EngineError } from "@d-engine/core";
 import { afterRequest, type ServedCall, type ServeStream } from "@d-engine/node";
 import { create, toBinary } from "@d-engine/proto";
 import { SnapshotResponseSchema } from "@d-engine/proto/etcd";
-import { answered, refusal } from "../errors.js";
+import { refusal, toEtcdError } from "../errors.js";
 import type { EtcdNode } from "../etcd-node.js";
 import { planEtcdFile } from "../snapshot/etcd-file.js";
 import { STORAGE_VERSION } from "../version.js";
 
-/** As in etcd. */
+/** The same chunk size as etcd's. */
 const blobBytes = 32 * 1024;
-/** Each holds a state in memory, which later writes then copy from. */
+/**
+ * Limit on concurrent snapshots. Each pins a view of the state, which forces later writes to copy.
+ */
 const snapshotsMax = 4;
-/** Of one turn of the event loop. */
+/** Time budget per event-loop iteration. */
 const turnMs = 5;
 
 /**
- * Sends the file in which etcd would keep the state of this node, and its checksum behind it: what
- * `etcdctl snapshot save` makes a file of. Nothing is written to a disk here.
+ * Streams this node's state as an etcd database file followed by its checksum, as `etcdctl snapshot
+ * save` expects. Nothing is written to the local disk.
  */
 export function serveSnapshot(etcd: EtcdNode): ServeStream {
   let open = 0;
@@ -36,9 +38,9 @@ export function serveSnapshot(etcd: EtcdNode): ServeStream {
     };
     void send().then(
       () => call.end(),
-      (error: unknown) => call.end(answered(error)),
+      (error: unknown) => call.end(toEtcdError(error)),
     );
-    return () => gone.abort(new EngineError("CLOSED", "the caller has gone"));
+    return () => gone.abort(new EngineError("CLOSED", "the caller disconnected"));
   });
 }
 
@@ -88,7 +90,7 @@ class SnapshotSending {
     }
   }
 
-  /** Resolves when the blob is on its way; a reader that is stuck holds it up until it goes. */
+  /** Resolves once the chunk has been sent. A stalled reader blocks this until it disconnects. */
   #send(blob: Uint8Array): Promise<void> {
     const answer = create(SnapshotResponseSchema, {
       header: this.#etcd.headerMessage(),
@@ -107,7 +109,7 @@ class SnapshotSending {
     });
   }
 
-  /** Lets others have the event loop once in a while. */
+  /** Yields to the event loop when the time budget is used up. */
   async #turn(): Promise<void> {
     const { clock } = this.#etcd.setup.streams.watch;
     if (clock.nowMs() < this.#turnEndsMs) return;

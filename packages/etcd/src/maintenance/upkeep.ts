@@ -12,8 +12,8 @@ import { refusal } from "../errors.js";
 import type { EtcdNode } from "../etcd-node.js";
 
 /**
- * Tells whether this node refuses writes for want of room. It takes them again by itself when there is
- * some, so that there is nothing to deactivate.
+ * Reports a NOSPACE alarm while this node rejects writes for lack of space. The node recovers
+ * automatically once there is space, so deactivating is a no-op.
  */
 export function serveAlarm(etcd: EtcdNode): ServeUnary {
   return async (bytes, { caller }) => {
@@ -31,7 +31,7 @@ export function serveAlarm(etcd: EtcdNode): ServeUnary {
   };
 }
 
-/** There is nothing to do: files are replaced as a whole, and memory is given back by itself. */
+/** A no-op: files are replaced whole, and memory is freed automatically. */
 export function serveDefragment(etcd: EtcdNode): ServeUnary {
   return (_request, { caller }) => {
     etcd.node.auth.checkRoot(caller, "defragment");
@@ -39,7 +39,7 @@ export function serveDefragment(etcd: EtcdNode): ServeUnary {
   };
 }
 
-/** Hands leadership to another voter. As in etcd only the leader is asked. */
+/** Transfers leadership to another voter. As in etcd, the request must be sent to the leader. */
 export function serveMoveLeader(etcd: EtcdNode): ServeUnary {
   return async (bytes, { caller }) => {
     const { node } = etcd;

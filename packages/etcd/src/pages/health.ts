@@ -1,8 +1,8 @@
 import type { KvNode } from "@d-engine/node";
-import { answered } from "../errors.js";
+import { toEtcdError } from "../errors.js";
 import { jsonPage, type Page, textPage } from "./page.js";
 
-/** Throws or rejects if something is wrong. */
+/** Throws or rejects if the check fails. */
 type Check = (node: KvNode) => unknown;
 
 const reads = (consistency: "eventual" | "linearizable"): Check => {
@@ -10,19 +10,19 @@ const reads = (consistency: "eventual" | "linearizable"): Check => {
 };
 
 const checks: Readonly<Record<string, Check>> = {
-  // A node that finds damage stops.
+  // A node that detects corruption stops serving.
   data_corruption: (node) => node.driver.checkServing(),
   serializable_read: reads("eventual"),
   linearizable_read: reads("linearizable"),
   non_learner: ({ driver, identity }) => {
     const own = driver.configuration.members.find(({ id }) => id === identity.nodeId);
-    if (own?.status !== "active") throw new Error("this member does not vote yet");
+    if (own?.status !== "active") throw new Error("this member is still a learner");
   },
 };
 
 /**
- * `/health` of etcd, and `/livez` and `/readyz` with a page for each of their checks, which kubeadm and
- * load balancers ask for.
+ * etcd's health endpoints for kubeadm and load balancers: `/health`, and `/livez` and `/readyz`
+ * with a subpath for each check.
  */
 export function healthPages(node: KvNode): Readonly<Record<string, Page>> {
   const pages: Record<string, Page> = { "/health": (query) => health(node, query) };
@@ -62,6 +62,6 @@ async function problemOf(node: KvNode, check: Check): Promise<string | undefined
     await check(node);
     return undefined;
   } catch (error) {
-    return (answered(error) as Error).message;
+    return (toEtcdError(error) as Error).message;
   }
 }

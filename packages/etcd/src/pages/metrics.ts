@@ -2,7 +2,7 @@ import type { KvNode } from "@d-engine/node";
 import { ETCD_VERSION } from "../version.js";
 import { type Page, textPage } from "./page.js";
 
-/** The metrics by which dashboards for etcd show a cluster. Those of d-engine have a port of their own. */
+/** The metrics that etcd dashboards use. d-engine's own metrics are served on a separate port. */
 export function metricsPage(node: KvNode): Page {
   return () => {
     const { store, driver, identity } = node;

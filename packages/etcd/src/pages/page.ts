@@ -1,11 +1,11 @@
-/** What a page says. */
+/** The response to a page request. */
 export interface PageAnswer {
   readonly status: number;
   readonly contentType: string;
   readonly body: string;
 }
 
-/** A page that is read with GET, by what stands behind the `?`. */
+/** Handles a GET request, given its query string. */
 export type Page = (query: URLSearchParams) => PageAnswer | Promise<PageAnswer>;
 
 export function jsonPage(body: unknown, status = 200): PageAnswer {

@@ -8,8 +8,8 @@ import { orderOfWrites, type WrittenKeys } from "./order-of-writes.js";
 import { roleElements, userElements } from "./user-elements.js";
 
 /**
- * Plans the file in which etcd would keep a state, in parts: all keys with their numbers, the leases, and
- * the users without their passwords. The past is not in it.
+ * Incrementally plans an etcd database file for a state: all keys with their metadata, the leases,
+ * and the users without passwords. History is not included.
  */
 export function* planEtcdFile(view: KvView): Generator<undefined, BoltFile, undefined> {
   const written = yield* orderOfWrites(view);
@@ -41,17 +41,20 @@ function* keyElements(view: KvView, { keys, order }: WrittenKeys): Generator<Lea
   }
 }
 
-/** A key as etcd keeps it: `KeyValue`, under the revision that wrote it. One object is all of them. */
+/**
+ * A key as etcd stores it: a `KeyValue` under the revision that wrote it. One instance is reused
+ * for all keys.
+ */
 class KeyElement implements LeafElement {
   readonly keyBytes = revisionKeyBytes;
   valueBytes = 0;
   #key = "";
   #record: NamedRecord | undefined;
   #revision = 0;
-  #place = 0;
+  #subRevision = 0;
 
   take(key: string, record: NamedRecord): void {
-    this.#place = record.modRevision === this.#revision ? this.#place + 1 : 0;
+    this.#subRevision = record.modRevision === this.#revision ? this.#subRevision + 1 : 0;
     this.#revision = record.modRevision;
     this.#key = key;
     this.#record = record;
@@ -59,18 +62,18 @@ class KeyElement implements LeafElement {
   }
 
   write(writer: Writer): void {
-    writer.raw(revisionBytes(this.#revision, this.#place));
+    writer.raw(revisionBytes(this.#revision, this.#subRevision));
     writeKeyValue(writer, this.#key, this.#record!);
   }
 }
 
-/** Those of single puts among them: their keys must end in etcd too. */
+/** Includes the implicit leases of puts with a TTL, so that those keys expire in etcd too. */
 function* leaseElements({ state }: KvView): Generator<LeafElement> {
   const leases = Array.from(state.leases.leases(), ({ id, ttlMs, alias }) => ({
     number: BigInt.asUintN(64, alias ?? BigInt(id)),
     ttlMs,
   }));
-  // In the order of their bytes, which is that of ours but for those that have an alias.
+  // Sort in byte order, which differs from ID order only for aliased leases.
   leases.sort((a, b) => (a.number < b.number ? -1 : 1));
   for (const { number, ttlMs } of leases) {
     const seconds = Math.ceil(ttlMs / 1_000);
@@ -82,7 +85,10 @@ function* leaseElements({ state }: KvView): Generator<LeafElement> {
   }
 }
 
-/** With these etcd begins at this revision, and not at that of the newest key, and knows no past. */
+/**
+ * These entries make etcd start at this revision, not at that of the newest key, and with no
+ * history.
+ */
 function metaElements(revision: number): readonly LeafElement[] {
   return [
     leafElement(Buffer.from("consistent_index"), longBytes(1n)),
@@ -93,7 +99,7 @@ function metaElements(revision: number): readonly LeafElement[] {
 
 const revisionKeyBytes = 17;
 
-/** A revision, and the place within it. */
+/** Encodes a revision and the sub-revision within it. */
 function revisionBytes(revision: number, place: number): Uint8Array {
   const bytes = Buffer.alloc(revisionKeyBytes);
   bytes.writeUInt32BE(Math.floor(revision / 2 ** 32), 0);

@@ -9,10 +9,13 @@ import {
   writeNumber,
 } from "../wire/key-values.js";
 
-/** `KeyValue` of a record as the store has it: the same as of a pair that is answered, which is more to make. */
+/**
+ * A stored record to be encoded as `KeyValue` directly, which is cheaper than building a response
+ * pair first.
+ */
 
 export interface NamedRecord extends KvRecord {
-  /** What clients of etcd call its lease, if that is not its id. */
+  /** The lease ID that etcd clients use, if it differs from the native ID. */
   readonly leaseAlias?: bigint;
 }
 

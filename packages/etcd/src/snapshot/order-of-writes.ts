@@ -1,22 +1,22 @@
 import type { KvView } from "@d-engine/kv";
 
-/** Keys that are looked at in one part: about a millisecond. */
+/** Keys to visit between two yields, about a millisecond of work. */
 const partKeys = 1_000;
-/** As many numbers are sorted at once. */
+/** Number of elements sorted in one step. */
 const runLength = 4_096;
 
 /** Keys, each with the revision that wrote it. */
 export interface WrittenKeys {
-  /** One-byte strings, as the store has them. */
+  /** Keys in the store's form: one byte per character. */
   readonly keys: readonly string[];
   readonly revisions: Float64Array;
-  /** The places of the keys in the order of their revisions; those of one are in byte order. */
+  /** Indexes into `keys`, sorted by revision and then by key. */
   readonly order: Uint32Array;
 }
 
 /**
- * The keys of a view in the order in which they were written last, which is how etcd keeps them: in parts, and
- * with some 24 bytes for each.
+ * Sorts a view's keys by their last write, which is the order etcd stores them in. Runs
+ * incrementally and uses about 24 bytes per key.
  */
 export function* orderOfWrites(view: KvView): Generator<undefined, WrittenKeys, undefined> {
   const keys: string[] = [];
@@ -30,12 +30,12 @@ export function* orderOfWrites(view: KvView): Generator<undefined, WrittenKeys, 
     }, keys.at(-1));
     yield;
   }
-  const order = yield* sortedPlaces(revisions);
+  const order = yield* sortedIndexes(revisions);
   return { keys, revisions, order };
 }
 
-/** Sorts short runs, and merges them until there is one. */
-function* sortedPlaces(numbers: Float64Array): Generator<undefined, Uint32Array, undefined> {
+/** Bottom-up merge sort: sorts short runs, then merges them. */
+function* sortedIndexes(numbers: Float64Array): Generator<undefined, Uint32Array, undefined> {
   let from = new Uint32Array(numbers.length);
   for (let place = 0; place < from.length; place++) from[place] = place;
   for (let at = 0; at < from.length; at += runLength) {

@@ -2,7 +2,10 @@ import { createHash } from "node:crypto";
 import type { KvView } from "@d-engine/kv";
 import { planEtcdFile } from "./etcd-file.js";
 
-/** A snapshot of etcd of a state, piece by piece, with the checksum that `etcdctl snapshot restore` wants. */
+/**
+ * Yields an etcd snapshot of a state in chunks, followed by the checksum that `etcdctl snapshot
+ * restore` requires.
+ */
 export async function* etcdSnapshotPieces(view: KvView): AsyncGenerator<Uint8Array, void> {
   const planning = planEtcdFile(view);
   let part = planning.next();

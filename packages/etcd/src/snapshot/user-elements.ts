@@ -5,7 +5,9 @@ import { StoredRoleSchema, StoredUserSchema } from "@d-engine/proto/etcd";
 import { permissionsOf, textsOf } from "../auth/look-at-users.js";
 import { type LeafElement, leafElement } from "../bolt/pages.js";
 
-/** Users as etcd keeps them, without the passwords, which it hashes in another way. */
+/**
+ * Yields the users in etcd's format. Passwords are omitted because etcd hashes them differently.
+ */
 export function* userElements({ users }: AuthState): Generator<LeafElement> {
   for (const key of [...users.keys()].sort()) {
     const [name = ""] = textsOf([key]);
@@ -14,7 +16,7 @@ export function* userElements({ users }: AuthState): Generator<LeafElement> {
   }
 }
 
-/** There must be one called root, or nobody could turn authentication on. */
+/** Always includes the root role, without which authentication could not be enabled. */
 export function* roleElements({ roles, users }: AuthState): Generator<LeafElement> {
   if (roles.size + users.size === 0) return;
   for (const key of [...new Set([...roles.keys(), ROOT_ROLE])].sort()) {

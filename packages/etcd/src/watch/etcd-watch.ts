@@ -1,38 +1,41 @@
 import type { Slab } from "@d-engine/codec";
 import type { KvEvent, LeaseNames } from "@d-engine/kv";
 import { type LocalWatch, type Outgoing, PumpedWatch, type WatchMessage } from "@d-engine/node";
-import type { Asked } from "./progress-round.js";
+import type { ProgressSource } from "./progress-round.js";
 import type { RecentEvents } from "./recent-events.js";
 import { encodeEvents, encodeInFragments } from "./watch-answers.js";
 import type { WatchPace } from "./watch-pace.js";
 import type { EtcdWatchSpec } from "./watch-request.js";
 
-/** What a watch needs of its stream. */
+/** The stream services that a watch uses. */
 export interface WatchHost {
   readonly events: RecentEvents;
   readonly pace: WatchPace;
-  /** Of this stream alone, so that answers which wait for a slow reader keep no memory of others. */
+  /**
+   * One slab per stream, so that responses queued for a slow reader do not pin other streams'
+   * memory.
+   */
   readonly answers: Slab;
   header(revision: number): Uint8Array;
   leaseNames(): LeaseNames;
-  /** Calls back in a turn of its own. */
+  /** Runs `work` in a later event-loop iteration. */
   defer(work: () => void): void;
   has(watch: EtcdWatch): boolean;
-  /** The client is told everything up to `revision` next; whether it wants to hear of that. */
+  /** Called when `message` is about to be sent. Returns whether the client wants it. */
   told(watch: EtcdWatch, message: WatchMessage): boolean;
   ended(watch: EtcdWatch, error: unknown): void;
 }
 
-/** Events that are encoded in one turn: a few milliseconds of work. */
+/** Events to encode per event-loop iteration, a few milliseconds of work. */
 const eventsPerTurn = 2_000;
 
-/** One watch of a stream, as its client is told of it. */
-export class EtcdWatch extends PumpedWatch implements Asked {
+/** One watch on a stream. Encodes its events for the client. */
+export class EtcdWatch extends PumpedWatch implements ProgressSource {
   readonly id: number;
   readonly watch: LocalWatch;
   readonly startRevision: number;
-  /** All up to here was told. */
-  toldRevision: number;
+  /** All events up to this revision have been sent. */
+  sentRevision: number;
   readonly #spec: EtcdWatchSpec;
   readonly #host: WatchHost;
 
@@ -41,7 +44,7 @@ export class EtcdWatch extends PumpedWatch implements Asked {
     this.id = id;
     this.watch = watch;
     this.startRevision = watch.revision + 1;
-    this.toldRevision = watch.revision;
+    this.sentRevision = watch.revision;
     this.#spec = spec;
     this.#host = host;
   }
@@ -63,7 +66,7 @@ export class EtcdWatch extends PumpedWatch implements Asked {
 
   encode(message: WatchMessage, later: (outgoing: Outgoing) => void): Outgoing | undefined {
     const { revision } = message;
-    this.toldRevision = revision;
+    this.sentRevision = revision;
     const events = message.kind === "events" ? message.events : [];
     if (events.length <= eventsPerTurn) return this.#outgoing(message, this.#encoded(events));
     this.#encodeOn(message, events, [], later);
@@ -74,7 +77,10 @@ export class EtcdWatch extends PumpedWatch implements Asked {
     this.#host.ended(this, error);
   }
 
-  /** A revision is told by one message, however many events it has. */
+  /**
+   * Encodes a large revision across event-loop iterations. It is still sent as one message, however
+   * many events it has.
+   */
   #encodeOn(
     message: WatchMessage,
     events: readonly KvEvent[],
@@ -97,7 +103,7 @@ export class EtcdWatch extends PumpedWatch implements Asked {
     const isTold = this.#host.told(this, message);
     if (!isTold) return { kind: "many", messages: nothing() };
     const header = this.#host.header(message.revision);
-    // Clients put fragments together, and drop what they have when anything else comes in between.
+    // Send fragments back to back: clients drop a partial set if another message comes in between.
     return this.#spec.isSplit
       ? {
           kind: "together",

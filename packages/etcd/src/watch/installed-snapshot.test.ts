@@ -5,8 +5,8 @@ import { Bed, type Stream } from "../../test/bed.js";
 
 const key = Buffer.from("a");
 
-/** A member that was away, and gets the state as a snapshot, since the log before it is gone. */
-describe("a watch of etcd's clients under which a snapshot is installed", () => {
+/** The member was offline while the log was purged, so it catches up from a snapshot. */
+describe("an etcd watch during a snapshot install", () => {
   let cluster: Cluster;
   let leader: Bed;
   let follower: Bed;
@@ -38,7 +38,7 @@ describe("a watch of etcd's clients under which a snapshot is installed", () => 
     await cluster.clock.advanceUntil(() => store.revision === 4);
   });
 
-  /** The member is cut off while `meanwhile` happens; resolves when it has caught up. */
+  /** Partitions the member while `meanwhile` runs, and resolves once it has caught up. */
   async function away(meanwhile: () => Promise<void>): Promise<void> {
     const { node, store } = follower.running;
     const installed = vi.spyOn(store, "restore");
@@ -51,7 +51,7 @@ describe("a watch of etcd's clients under which a snapshot is installed", () => 
     expect(installed).toHaveBeenCalled();
   }
 
-  it("goes on without a gap, also one that waits for a revision to come", async () => {
+  it("continues without a gap, including a watch on a future revision", async () => {
     watch({ startRevision: 2n });
     watch({ startRevision: 60n, watchId: 7n });
     await cluster.clock.advance(50);
@@ -65,7 +65,7 @@ describe("a watch of etcd's clients under which a snapshot is installed", () => 
     expect(told.some(({ canceled }) => canceled)).toBe(false);
   });
 
-  it("is canceled with the oldest revision left if it would miss any, and nothing behind it", async () => {
+  it("cancels a watch that would miss events, reporting the oldest revision and sending nothing more", async () => {
     watch({});
     await cluster.clock.advance(50);
     await away(async () => {

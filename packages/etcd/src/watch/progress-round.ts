@@ -1,18 +1,18 @@
-/** A watch, as its progress is asked for. */
-export interface Asked {
-  /** All that it wanted up to here has been told, or will be before what is told next. */
+/** A watch that takes part in a progress request. */
+export interface ProgressSource {
+  /** The first revision that the watch covers. No earlier event is owed to the client. */
   readonly startRevision: number;
   requestProgress(): void;
 }
 
 /**
- * Finds out up to where all watches of a stream have been told everything. One answer is for all who ask
- * meanwhile.
+ * Finds the revision up to which all watches on a stream have been sent their events. Concurrent
+ * progress requests share one response.
  */
-export class ProgressRound<Watch extends Asked> {
+export class ProgressRound<Watch extends ProgressSource> {
   readonly #waiting = new Set<Watch>();
   readonly #done: (revision: number) => void;
-  /** What the watches must have been told at least, and the least that one of them has. */
+  /** The revision that every watch must reach, and the lowest revision reported so far. */
   #from = 0;
   #least = Number.POSITIVE_INFINITY;
 
@@ -20,7 +20,10 @@ export class ProgressRound<Watch extends Asked> {
     this.#done = done;
   }
 
-  /** Asks all of them; as in etcd nobody answers where there is none, or one that begins later. */
+  /**
+   * Requests progress from every watch. As in etcd, there is no response if there are no watches or
+   * one starts at a future revision.
+   */
   begin(watches: Iterable<Watch>, revision: number): void {
     if (this.#waiting.size > 0) return;
     const all = [...watches];
@@ -31,19 +34,19 @@ export class ProgressRound<Watch extends Asked> {
     for (const watch of all) watch.requestProgress();
   }
 
-  /** Whether the progress of a watch was asked for here. */
+  /** Whether this round is waiting for the watch. */
   has(watch: Watch): boolean {
     return this.#waiting.has(watch);
   }
 
-  /** A watch has been told everything up to `revision`. */
+  /** Records that a watch has been sent all events up to `revision`. */
   told(watch: Watch, revision: number): void {
     if (revision < this.#from || !this.#waiting.delete(watch)) return;
     this.#least = Math.min(this.#least, revision);
     if (this.#waiting.size === 0) this.#done(this.#least);
   }
 
-  /** A watch is over: the others are enough, if there are any. */
+  /** Removes a watch that has ended. The round completes with the remaining watches, if any. */
   left(watch: Watch): void {
     if (!this.#waiting.delete(watch) || this.#waiting.size > 0) return;
     if (Number.isFinite(this.#least)) this.#done(this.#least);

@@ -12,8 +12,8 @@ function overwrite(revision: number, bytes = 1): KvEvent {
   return { revision, key: "k", record, previous, deletedRevision: 0 };
 }
 
-describe("events that many watches are told", () => {
-  it("are encoded once, and show the previous value only to those that ask for it (W7)", () => {
+describe("events shared by many watches", () => {
+  it("encodes an event once and includes the previous value only on request", () => {
     const [events, event] = [new RecentEvents(), overwrite(2)];
     const first = events.encode(event, true, leases);
     expect(first).toEqual(encodeEvent(event, true, leases));
@@ -21,7 +21,7 @@ describe("events that many watches are told", () => {
     expect(events.encode(event, false, leases)).toEqual(encodeEvent(event, false, leases));
   });
 
-  it("are not remembered if they are large, or when 256 others have come", () => {
+  it("does not cache large events, and evicts an event after 256 others", () => {
     const [events, large, small] = [new RecentEvents(), overwrite(2, 4_096), overwrite(3)];
     expect(events.encode(large, true, leases)).not.toBe(events.encode(large, true, leases));
     const first = events.encode(small, true, leases);

@@ -1,18 +1,21 @@
 import type { KvEvent, LeaseNames } from "@d-engine/kv";
 import { encodeEvent } from "./watch-answers.js";
 
-/** When so many are remembered, all are forgotten. */
+/** The cache is cleared when it reaches this size. */
 const eventsMax = 256;
-/** Larger ones take longer to copy into each answer than to encode. */
+/** Larger events take longer to copy into each response than to encode. */
 const eventBytesMax = 4_096;
 
-/** Encodes the newest events once for all watches of a node: those with the same wishes are given the same objects. */
+/**
+ * Caches the encoding of recent events for all of a node's watches. Watches with the same options
+ * receive the same event objects.
+ */
 export class RecentEvents {
   readonly #encoded = new Map<KvEvent, Uint8Array>();
 
-  /** As `encodeEvent`. The bytes are shared, and must not be changed. */
+  /** Like `encodeEvent`, but the returned bytes are shared and must not be modified. */
   encode(event: KvEvent, withPrevious: boolean, leases: LeaseNames): Uint8Array {
-    // What is remembered shows all that the event has.
+    // Cached encodings always include the previous value.
     if (!withPrevious && event.previous !== undefined) return encodeEvent(event, false, leases);
     const known = this.#encoded.get(event);
     if (known !== undefined) return known;

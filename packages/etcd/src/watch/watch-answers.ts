@@ -14,12 +14,12 @@ import {
   writePair,
 } from "../wire/key-values.js";
 
-/** What is told of a watch besides its events. */
+/** Encodes a watch response without events: created, canceled or progress. */
 export function encodeControl(answer: MessageInitShape<typeof WatchResponseSchema>): Uint8Array {
   return toBinary(WatchResponseSchema, create(WatchResponseSchema, answer));
 }
 
-/** An event as it lies in an answer, with its tag. */
+/** Encodes an event as a response field, including its tag. */
 export function encodeEvent(event: KvEvent, withPrevious: boolean, leases: LeaseNames): Uint8Array {
   const { key, record, previous } = event;
   const pairWith = (held: KvRecord) => etcdPair(pairOf(key, held, false), leases);
@@ -43,8 +43,8 @@ export function encodeEvent(event: KvEvent, withPrevious: boolean, leases: Lease
 }
 
 /**
- * An answer with these events, which are encoded; `header` is an encoded `ResponseHeader`. `isFragment`:
- * others of the same revision follow in the next answer.
+ * Builds a response from encoded events and an encoded `ResponseHeader`. `isFragment` means that
+ * more events of the same revision follow in the next response.
  */
 export function encodeEvents(
   slab: Slab,
@@ -64,7 +64,10 @@ export function encodeEvents(
   return writer.finish();
 }
 
-/** The same in answers of at most 2 MiB, or of one event. The header has some bytes more. */
+/**
+ * Like `encodeEvents`, but splits the events into responses of at most 2 MiB (plus the header). A
+ * larger event is sent alone.
+ */
 export function encodeInFragments(
   slab: Slab,
   header: Uint8Array,
@@ -86,10 +89,10 @@ export function encodeInFragments(
   return answers;
 }
 
-/** What clients of etcd read at least, as a rule, without the header. */
+/** A message size that etcd clients normally accept, less space for the header. */
 const fragmentBytesMax = 2 * 1024 * 1024 - 128;
 
-/** Of a key that is gone, its name and when that was. */
+/** The pair for a deleted key: only the key and the revision of the delete. */
 function deletedPair({ key, revision }: KvEvent): KvPair {
   const nothing = { value: noBytes, createRevision: 0, version: 0, lease: 0 };
   return { ...nothing, key: stringToKey(key), modRevision: revision };

@@ -12,8 +12,8 @@ function streamAfter(answers: number) {
   return { clock, pace, busy, wokenMs };
 }
 
-describe("the pace of a stream of watches", () => {
-  it("holds nothing back while there are few answers", async () => {
+describe("watch stream pacing", () => {
+  it("delays nothing while there are few responses", async () => {
     const { clock, pace, busy } = streamAfter(99);
     expect(pace.holdsBack(busy)).toBe(false);
     await clock.advance(20);
@@ -21,7 +21,7 @@ describe("the pace of a stream of watches", () => {
     expect(pace.holdsBack(busy)).toBe(false);
   });
 
-  it("holds a busy watch back until the span is over, and wakes it then (W3)", async () => {
+  it("delays a busy watch until the window ends, then wakes it", async () => {
     const { clock, pace, busy, wokenMs } = streamAfter(100);
     await clock.advance(5);
     expect([pace.holdsBack(busy), pace.holdsBack(busy)]).toEqual([true, true]);
@@ -34,7 +34,7 @@ describe("the pace of a stream of watches", () => {
     { watches: 100, heldMs: 20 },
     { watches: 101, heldMs: 40 },
     { watches: 1_000, heldMs: 60 },
-  ])("holds $watches busy watches back for $heldMs ms", async ({ watches, heldMs }) => {
+  ])("delays $watches busy watches for $heldMs ms", async ({ watches, heldMs }) => {
     const { clock, pace, busy, wokenMs } = streamAfter(1);
     for (let told = 1; told < watches; told++) pace.told({ onReadable: undefined });
     expect(pace.holdsBack(busy)).toBe(true);
@@ -42,11 +42,11 @@ describe("the pace of a stream of watches", () => {
     expect(wokenMs).toEqual([heldMs]);
   });
 
-  it("never holds back a watch that has been quiet", () => {
+  it("never delays a watch that has been idle", () => {
     expect(streamAfter(100).pace.holdsBack({ onReadable: undefined })).toBe(false);
   });
 
-  it("leaves no timer behind", () => {
+  it("cancels its timer on close", () => {
     const { clock, pace, busy } = streamAfter(100);
     pace.holdsBack(busy);
     pace.close();

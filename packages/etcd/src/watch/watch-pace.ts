@@ -2,21 +2,25 @@ import type { Clock, Timer } from "@d-engine/core";
 import type { LocalWatch } from "@d-engine/node";
 
 const spanMs = 20;
-/** Up to so many answers in a span, nothing is held back. */
+/** Responses per window before pacing starts. */
 const answersMax = 100;
-/** More watches than that take several spans for an answer each, but no event is held back for longer than these. */
+/**
+ * The window grows with the number of busy watches, up to this multiple, which caps an event's
+ * delay.
+ */
 const spansMax = 3;
 
 type Paced = Pick<LocalWatch, "onReadable">;
 
 /**
- * Lets the events of a busy stream gather. An answer belongs to one watch, and costs a client far more than an event
- * in it. So once a stream has had many answers within a span, each of its watches gets one for that span, and what
- * comes later goes together into the next. A watch that has been quiet is always told at once.
+ * Batches the events of a busy stream. Each response belongs to one watch and costs the client far
+ * more than an event in it. Once a stream has sent many responses in a time window, each watch gets
+ * only one per window, and later events are batched into the next. An idle watch is always notified
+ * immediately.
  */
 export class WatchPace {
   readonly #clock: Pick<Clock, "nowMs" | "setTimer">;
-  readonly #told = new Set<Paced>();
+  readonly #served = new Set<Paced>();
   readonly #waiting = new Set<Paced>();
   #sinceMs = Number.NEGATIVE_INFINITY;
   #answers = 0;
@@ -26,9 +30,9 @@ export class WatchPace {
     this.#clock = clock;
   }
 
-  /** Whether the watch has to wait. If so, its `onReadable` is called when the span is over. */
+  /** Whether the watch must wait. If so, its `onReadable` is called when the window ends. */
   holdsBack(watch: Paced): boolean {
-    if (this.#answers < answersMax || !this.#told.has(watch)) return false;
+    if (this.#answers < answersMax || !this.#served.has(watch)) return false;
     const leftMs = this.#endMs - this.#clock.nowMs();
     if (leftMs <= 0) return false;
     this.#waiting.add(watch);
@@ -36,12 +40,12 @@ export class WatchPace {
     return true;
   }
 
-  /** The watch gets an answer. */
+  /** Records that a response was sent for the watch. */
   told(watch: Paced): void {
     const nowMs = this.#clock.nowMs();
     if (nowMs >= this.#endMs) this.#begin(nowMs);
     this.#answers += 1;
-    this.#told.add(watch);
+    this.#served.add(watch);
   }
 
   close(): void {
@@ -49,7 +53,7 @@ export class WatchPace {
   }
 
   get #endMs(): number {
-    const spans = Math.min(Math.max(1, Math.ceil(this.#told.size / answersMax)), spansMax);
+    const spans = Math.min(Math.max(1, Math.ceil(this.#served.size / answersMax)), spansMax);
     return this.#sinceMs + spans * spanMs;
   }
 
@@ -64,6 +68,6 @@ export class WatchPace {
   #begin(nowMs: number): void {
     this.#sinceMs = nowMs;
     this.#answers = 0;
-    this.#told.clear();
+    this.#served.clear();
   }
 }

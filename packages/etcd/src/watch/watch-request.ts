@@ -8,15 +8,15 @@ import {
 import { spanOf } from "../kv/spans.js";
 import { bounded } from "../numbers.js";
 
-/** The smallest key: whoever gives none means that. */
+/** The smallest key, used when a request gives none. */
 const firstKey = Uint8Array.of(0);
 
-/** A watch of ours, and whether its client wants large answers in fragments. */
+/** A native watch spec, plus whether the client wants large responses split into fragments. */
 export interface EtcdWatchSpec extends WatchSpec {
   readonly isSplit: boolean;
 }
 
-/** The same watch as one of ours. */
+/** Converts an etcd watch request to a native spec. */
 export function specOf(
   request: WatchCreateRequest,
   store: Pick<KvStateMachine, "oldestRevision" | "oldestEventRevision">,
@@ -33,12 +33,15 @@ export function specOf(
   };
 }
 
-/** Whether no key could ever be in the range. */
+/** Whether the range cannot contain any key. */
 export function isEmptyRange({ key, rangeEnd }: WatchSpec): boolean {
   return rangeEnd !== undefined && rangeEnd.length > 0 && compareBytes(key, rangeEnd) >= 0;
 }
 
-/** The first revision of a store that has begun has no events, so that none is missing behind it. */
+/**
+ * Revision 1 of an initialized store has no events, so a watch from 1 can start at 2 without
+ * missing any.
+ */
 function startOf(
   start: number,
   { oldestRevision, oldestEventRevision }: Parameters<typeof specOf>[1],

@@ -14,7 +14,7 @@ import {
   type WatchSetup,
 } from "@d-engine/node";
 import { type WatchCreateRequest, WatchRequestSchema } from "@d-engine/proto/etcd";
-import { answered, refusal } from "../errors.js";
+import { refusal, toEtcdError } from "../errors.js";
 import type { EtcdNode } from "../etcd-node.js";
 import { EtcdWatch, type WatchHost } from "./etcd-watch.js";
 import { ProgressRound } from "./progress-round.js";
@@ -23,13 +23,13 @@ import { encodeControl } from "./watch-answers.js";
 import { WatchPace } from "./watch-pace.js";
 import { type EtcdWatchSpec, isEmptyRange, specOf } from "./watch-request.js";
 
-/** Many watches over one stream, on every role. */
+/** Serves many watches over one stream, on any member. */
 export function serveWatch(etcd: EtcdNode, setup: WatchSetup): ServeStream {
   const events = new RecentEvents();
   return (call) => new EtcdWatches(etcd, setup, call, events);
 }
 
-/** Of watches that were never there. */
+/** The watch ID in responses that belong to no watch. */
 const noId = -1;
 
 class EtcdWatches implements ServedStream, WatchHost {
@@ -42,12 +42,14 @@ class EtcdWatches implements ServedStream, WatchHost {
   readonly #pump: WatchPump;
   readonly #watches = new Map<number, EtcdWatch>();
   readonly #specs = new Map<number, EtcdWatchSpec>();
-  readonly #round = new ProgressRound<EtcdWatch>((revision) => this.#tell(noId, {}, revision));
-  /** Watches are made in the order in which they were asked for. */
+  readonly #round = new ProgressRound<EtcdWatch>((revision) =>
+    this.#sendControl(noId, {}, revision),
+  );
+  /** Chains requests so that watches are created in request order. */
   #begun: Promise<unknown> | undefined;
   #nextId = 0;
-  /** Whether the caller was found to be a user, or nobody was asked for one. */
-  #isLetIn = false;
+  /** Whether the caller has authenticated, or authentication is off. */
+  #isAuthenticated = false;
   #isClosed = false;
 
   constructor(etcd: EtcdNode, setup: WatchSetup, call: ServedCall, events: RecentEvents) {
@@ -71,11 +73,11 @@ class EtcdWatches implements ServedStream, WatchHost {
     if (this.#begun === undefined) return this.#serve(bytes);
     this.#begun = this.#begun.then(
       () => this.#call.during(() => this.#serve(bytes)),
-      (error: unknown) => this.#call.end(answered(error)),
+      (error: unknown) => this.#call.end(toEtcdError(error)),
     );
   }
 
-  /** Without the pause, requests would pile up while the store has no leader to start it. */
+  /** Without the pause, requests would pile up while there is no leader to initialize the store. */
   #pausedUntil(begun: Promise<unknown> | undefined): Promise<unknown> | undefined {
     if (begun === undefined) return undefined;
     this.#call.setPaused(true);
@@ -83,7 +85,7 @@ class EtcdWatches implements ServedStream, WatchHost {
   }
 
   inputEnded(): void {
-    // Who has nothing more to ask still wants the watches, until it hangs up.
+    // The client has finished sending, but its watches continue until it disconnects.
   }
 
   closed(): void {
@@ -113,7 +115,7 @@ class EtcdWatches implements ServedStream, WatchHost {
 
   told(watch: EtcdWatch, { kind, revision }: WatchMessage): boolean {
     const isAskedByAll = this.#round.has(watch);
-    // Behind what is on its way: the answer to all must not come before the events that it speaks of.
+    // Defer, so that the stream-wide progress response cannot overtake the events it covers.
     if (isAskedByAll) this.defer(() => this.#round.told(watch, revision));
     return kind === "events" || (!isAskedByAll && this.#specs.get(watch.id)?.progress === true);
   }
@@ -123,8 +125,8 @@ class EtcdWatches implements ServedStream, WatchHost {
     this.#forget(watch);
     if (spec === undefined) return;
     if (isEngineError(error, "WATCH_BUFFER_OVERFLOW")) {
-      // etcd has slow readers wait, and they are told nothing of it.
-      const startRevision = Math.max(watch.toldRevision + 1, watch.startRevision);
+      // etcd silently lets slow readers catch up, so reopen the watch where it left off.
+      const startRevision = Math.max(watch.sentRevision + 1, watch.startRevision);
       return this.#open(watch.id, { ...spec, startRevision });
     }
     this.#cancel(watch.id, error);
@@ -140,12 +142,12 @@ class EtcdWatches implements ServedStream, WatchHost {
         const watch = this.#watches.get(Number(request.value.watchId));
         if (watch === undefined) return;
         this.#forget(watch);
-        return this.#tell(watch.id, { canceled: true });
+        return this.#sendControl(watch.id, { canceled: true });
       }
       case "progressRequest":
         return this.#round.begin(this.#watches.values(), this.#etcd.node.store.revision);
       default:
-      // etcd passes over what it does not know.
+      // etcd ignores unknown requests.
     }
   }
 
@@ -161,7 +163,9 @@ class EtcdWatches implements ServedStream, WatchHost {
     this.#open(id, { ...spec, needsLeader }, true);
   }
 
-  /** The id that is asked for, or with 0 the next that is free; `undefined`: it is taken. */
+  /**
+   * Returns the requested ID, or the next free one for 0. Returns `undefined` if the ID is taken.
+   */
   #idFor(asked: number): number | undefined {
     if (asked !== 0) return this.#watches.has(asked) ? undefined : asked;
     while (this.#watches.has(this.#nextId)) this.#nextId += 1;
@@ -169,7 +173,7 @@ class EtcdWatches implements ServedStream, WatchHost {
     return this.#nextId - 1;
   }
 
-  /** Opens a watch, of which the client is told if it `isNew`. */
+  /** Opens a watch, and confirms it to the client if `isNew`. */
   #open(id: number, spec: EtcdWatchSpec, isNew = false): void {
     const { node, quota } = this.#setup;
     const { caller, connection } = this.#call;
@@ -177,39 +181,40 @@ class EtcdWatches implements ServedStream, WatchHost {
     try {
       watch = quota.open(connection, () => node.watch(spec, { caller }));
     } catch (error) {
-      // As in etcd, which has clients that come without a login know by the watch.
-      if (!this.#isLetIn && isLogInMissing(error)) return this.#refuse(reasonOf(error));
+      // As in etcd, a client that never logged in gets the error on the watch, not on the stream.
+      if (!this.#isAuthenticated && isLogInMissing(error)) return this.#refuse(reasonOf(error));
       const isCompacted = isEngineError(error, "COMPACTED");
       if (isNew && !isCompacted && concernsWatch(error)) return this.#refuse(reasonOf(error));
-      if (isNew && isCompacted) this.#tell(id, { created: true });
+      if (isNew && isCompacted) this.#sendControl(id, { created: true });
       return this.#cancel(id, error);
     }
-    this.#isLetIn = true;
+    this.#isAuthenticated = true;
     const own = new EtcdWatch(id, watch, spec, this);
     this.#watches.set(id, own);
     this.#specs.set(id, spec);
-    // Clients go on behind the revision of this answer if the connection breaks before any other.
+    // If the connection breaks before the next response, the client resumes after this response's
+    // revision.
     const { revision } = this.#etcd.node.store;
-    if (isNew) this.#tell(id, { created: true }, Math.min(revision, watch.revision));
+    if (isNew) this.#sendControl(id, { created: true }, Math.min(revision, watch.revision));
     this.#pump.add(own);
   }
 
-  /** Tells that a watch is over, or ends the stream if the node can serve none. */
+  /** Cancels a watch, or ends the stream if the error affects all watches. */
   #cancel(id: number, error: unknown): void {
     if (isLogInMissing(error)) return this.#call.end(loginEnded());
-    if (!concernsWatch(error)) return this.#call.end(answered(error));
+    if (!concernsWatch(error)) return this.#call.end(toEtcdError(error));
     if (!isEngineError(error, "COMPACTED")) {
-      return this.#tell(id, { canceled: true, cancelReason: reasonOf(error) });
+      return this.#sendControl(id, { canceled: true, cancelReason: reasonOf(error) });
     }
     const compactRevision = BigInt(this.#etcd.node.store.oldestRevision);
-    this.#tell(id, { canceled: true, compactRevision }, 0);
+    this.#sendControl(id, { canceled: true, compactRevision }, 0);
   }
 
   #refuse(cancelReason: string): void {
-    this.#tell(noId, { created: true, canceled: true, cancelReason });
+    this.#sendControl(noId, { created: true, canceled: true, cancelReason });
   }
 
-  #tell(
+  #sendControl(
     id: number,
     answer: Omit<Parameters<typeof encodeControl>[0], "$typeName" | "header" | "watchId">,
     revision = this.#etcd.node.store.revision,
@@ -232,14 +237,14 @@ function isLogInMissing(error: unknown): boolean {
   return isEngineError(error, "UNAUTHENTICATED");
 }
 
-/** Clients come back after this status, log in anew, and go on with all watches where they were. */
+/** After this status, clients reconnect, log in again and resume all their watches. */
 function loginEnded(): StatusError {
   return new StatusError("UNAVAILABLE", "etcdserver: the login has ended");
 }
 
-/** As etcd words it: a status as Go prints it. */
+/** Formats a cancel reason like etcd, which uses Go's string form of a gRPC status. */
 function reasonOf(error: unknown): string {
-  const told = answered(error);
+  const told = toEtcdError(error);
   if (!(told instanceof StatusError)) return String(error);
   const code = goNames[told.status] ?? "Unknown";
   return `rpc error: code = ${code} desc = ${told.message}`;

@@ -8,12 +8,12 @@ import { callerOf } from "../../test/plain-users.js";
 const [a, b] = [Buffer.from("a"), Buffer.from("b")];
 const toLast = Uint8Array.of(0);
 
-describe("the Watch service of etcd", () => {
+describe("the etcd Watch service", () => {
   let bed: Bed;
   let told: WatchResponse[];
   let stream: Stream<(typeof Watch.method.watch)["input"]>;
   const put = (key: Uint8Array) => bed.ask(KV.method.put, { key });
-  /** What was told since it was asked last. */
+  /** Returns the responses received since the last call. */
   const news = async (): Promise<unknown[]> => {
     await bed.running.clock.advance(50);
     return told.splice(0).map(plain);
@@ -32,10 +32,10 @@ describe("the Watch service of etcd", () => {
     await put(a);
   });
 
-  it("names in each answer the last revision of which everything was told", async () => {
+  it("stamps each response with the last fully delivered revision", async () => {
     await put(b);
     create({ key: a, rangeEnd: toLast, startRevision: 3n });
-    // A client that loses the connection now goes on behind it.
+    // A client that loses the connection now resumes after this revision.
     expect(await news()).toMatchObject([
       { created: true, header: { revision: "2" } },
       { header: { revision: "3" }, events: [{ kv: { key: "b" } }] },
@@ -44,7 +44,7 @@ describe("the Watch service of etcd", () => {
     expect(await news()).toMatchObject([{ header: { revision: "4" } }]);
   });
 
-  it("lets the events of a busy stream gather, and tells each of them once (W1, W2, W3)", async () => {
+  it("batches the events of a busy stream and delivers each once", async () => {
     const watches = 150;
     for (let at = 0; at < watches; at++) create({ key: a });
     await news();
@@ -61,7 +61,7 @@ describe("the Watch service of etcd", () => {
     expect(told.length).toBeLessThanOrEqual(3 * watches);
   });
 
-  it("tells the progress of all watches only when it is asked", async () => {
+  it("reports stream-wide progress only on request", async () => {
     progress();
     expect(await news()).toEqual([]);
     create({ key: a });
@@ -77,7 +77,7 @@ describe("the Watch service of etcd", () => {
     expect(await news()).toMatchObject([{ watchId: "-1" }]);
   });
 
-  it("tells no progress while a watch begins in the future", async () => {
+  it("reports no progress while a watch starts at a future revision", async () => {
     create({ key: a });
     create({ key: a, startRevision: 9n });
     await news();
@@ -85,7 +85,7 @@ describe("the Watch service of etcd", () => {
     expect(await news()).toEqual([]);
   });
 
-  it("cancels a watch whose past is compacted, once it is created", async () => {
+  it("creates and then cancels a watch on a compacted revision", async () => {
     for (let i = 0; i < 3; i++) await put(a);
     await bed.ask(KV.method.compact, { revision: 4n });
     create({ key: a, startRevision: 2n });
@@ -99,7 +99,7 @@ describe("the Watch service of etcd", () => {
     ["required revision has been compacted", { key: a, startRevision: -1n }],
     ["watcher range is empty", { key: b, rangeEnd: a }],
     ["duplicate watch ID provided on the WatchStream", { key: a, watchId: 7n }],
-  ])("refuses a watch with: %s", async (reason, request) => {
+  ])("rejects a watch with: %s", async (reason, request) => {
     create({ key: a, watchId: 7n });
     await news();
     create(request);
@@ -109,7 +109,7 @@ describe("the Watch service of etcd", () => {
     ]);
   });
 
-  describe("of a cluster with users", () => {
+  describe("with authentication enabled", () => {
     const [name, password] = ["root", "secret"];
     let failures: unknown[];
 
@@ -125,7 +125,7 @@ describe("the Watch service of etcd", () => {
       stream = bed.open(Watch.method.watch, (answer) => told.push(answer), { caller, failed });
     };
 
-    it("refuses the watch of nobody", async () => {
+    it("rejects an anonymous watch", async () => {
       openAs(ANONYMOUS);
       create({ key: a });
       const cancelReason =
@@ -134,7 +134,7 @@ describe("the Watch service of etcd", () => {
       expect(failures).toEqual([]);
     });
 
-    it("has clients log in anew when their login ends, and not lose their watches", async () => {
+    it("makes clients log in again without losing their watches when a login ends", async () => {
       const login = await bed.ask(Auth.method.authenticate, { name, password });
       if (!("answer" in login)) throw new Error(login.text);
       openAs(callerOf(login.answer.token));
@@ -143,12 +143,12 @@ describe("the Watch service of etcd", () => {
       await bed.ask(Auth.method.userChangePassword, { name, password: "other" });
       create({ key: b });
       expect(await news()).toEqual([]);
-      // The status after which Go's client opens the stream again, with all of its watches.
+      // This status makes the Go client reopen the stream with all its watches.
       expect(failures).toMatchObject([{ status: "UNAVAILABLE" }]);
     });
   });
 
-  it("ends a watch that is canceled, and is silent about others", async () => {
+  it("cancels a watch on request and ignores unknown watch IDs", async () => {
     create({ key: a });
     await news();
     for (const watchId of [5n, 0n]) {
@@ -158,7 +158,7 @@ describe("the Watch service of etcd", () => {
     expect(await news()).toMatchObject([{ canceled: true, watchId: "0" }]);
   });
 
-  it("splits a large answer for who asks for it, with nothing in between", async () => {
+  it("splits a large response into consecutive fragments on request", async () => {
     for (const key of ["a", "b", "c", "d", "e"]) {
       await bed.ask(KV.method.put, { key: Buffer.from(key), value: new Uint8Array(700 * 1024) });
     }
@@ -181,18 +181,18 @@ describe("the Watch service of etcd", () => {
     expect(new Set(told.slice(0, 7).map(({ header }) => header?.revision)).size).toBe(1);
   });
 
-  it("has a slow reader go on where it was, unseen", async () => {
+  it("transparently resumes a slow reader where it left off", async () => {
     create({ key: a });
     await news();
     const { node, clock } = bed.running;
     bed.unread = [];
-    // More than the connection takes, and then more than a watch keeps.
+    // Write enough to fill the connection and then overflow the watch's buffer.
     const value = new Uint8Array(64 * 1024);
     for (let i = 0; i < 400; i++) await bed.ask(KV.method.put, { key: a, value });
     expect(node.watchMetrics().watchesOverflowed).toBeGreaterThan(0);
     const taken = bed.unread;
     bed.unread = undefined;
-    for (const tell of taken) tell();
+    for (const onSent of taken) onSent();
     await clock.advance(5_000);
     const events = told.flatMap((answer) => answer.events);
     expect(events.map(({ kv }) => Number(kv?.modRevision))).toEqual(

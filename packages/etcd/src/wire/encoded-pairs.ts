@@ -3,16 +3,19 @@ import type { InParts, LeaseNames } from "@d-engine/kv";
 import { etcdPair } from "./etcd-pair.js";
 import { pairsSize, writePairs } from "./key-values.js";
 
-/** Pairs that are encoded in one part: some milliseconds of work. */
+/** Pairs to encode between two yields, a few milliseconds of work. */
 export const PART_PAIRS = 2_000;
 
-/** Key-value pairs as they lie in an answer. */
+/** Key-value pairs, encoded as response fields. */
 export interface EncodedPairs {
   readonly pieces: readonly Uint8Array[];
   readonly bytes: number;
 }
 
-/** Encodes pairs in parts, for a field with this tag. The bytes of their values must not change meanwhile. */
+/**
+ * Incrementally encodes pairs as a repeated field with this tag. Their values must not change until
+ * it finishes.
+ */
 export function* encodePairs(
   tag: number,
   pairs: Iterable<KvPair>,

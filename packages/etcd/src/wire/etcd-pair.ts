@@ -2,13 +2,13 @@ import type { KvPair } from "@d-engine/codec";
 import { isAlias, type LeaseNames } from "@d-engine/kv";
 import type { KvAnswer, Pairs } from "./kv-answers.js";
 
-/** A key-value pair as clients of etcd are told of it. */
+/** A key-value pair as etcd clients see it. */
 export interface EtcdPair extends KvPair {
-  /** What they call the lease, if that is not its id. */
+  /** The lease ID that etcd clients use, if it differs from the native ID. */
   readonly leaseAlias?: bigint;
 }
 
-/** The same pair with the lease as clients of etcd call it. */
+/** Adds the lease's alias to a pair, if it has one. */
 export function etcdPair(pair: KvPair, leases: LeaseNames): EtcdPair {
   if (pair.lease === 0 || leases.hasNoAliases) return pair;
   const leaseAlias = leases.aliasOf(pair.lease);
@@ -19,7 +19,7 @@ function etcdPairs(pairs: Pairs, leases: LeaseNames): Pairs {
   return "pieces" in pairs ? pairs : pairs.map((pair) => etcdPair(pair, leases));
 }
 
-/** The same for all pairs of an answer. */
+/** Adds lease aliases to all pairs in a response. */
 export function etcdAnswer(answer: KvAnswer, leases: LeaseNames): KvAnswer {
   if (leases.hasNoAliases) return answer;
   if (answer.kind === "txn") {

@@ -9,12 +9,12 @@ import {
   writeNumber,
 } from "./key-values.js";
 
-/** Writes `ResponseHeader`, whose first half never changes. */
+/** Encodes `ResponseHeader`. The cluster and member IDs never change, so they are encoded once. */
 export class Headers {
-  /** As etcd tells it: a number. */
+  /** The cluster ID in etcd's numeric form. */
   readonly clusterId: bigint;
-  readonly #who: Uint8Array;
-  /** Reads and watches ask for the same one again and again. */
+  readonly #encodedIds: Uint8Array;
+  /** The last header encoded. Reads and watches request the same one repeatedly. */
   #newest: { revision: number; term: number; bytes: Uint8Array } | undefined;
 
   constructor({ clusterId, nodeId }: Pick<NodeIdentity, "clusterId" | "nodeId">) {
@@ -23,10 +23,10 @@ export class Headers {
     writer.byte(0x08);
     writeBig(writer, this.clusterId);
     writeNumber(writer, 0x10, nodeId);
-    this.#who = writer.finish();
+    this.#encodedIds = writer.finish();
   }
 
-  /** The bytes are shared, and must not be changed. */
+  /** The returned bytes are shared and must not be modified. */
   encode(revision: number, term: number): Uint8Array {
     const newest = this.#newest;
     if (newest?.revision === revision && newest.term === term) return newest.bytes;
@@ -36,7 +36,7 @@ export class Headers {
     return this.#newest.bytes;
   }
 
-  /** An answer that has nothing but its header, as that of a put. */
+  /** Encodes a response with only a header, such as a put's. */
   alone(revision: number, term: number, slab: Slab): Uint8Array {
     const size = this.#size(revision, term);
     const writer = new Writer(slab.take(nestedSize(size)));
@@ -46,20 +46,20 @@ export class Headers {
   }
 
   #size(revision: number, term: number): number {
-    return this.#who.length + numberSize(revision) + numberSize(term);
+    return this.#encodedIds.length + numberSize(revision) + numberSize(term);
   }
 
   #write(writer: Writer, revision: number, term: number): void {
-    writer.raw(this.#who);
+    writer.raw(this.#encodedIds);
     writeNumber(writer, 0x18, revision);
     writeNumber(writer, 0x20, term);
   }
 }
 
-/** The first 64 bits of the cluster's id, which has 128 in hexadecimal digits. */
+/** Returns the first 64 bits of the 128-bit hexadecimal cluster ID. */
 export function clusterNumber(id: string): bigint {
   const [digits] = /^[0-9a-f]{16}/.exec(id) ?? [];
-  // Given by a storage of the program's own: any number will do that is always the same.
+  // A custom storage may supply an ID that is not hexadecimal. Any stable number will do.
   if (digits === undefined) return BigInt(`0x${Buffer.from(id.padEnd(8)).toString("hex", 0, 8)}`);
   return BigInt(`0x${digits}`) || 1n;
 }

@@ -1,20 +1,23 @@
 import { varintSize, type Writer } from "@d-engine/codec";
 import type { EtcdPair } from "./etcd-pair.js";
 
-/** `KeyValue` and what all answers are made of: fields that are 0 or empty are left out. */
+/**
+ * Encoded size of a number field. As everywhere in these encoders, zero and empty fields are
+ * omitted.
+ */
 
 export function numberSize(value: number): number {
   return value === 0 ? 0 : 1 + varintSize(value);
 }
 
-/** `value` is an integer from 0 to 2^53 - 1; the tag has one byte. */
+/** `value` must be an integer from 0 to 2^53 - 1, and the tag must fit in one byte. */
 export function writeNumber(writer: Writer, tag: number, value: number): void {
   if (value === 0) return;
   writer.byte(tag);
   writer.varint(value);
 }
 
-/** Bytes of a number of 64 bits without a sign. */
+/** Varint size of an unsigned 64-bit number. */
 export function bigSize(value: bigint): number {
   let size = 1;
   for (let rest = value >> 7n; rest > 0n; rest >>= 7n) size++;
@@ -35,12 +38,12 @@ export function writeFlag(writer: Writer, tag: number, flag: boolean): void {
   if (flag) writeNumber(writer, tag, 1);
 }
 
-/** Of a message of `size` bytes within another, with its tag and length. */
+/** Encoded size of a nested message of `size` bytes, including its tag and length. */
 export function nestedSize(size: number): number {
   return 1 + varintSize(size) + size;
 }
 
-/** Tag and length of a message, which the caller writes next. */
+/** Writes a nested message's tag and length. The caller writes its body next. */
 export function beginNested(writer: Writer, tag: number, size: number): void {
   writer.byte(tag);
   writer.varint(size);
@@ -66,7 +69,7 @@ export function writePair(writer: Writer, pair: EtcdPair): void {
   writeLease(writer, pair);
 }
 
-/** The lease of a key-value pair, as clients of etcd call it. */
+/** A pair's lease ID and alias. */
 type NamedLease = Pick<EtcdPair, "lease" | "leaseAlias">;
 
 export function leaseSize({ lease, leaseAlias }: NamedLease): number {
@@ -80,7 +83,7 @@ export function writeLease(writer: Writer, { lease, leaseAlias }: NamedLease): v
   writeBig(writer, BigInt.asUintN(64, leaseAlias));
 }
 
-/** Key-value pairs as they lie in an answer, one field each. */
+/** Encoded size of key-value pairs as a repeated field. */
 export function pairsSize(pairs: readonly EtcdPair[]): number {
   let size = 0;
   for (const pair of pairs) size += nestedSize(pairSize(pair));

@@ -14,17 +14,17 @@ import {
 } from "./key-values.js";
 
 /**
- * What the KV service answers, written without an object of the generated code for each key: a list may
- * have tens of thousands.
+ * A KV service response. It is encoded by hand to avoid a generated object per key, since a range
+ * may have tens of thousands.
  */
 export type KvAnswer = RangeAnswer | PutAnswer | DeleteAnswer | TxnAnswer;
 
-/** Encoded already where there are many. */
+/** Large lists are encoded in advance. */
 export type Pairs = readonly EtcdPair[] | EncodedPairs;
 
-/** What stands in the header of an answer within a transaction; of the outermost it is more. */
+/** The header of a response nested in a transaction. The outermost response has a full header. */
 interface Answer {
-  /** Of the store when this was done; 0: the header says nothing. */
+  /** The store's revision after the operation; 0 for an empty header. */
   readonly revision: number;
 }
 
@@ -37,7 +37,7 @@ export interface RangeAnswer extends Answer {
 
 export interface PutAnswer extends Answer {
   readonly kind: "put";
-  /** What the key held, if that was asked for and is so. */
+  /** The key's previous value, if it was requested and the key existed. */
   readonly previous: Pairs;
 }
 
@@ -53,7 +53,7 @@ export interface TxnAnswer extends Answer {
   readonly answers: readonly KvAnswer[];
 }
 
-/** An answer with the header that the caller gives, an encoded `ResponseHeader`. */
+/** Encodes a response with the given encoded `ResponseHeader`. */
 export function encodeKvAnswer(answer: KvAnswer, header: Uint8Array, slab: Slab): Uint8Array {
   const writer = new Writer(slab.take(nestedSize(header.length) + bodySize(answer)));
   beginNested(writer, headerTag, header.length);
@@ -65,7 +65,7 @@ export function encodeKvAnswer(answer: KvAnswer, header: Uint8Array, slab: Slab)
 const headerTag = 0x0a;
 const revisionTag = 0x18;
 
-/** Of `ResponseOp`, by its members' tags. */
+/** The tag of each `ResponseOp` variant. */
 const memberTags: Readonly<Record<KvAnswer["kind"], number>> = {
   range: 0x0a,
   put: 0x12,
@@ -73,7 +73,7 @@ const memberTags: Readonly<Record<KvAnswer["kind"], number>> = {
   txn: 0x22,
 };
 
-/** Of an answer without its header. */
+/** Encoded size of a response without its header. */
 function bodySize(answer: KvAnswer): number {
   switch (answer.kind) {
     case "range":
@@ -101,7 +101,7 @@ function write(writer: Writer, tag: number, pairs: Pairs): void {
   else writePairs(writer, tag, pairs);
 }
 
-/** Of an answer within a transaction, with its header. */
+/** Encoded size of a response nested in a transaction, including its header. */
 function innerSize(answer: KvAnswer): number {
   return nestedSize(numberSize(answer.revision)) + bodySize(answer);
 }
