@@ -1,45 +1,45 @@
 /**
- * What the page and the node tell each other, as JSON. Types only: the page is compiled against
- * them too. Keys and values are base64, since they are bytes. `null` stands for "not known".
+ * The JSON messages between the page and the node. Types only, because the page is compiled against
+ * them too. Keys and values are bytes, sent as base64. `null` means unknown.
  */
 
 /**
- * How much the console shows and does.
+ * How much access the console gives.
  *
- * - `off`: there is none.
- * - `status`: members, roles, lag and charts, which `/metrics` tells as well; no keys.
- * - `readOnly`: keys, leases and locks too.
- * - `full`: changes as well.
+ * - `off`: the console is disabled.
+ * - `status`: members, roles, lag and charts, which `/metrics` also exposes; no keys.
+ * - `readOnly`: also keys, leases and locks.
+ * - `full`: also allows changes.
  */
 export type ConsoleLevel = "off" | "status" | "readOnly" | "full";
 
-/** Answer of `/api/session`. */
+/** Response of `/api/session`. */
 export interface SessionAnswer {
   readonly level: ConsoleLevel;
   readonly nodeId: number;
   readonly clusterId: string;
-  /** Whether keys are shown to users alone. */
+  /** Whether users must sign in to see keys. */
   readonly asksForUsers: boolean;
-  /** Who the token of the request is; `null`: nobody. */
+  /** The user that the request's token belongs to; `null` if anonymous. */
   readonly user: string | null;
-  /** Why keys are not shown on this connection, whoever asks; `null`: they are. */
+  /** Why keys are hidden from all users on this connection; `null` if they are not. */
   readonly closed: string | null;
 }
 
-/** Answer of `/api/login`. */
+/** Response of `/api/login`. */
 export interface LoginAnswer {
   readonly token: string;
 }
 
-/** What every refusal is. */
+/** Body of every error response. */
 export interface Refusal {
   readonly code: string;
   readonly message: string;
-  /** Whether a change may still take effect. */
+  /** `unknown` means that the change may still take effect. */
   readonly outcome: "rejected" | "unknown";
 }
 
-/** A key with the beginning of its value. */
+/** A key with a preview of its value. */
 export interface KeyEntry {
   readonly key: string;
   /** The first bytes of the value. */
@@ -48,57 +48,57 @@ export interface KeyEntry {
   readonly createRevision: number;
   readonly modRevision: number;
   readonly version: number;
-  /** 0: none. */
+  /** 0 if the key has no lease. */
   readonly lease: number;
 }
 
-/** Answer of `/api/keys`. */
+/** Response of `/api/keys`. */
 export interface KeysAnswer {
   readonly entries: readonly KeyEntry[];
-  /** Keys from where the page begins to the end of the range. */
+  /** Number of keys from the start of this page to the end of the range. */
   readonly count: number;
   readonly more: boolean;
-  /** Of the store, as this node has applied it. */
+  /** The store revision that this node has applied. */
   readonly revision: number;
 }
 
-/** Answer of `/api/key`. */
+/** Response of `/api/key`. */
 export interface KeyAnswer {
-  /** `null`: there is no such key. */
+  /** `null` if the key does not exist. */
   readonly entry: KeyEntry | null;
-  /** As much of the value as is shown. */
+  /** The value, truncated to the display limit. */
   readonly value: string;
   readonly lease: LeaseEntry | null;
   readonly revision: number;
 }
 
-/** One lease of those that clients hold. */
+/** A lease held by a client. */
 export interface LeaseEntry {
   readonly id: number;
   readonly ttlMs: number;
   readonly remainingMs: number;
-  /** `null`: not all of them may be read. */
+  /** `null` if the caller lacks permission to read all of the lease's keys. */
   readonly keyCount: number | null;
-  /** The first of them. */
+  /** The first few keys attached to the lease. */
   readonly keys: readonly string[];
 }
 
-/** Answer of `/api/leases`. */
+/** Response of `/api/leases`. */
 export interface LeasesAnswer {
   readonly leases: readonly LeaseEntry[];
   readonly count: number;
 }
 
-/** Who holds or waits. */
+/** A holder or waiter in a queue. */
 export interface PlaceEntry {
   readonly key: string;
-  /** Its fencing token. */
+  /** The fencing token. */
   readonly token: number;
   readonly holds: boolean;
   readonly lease: number;
-  /** Until its lease ends, unless that is renewed; `null`: it has ended, or there is none. */
+  /** Time until the lease expires unless renewed; `null` if it has expired or there is no lease. */
   readonly remainingMs: number | null;
-  /** What a candidate of an election is known by. */
+  /** The value that identifies an election candidate. */
   readonly value: string;
 }
 
@@ -108,97 +108,102 @@ export interface QueueEntry {
   readonly name: string;
   readonly limit: number;
   readonly places: readonly PlaceEntry[];
-  /** Those that wait behind the ones that are listed. */
+  /** Number of further waiters that are not listed. */
   readonly hidden: number;
 }
 
-/** Answer of `/api/locks`. */
+/** Response of `/api/locks`. */
 export interface LocksAnswer {
   readonly queues: readonly QueueEntry[];
-  /** There are more queues than are read at once. */
+  /** Whether the list of queues was truncated. */
   readonly more: boolean;
 }
 
 /** One schedule; times are milliseconds since the epoch. */
 export interface ScheduleEntry {
   readonly name: string;
-  /** Its cron expression and the zone of that; `null` until a process of this version takes part. */
+  /**
+   * The cron expression and its time zone; `null` until a process of this version joins the
+   * schedule.
+   */
   readonly cron: string | null;
   readonly timezone: string | null;
-  /** How its last run stands. `stopped`: who ran it has gone before its end. */
+  /** State of the last run. `stopped` means that its process went away mid-run. */
   readonly state: "running" | "done" | "failed" | "timed out" | "stopped" | "never";
-  /** The time that the last run was for. */
+  /** The scheduled time of the last run. */
   readonly latest: number | null;
-  /** A later time that nobody could run. */
+  /** A later scheduled time that no process could run. */
   readonly leftOut: number | null;
   readonly next: number | null;
 }
 
-/** Answer of `/api/schedules`. */
+/** Response of `/api/schedules`. */
 export interface SchedulesAnswer {
   readonly schedules: readonly ScheduleEntry[];
-  /** There are more than are read at once. */
+  /** Whether the list of schedules was truncated. */
   readonly more: boolean;
 }
 
-/** Answer of a change. */
+/** Response of a call that changes state. */
 export interface ChangeAnswer {
-  /** Whether there was anything to change. */
+  /** False if the call had no effect. */
   readonly changed: boolean;
 }
 
-/** One member, as the asked node and the leader know it. */
+/** A cluster member, as seen by the serving node and the leader. */
 export interface MemberEntry {
   readonly id: number;
   readonly address: string;
   readonly status: "active" | "promotable" | "readOnly";
-  /** The `zone` that it was started with. */
+  /** The member's `zone` setting. */
   readonly zone: string | null;
-  /** The node that answers. */
+  /** True for the node that serves the page. */
   readonly self: boolean;
-  /** `null`: it does not answer. */
+  /** `null` if the member is not responding. */
   readonly role: string | null;
-  /** Why it does not answer. */
+  /** Why the member is not responding. */
   readonly problem: string | null;
   readonly term: number | null;
   readonly commitIndex: number | null;
   readonly appliedIndex: number | null;
-  /** Entries of the leader's log that it is not known to hold. */
+  /** Number of the leader's log entries that the member has not acknowledged. */
   readonly lagEntries: number | null;
-  /** Since it last answered the leader. */
+  /** Time since the member last responded to the leader. */
   readonly silentMs: number | null;
   readonly revision: number | null;
   readonly keys: number | null;
   readonly logBytes: number | null;
 }
 
-/** Event `cluster` of `/api/overview`. */
+/** The `cluster` event of `/api/overview`. */
 export interface ClusterEvent {
   readonly nodeId: number;
   readonly leaderId: number | null;
   readonly term: number;
   readonly version: number;
   readonly ready: boolean;
-  /** What is wrong with the node; some of it leaves it ready. */
+  /** The node's health problems. Not all of them make it unready. */
   readonly reasons: readonly string[];
   readonly asksForUsers: boolean;
   readonly members: readonly MemberEntry[];
 }
 
-/** What is measured once a second, of the node that answers. */
+/** Measurements of the serving node, taken once a second. */
 export interface Sample {
-  /** Seconds since 1970. */
+  /** Unix time in seconds. */
   readonly at: number;
   readonly writes: number;
   readonly applied: number;
   readonly reads: number;
-  /** Milliseconds; `null`: nothing was committed in that second, or this node does not lead. */
+  /**
+   * In milliseconds; `null` if nothing was committed in that second or this node is not the leader.
+   */
   readonly commitP50: number | null;
   readonly commitP99: number | null;
   readonly syncP99: number | null;
-  /** Committed and not applied yet. */
+  /** Entries committed but not yet applied. */
   readonly applyLag: number;
-  /** Of the member that lacks the most; `null`: this node does not lead. */
+  /** Lag of the slowest member; `null` if this node is not the leader. */
   readonly memberLag: number | null;
   readonly residentBytes: number;
   readonly heapBytes: number;
@@ -206,19 +211,19 @@ export interface Sample {
   readonly loopMax: number;
 }
 
-/** One change that a watch saw. */
+/** A change reported by a watch. */
 export interface ChangeEntry {
   readonly kind: "put" | "delete";
   readonly revision: number;
   readonly key: string;
-  /** After a put. */
+  /** The new entry for a put; `null` for a delete. */
   readonly entry: KeyEntry | null;
 }
 
-/** Event `changes` of `/api/watch`. */
+/** The `changes` event of `/api/watch`. */
 export interface ChangesEvent {
   readonly changes: readonly ChangeEntry[];
-  /** Changes before these that came too fast to be shown. */
+  /** Number of earlier changes that were dropped because they arrived too fast to display. */
   readonly skipped: number;
   readonly revision: number;
 }

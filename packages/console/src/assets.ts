@@ -3,7 +3,7 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { EngineError } from "@d-engine/core";
 
-/** One file of the page, in memory: there are few, and they are small. */
+/** A static file of the page. The files are few and small, so they are kept in memory. */
 export interface Asset {
   readonly contentType: string;
   readonly body: Buffer;
@@ -12,10 +12,7 @@ export interface Asset {
 const script = "text/javascript; charset=utf-8";
 const style = "text/css; charset=utf-8";
 
-/**
- * Reads the files of the page, by the paths under which they are served. Nothing else below these
- * folders can be asked for.
- */
+/** Loads the page's files, keyed by URL path. No other file in these directories is served. */
 export async function readAssets(): Promise<ReadonlyMap<string, Asset>> {
   const sources = folderOf("#page");
   const modules = folderOf("#page-script");
@@ -37,14 +34,14 @@ export async function readAssets(): Promise<ReadonlyMap<string, Asset>> {
   return new Map(await Promise.all(read));
 }
 
-/** The folder of a file that the package knows by this name. */
+/** Returns the directory of the file that this subpath import resolves to. */
 function folderOf(name: string): string {
   try {
     return dirname(createRequire(import.meta.url).resolve(name));
   } catch (cause) {
     const message =
-      "the console needs files of its package that are missing: leave the package out " +
-      'of the bundle, or set console to "off"';
+      "the console cannot find its static files: exclude its package from your bundle, or " +
+      'set console to "off"';
     throw new EngineError("INVALID_REQUEST", message, { cause });
   }
 }

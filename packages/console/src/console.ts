@@ -20,22 +20,22 @@ import { EventStream } from "./http/event-stream.js";
 import { readJson } from "./http/read-json.js";
 import { HttpRefusal, refusalOf } from "./http/refusal.js";
 
-/** From the least to the most. */
+/** Console levels, from least to most access. */
 export const CONSOLE_LEVELS: readonly ConsoleLevel[] = ["off", "status", "readOnly", "full"];
 
 export interface ConsoleOptions {
   readonly started: StartedKvNode;
   readonly level: ConsoleLevel;
-  /** `host:port` of the port that it is behind. */
+  /** The `host:port` that the console is served on. */
   readonly listen: string;
-  /** Whether clients of the node have to speak TLS, which this port does not. */
+  /** Whether the node requires TLS from clients. The console's port does not support TLS. */
   readonly clientsNeedTls: boolean;
   readonly logger: Logger;
 }
 
 /**
- * The web page of a node and what it asks. Whoever calls is a caller like one of gRPC, with the same
- * rights and by the same way; the level bounds what it does for anybody.
+ * Serves a node's web page and its API. Callers are authenticated and authorized exactly like gRPC
+ * callers; the console level further limits what any of them can do.
  */
 export class Console implements AdminSite {
   readonly #options: ConsoleOptions;
@@ -60,7 +60,7 @@ export class Console implements AdminSite {
     this.#names = new Set([listen, ...own].map(hostName));
   }
 
-  /** `undefined` when there is to be none. */
+  /** Returns `undefined` if the level is `off`. */
   static async open(options: ConsoleOptions): Promise<Console | undefined> {
     const { level, listen, started, logger } = options;
     if (!CONSOLE_LEVELS.includes(level)) {
@@ -75,8 +75,8 @@ export class Console implements AdminSite {
     if (isOpen && rank(level) >= rank("readOnly") && !options.clientsNeedTls) {
       const does = level === "full" ? "read and change" : "read";
       logger.warn(
-        `the console does not ask for a user: everybody who can reach ${listen} can ${does} ` +
-          "keys; turn authentication on, or listen on 127.0.0.1",
+        `the console requires no login: anyone who can reach ${listen} can ${does} keys; ` +
+          "enable authentication, or listen on 127.0.0.1",
       );
     }
     return console;
@@ -90,19 +90,19 @@ export class Console implements AdminSite {
     this.#answer(request, response, path).catch((error: unknown) => {
       const refusal = refusalOf(error);
       if (refusal === undefined) {
-        this.#options.logger.error(`answering ${path} failed because of a bug in d-engine`, {
+        this.#options.logger.error(`request to ${path} failed because of a bug in d-engine`, {
           error,
         });
       }
       if (response.headersSent || response.destroyed) return void response.destroy();
-      // What is left of a body that is refused is not read.
+      // Close the connection instead of reading the rest of a rejected body.
       if (!request.complete) response.setHeader("connection", "close");
       for (const [name, value] of Object.entries(refusal?.headers ?? {})) {
         response.setHeader(name, value);
       }
       const bug = {
         code: "BUG",
-        message: "this is a bug in d-engine; the log of the node has details",
+        message: "this is a bug in d-engine; see the node's log for details",
       };
       sendJson(response, refusal?.status ?? 500, refusal?.body ?? { ...bug, outcome: "unknown" });
     });
@@ -137,7 +137,7 @@ export class Console implements AdminSite {
 
   #sendAsset({ method }: IncomingMessage, response: ServerResponse, path: string): void {
     if (method !== "GET" && method !== "HEAD") {
-      throw new HttpRefusal(405, "only GET and HEAD", { allow: "GET, HEAD" });
+      throw new HttpRefusal(405, "only GET and HEAD are allowed", { allow: "GET, HEAD" });
     }
     const asset = this.#assets.get(path);
     if (asset !== undefined) sendBody(response, 200, asset.contentType, asset.body);
@@ -146,13 +146,13 @@ export class Console implements AdminSite {
   #contextOf(request: IncomingMessage): CallContext {
     const { started, level, clientsNeedTls } = this.#options;
     const { authorization } = request.headers;
-    // Never the program of the node: who sends nothing is nobody.
+    // A request without credentials is anonymous. It never gets the embedding program's privileges.
     const caller = authorization === undefined ? ANONYMOUS : this.#callers.ofHeader(authorization);
     const token = authorization?.replace(/^bearer +/i, "");
     const closed =
       clientsNeedTls && !isLocal(request)
-        ? "clients of this node use TLS, but this port does not support it: reach it through a tunnel or " +
-          "a proxy on the same machine"
+        ? "this node requires TLS, but the console port does not support it: connect through a " +
+          "tunnel or a proxy on the same machine"
         : undefined;
     return { started, level, caller, token, closed };
   }
@@ -160,7 +160,7 @@ export class Console implements AdminSite {
   #checkLevel({ from }: Call, { level, closed }: CallContext): void {
     if (from === "status") return;
     if (rank(level) < rank(from)) {
-      const message = `the console of this node is not allowed to do that; it needs the setting console = "${from}"`;
+      const message = `this action is disabled in this node's console; it requires the setting console = "${from}"`;
       throw new EngineError("PERMISSION_DENIED", message);
     }
     if (closed !== undefined) throw new EngineError("PERMISSION_DENIED", closed);

@@ -3,12 +3,12 @@ import { describe, expect, it } from "vitest";
 import type { MemberEntry } from "../src/api-types.js";
 import { asHex, bestForm, fromBase64, keyLabel, previewOf, toBase64 } from "../web/bytes.js";
 import { bytes, duration, roughly } from "../web/format.js";
-import { standingOf } from "../web/standing.js";
+import { summarizeMember } from "../web/standing.js";
 
 const utf8 = (text: string): string => Buffer.from(text).toString("base64");
 
 describe("keys and values on the page", () => {
-  it("come back as they were", () => {
+  it("round-trips bytes through base64", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (given) => {
         expect(fromBase64(toBase64(given))).toEqual(new Uint8Array(given));
@@ -20,14 +20,14 @@ describe("keys and values on the page", () => {
     { name: "text", key: utf8("a/ä"), label: "a/ä" },
     { name: "line breaks", key: utf8("a\nb"), label: "a\\nb" },
     { name: "bytes", key: Buffer.of(0x61, 0, 0xff).toString("base64"), label: "a\\x00\\xff" },
-  ])("are told apart by a label on one line: $name", ({ key, label }) => {
+  ])("renders a key as an unambiguous one-line label: $name", ({ key, label }) => {
     expect(keyLabel(key)).toBe(label);
   });
 
-  it("begin with whole characters where a preview is cut off", () => {
+  it("drops a partial character at the end of a truncated preview", () => {
     const cut = Buffer.from("ab€").subarray(0, 4).toString("base64");
     expect(previewOf(cut, 5)).toBe("ab");
-    // Whole and no text: those are the bytes.
+    // The value is complete but is not valid UTF-8, so it is shown as hex.
     expect(previewOf(cut, 4)).toBe("61 62 e2 82");
   });
 
@@ -36,11 +36,11 @@ describe("keys and values on the page", () => {
     { text: "{a", form: "text" },
     { text: "100", form: "text" },
     { text: "\u0000", form: "hex" },
-  ])("are shown in the form that says most: $form", ({ text, form }) => {
+  ])("picks the most readable format: $form", ({ text, form }) => {
     expect(bestForm(Buffer.from(text))).toBe(form);
   });
 
-  it("are dumped sixteen bytes a line", () => {
+  it("dumps 16 bytes per line in hex", () => {
     const [first, second] = asHex(Buffer.from("0123456789abcdefg")).split("\n");
     expect(first).toBe("000000  30 31 32 33 34 35 36 37 38 39 61 62 63 64 65 66  0123456789abcdef");
     expect(second).toBe(`000010  67${" ".repeat(47)}g`);
@@ -48,7 +48,7 @@ describe("keys and values on the page", () => {
 });
 
 describe("numbers on the page", () => {
-  it("have units, and no more digits than are read at a glance", () => {
+  it("formats numbers with units and few digits", () => {
     expect([0, 999, 1_536, 130 * 2 ** 20].map(bytes)).toEqual([
       "0 B",
       "999 B",
@@ -66,7 +66,7 @@ describe("numbers on the page", () => {
   });
 });
 
-describe("standingOf", () => {
+describe("summarizeMember", () => {
   const member: MemberEntry = {
     ...{
       id: 2,
@@ -100,8 +100,8 @@ describe("standingOf", () => {
     { name: "silent", given: { silentMs: 9_000 }, leader: 1, tone: "gone", lag: "for 9.0 s" },
     { name: "unheard", given: { problem: "x" }, leader: 1, tone: "gone", lag: "no answer" },
     { name: "alone", given: {}, leader: null, tone: "behind", lag: "has no leader" },
-  ] as const)("says it at one glance: $name", ({ given, leader, tone, lag }) => {
-    const standing = standingOf({ ...member, ...given }, leader);
+  ] as const)("summarizes a member's state: $name", ({ given, leader, tone, lag }) => {
+    const standing = summarizeMember({ ...member, ...given }, leader);
     expect(standing.tone).toBe(tone);
     expect(standing.lag).toContain(lag);
   });

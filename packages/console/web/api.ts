@@ -1,6 +1,6 @@
 import type { Refusal } from "../src/api-types.js";
 
-/** A refusal by the node; `code` is that of an `EngineError`. */
+/** An error response from the node; `code` is an `EngineError` code. */
 export class ApiError extends Error {
   readonly code: string;
   readonly outcome: Refusal["outcome"];
@@ -12,7 +12,7 @@ export class ApiError extends Error {
   }
 }
 
-/** The node did not answer at all. */
+/** The node did not respond at all. */
 export class NoAnswer extends Error {
   constructor() {
     super("the node did not answer");
@@ -21,7 +21,10 @@ export class NoAnswer extends Error {
 
 const tokenKey = "d-engine.token";
 
-/** Of this tab, until it is closed; sent in a header, so that no other site can make use of it. */
+/**
+ * The login token, stored per tab until the tab closes. It is sent in a header, so other sites
+ * cannot use it.
+ */
 export const token = {
   get: (): string | null => sessionStorage.getItem(tokenKey),
   set: (value: string): void => sessionStorage.setItem(tokenKey, value),
@@ -34,7 +37,7 @@ export async function call<Answer>(path: string, fields: object = {}): Promise<A
   return (await response.json()) as Answer;
 }
 
-/** Sends a call; what it is answered with is not read yet. */
+/** Sends an API call and returns the response with its body unread. */
 export async function send(path: string, fields: object, signal?: AbortSignal): Promise<Response> {
   const known = token.get();
   let response: Response;

@@ -14,18 +14,18 @@ export function textToBase64(text: string): string {
   return toBase64(new TextEncoder().encode(text));
 }
 
-/** `undefined` for bytes that are no text to be read. */
+/** Returns `undefined` if the bytes are not printable UTF-8. */
 export function asText(bytes: Uint8Array): string | undefined {
   try {
     const text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
-    // biome-ignore lint/suspicious/noControlCharactersInRegex: those are what it looks for
+    // biome-ignore lint/suspicious/noControlCharactersInRegex: the pattern detects control characters
     return /[\u0000-\u0008\u000b\u000c\u000e-\u001f\u007f]/.test(text) ? undefined : text;
   } catch {
     return undefined;
   }
 }
 
-/** A key on one line: text where it is one, bytes that are none as `\xff`. */
+/** Formats a key on one line: as text if possible, otherwise with escapes such as `\xff`. */
 export function keyLabel(base64: string): string {
   const bytes = fromBase64(base64);
   const text = asText(bytes);
@@ -36,7 +36,9 @@ export function keyLabel(base64: string): string {
   ).join("");
 }
 
-/** The beginning of a value, on one line; a text may be cut within a character. */
+/**
+ * Formats a value's preview on one line. The preview may end in the middle of a UTF-8 character.
+ */
 export function previewOf(base64: string, valueBytes: number): string {
   const bytes = fromBase64(base64);
   for (let cut = 0; cut < 4 && (cut === 0 || valueBytes > bytes.length); cut += 1) {
@@ -46,7 +48,7 @@ export function previewOf(base64: string, valueBytes: number): string {
   return Array.from(bytes.subarray(0, 24), hexOf).join(" ");
 }
 
-/** JSON is only looked for where it is worth it: an object or a list. */
+/** Pretty-prints a value if it is a JSON object or array. */
 export function asJson(bytes: Uint8Array): string | undefined {
   const text = asText(bytes);
   if (text === undefined || !/^\s*[[{]/.test(text)) return undefined;
@@ -57,7 +59,7 @@ export function asJson(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** Sixteen bytes a line: offset, bytes, and what they are as ASCII. */
+/** Formats a hex dump with 16 bytes per line: offset, hex and ASCII. */
 export function asHex(bytes: Uint8Array): string {
   const lines: string[] = [];
   for (let at = 0; at < bytes.length; at += 16) {
@@ -71,7 +73,7 @@ export function asHex(bytes: Uint8Array): string {
   return lines.join("\n");
 }
 
-/** The form in which a value says most. */
+/** Picks the most readable format for a value. */
 export function bestForm(bytes: Uint8Array): ValueForm {
   if (asJson(bytes) !== undefined) return "json";
   return asText(bytes) === undefined ? "hex" : "text";

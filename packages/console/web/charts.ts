@@ -10,9 +10,9 @@ type Line = readonly [name: string, read: (sample: Sample) => number | null];
 interface ChartSpec {
   readonly title: string;
   readonly unit: (value: number) => string;
-  /** The axis reaches as far at least, so that noise does not look like news. */
+  /** Minimum extent of the y axis, so that noise does not look like a spike. */
   readonly least: number;
-  /** Steps of the axis, where round numbers are others than ten, twenty and fifty. */
+  /** Axis tick increments, for units whose round numbers are not 10, 20 and 50. */
   readonly steps?: number[];
   readonly lines: readonly Line[];
 }
@@ -69,7 +69,7 @@ const CHARTS: readonly ChartSpec[] = [
 ];
 
 const height = 150;
-/** Shorter histories fill the chart, down to this. */
+/** Minimum extent of the time axis. Longer histories are scaled to fill the chart. */
 const spanSecondsMin = 60;
 
 interface Plot {
@@ -77,7 +77,7 @@ interface Plot {
   readonly legend: HTMLElement;
 }
 
-/** The charts of the node, drawn by uPlot on canvases that follow the width of the page. */
+/** The node's charts, drawn with uPlot and resized with the page. */
 export class Charts {
   readonly #area: HTMLElement;
   readonly #resized: ResizeObserver;
@@ -102,7 +102,7 @@ export class Charts {
     if (this.#plots.length === 0) return this.#build();
     for (const [at, { chart }] of this.#plots.entries()) {
       chart.setData(dataOf(CHARTS[at], samples));
-      this.#tell(at);
+      this.#updateLegend(at);
     }
   }
 
@@ -120,15 +120,17 @@ export class Charts {
       const legend = element("p", { class: "legend" });
       const box = element("figure", {}, element("figcaption", {}, spec.title), legend);
       this.#area.append(box);
-      const options = optionsOf(spec, Math.max(200, legend.clientWidth), () => this.#tell(at));
+      const options = optionsOf(spec, Math.max(200, legend.clientWidth), () =>
+        this.#updateLegend(at),
+      );
       this.#resized.observe(box);
       return { chart: new uPlot(options, dataOf(spec, this.#samples), box), legend };
     });
-    for (const at of CHARTS.keys()) this.#tell(at);
+    for (const at of CHARTS.keys()) this.#updateLegend(at);
   }
 
-  /** The values under the pointer, or the newest. */
-  #tell(at: number): void {
+  /** Updates the legend with the values under the pointer, or else the latest ones. */
+  #updateLegend(at: number): void {
     const plot = this.#plots[at];
     const spec = CHARTS[at];
     if (plot === undefined || spec === undefined) return;
@@ -144,7 +146,7 @@ export class Charts {
   }
 }
 
-/** With seconds where ticks are closer than a minute. */
+/** Formats tick labels, with seconds if the ticks are less than a minute apart. */
 function timesOf(ticks: readonly number[]): string[] {
   const [first = 0, second = Number.POSITIVE_INFINITY] = ticks;
   return ticks.map((at) => clock(at, second - first < 60));

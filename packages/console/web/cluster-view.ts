@@ -6,9 +6,9 @@ import { button, element, update } from "./element.js";
 import { bytes, count, counted, duration, roughly } from "./format.js";
 import { drawLinks } from "./links.js";
 import type { Page, View } from "./page.js";
-import { standingOf } from "./standing.js";
+import { summarizeMember } from "./standing.js";
 
-/** Members with roles and lag, and how the node that answers does. */
+/** Shows the members with their roles and lag, and the serving node's metrics. */
 export function clusterView(page: Page): View {
   const tiles = element("dl", { class: "tiles" });
   const cards = element("div", { class: "cards" });
@@ -77,7 +77,7 @@ function revisionNote(self: MemberEntry | undefined): string {
   return self?.revision == null ? "" : `revision ${count(self.revision)}`;
 }
 
-/** The leader first, the others below it in the order of their ids. */
+/** Renders the leader first and the other members below it, sorted by ID. */
 function cardsOf(cluster: ClusterEvent, page: Page): HTMLElement[] {
   const leader = cluster.members.find(({ id }) => id === cluster.leaderId);
   const others = cluster.members.filter((member) => member !== leader);
@@ -97,7 +97,7 @@ function noLeader(): HTMLElement {
 
 function cardOf(member: MemberEntry, cluster: ClusterEvent, page: Page): HTMLElement {
   const { id, address, zone, self } = member;
-  const { tone, role, lag } = standingOf(member, cluster.leaderId);
+  const { tone, role, lag } = summarizeMember(member, cluster.leaderId);
   const facts: readonly (readonly [string, string])[] = [
     ["Applied", member.appliedIndex === null ? "–" : count(member.appliedIndex)],
     ["Keys", member.keys === null ? "–" : count(member.keys)],
@@ -131,7 +131,7 @@ function actionsOf(member: MemberEntry, cluster: ClusterEvent, page: Page): HTML
   const { id, address, status, problem } = member;
   const leads = id === cluster.leaderId;
   const lead = async (): Promise<void> => {
-    const text = "Writes will wait for a moment while it takes over.";
+    const text = "Writes will pause briefly while it takes over.";
     if (!(await confirmed({ title: `Make node ${id} the leader?`, text, action: "Make leader" })))
       return;
     await call("transfer-leadership", { id });
@@ -141,8 +141,8 @@ function actionsOf(member: MemberEntry, cluster: ClusterEvent, page: Page): HTML
     const voters = cluster.members.filter((one) => one.status === "active").length;
     const rest = status === "active" ? voters - 1 : voters;
     const text =
-      `The node will stop, and can only rejoin with an empty data directory. ${counted(rest, "voter")} will be left` +
-      ", of which a majority has to be there.";
+      "The node will stop and can only rejoin with an empty data directory. " +
+      `${counted(rest, "voter")} will be left, and a majority must stay available.`;
     const question = { title: `Remove node ${id}?`, text, subject: address, action: "Remove" };
     if (!(await confirmed(question))) return;
     await call("remove-member", { id, version: cluster.version });

@@ -3,13 +3,13 @@ import { button, element } from "./element.js";
 export interface Question {
   readonly title: string;
   readonly text: string;
-  /** What is changed, exactly as it is. */
+  /** The item being changed, shown verbatim. */
   readonly subject?: string;
-  /** On the button that does it. */
+  /** Label of the confirm button. */
   readonly action: string;
 }
 
-/** Asks before a change; resolves with whether it is wanted. Escape means no. */
+/** Asks the user to confirm a change. Resolves to true if they do; Escape cancels. */
 export function confirmed({ title, text, subject, action }: Question): Promise<boolean> {
   return new Promise((resolve) => {
     const dialog = element("dialog", { "aria-labelledby": "question" });

@@ -2,8 +2,8 @@ type Child = Node | string | undefined | false;
 type Attributes = Readonly<Record<string, string | boolean | undefined>>;
 
 /**
- * Makes an element. Texts become text nodes, whatever they hold, so that no key and no value is ever
- * read as markup.
+ * Creates an element. Strings always become text nodes, so keys and values are never parsed as
+ * markup.
  */
 export function element<Name extends keyof HTMLElementTagNameMap>(
   name: Name,
@@ -21,12 +21,12 @@ export function element<Name extends keyof HTMLElementTagNameMap>(
 
 export function button(text: string, onClick: () => void, className = ""): HTMLButtonElement {
   const made = element("button", { type: "button", class: className }, text);
-  // A property, so that `update` can hand it on.
+  // Set as a property so that `update` can copy it.
   made.onclick = onClick;
   return made;
 }
 
-/** What a view shows in place of rows. */
+/** The placeholder for a view that has no rows. */
 export function emptyState(title: string, ...more: readonly Child[]): HTMLElement {
   return element("section", { class: "empty" }, element("h2", {}, title), ...more);
 }
@@ -38,9 +38,9 @@ export function byId(id: string): HTMLElement {
 }
 
 /**
- * Makes the content of `root` what `children` say, and touches only what differs: lists change several
- * times a second, and who is about to click, reads with a screen reader or has the focus there must
- * not lose it. Elements with another `data-key` are others, whatever they look like.
+ * Patches the content of `root` to match `children`, touching only what differs. Lists change
+ * several times a second, and replacing them would disrupt clicks, focus and screen readers.
+ * Elements with different `data-key`s are never reused for each other.
  */
 export function update(root: Element, ...children: readonly Child[]): void {
   const wanted = element("div", {}, ...children);
@@ -58,7 +58,7 @@ function updateChildren(root: Element, wanted: Element): void {
   for (const old of present.slice(next.length)) old.remove();
 }
 
-/** Whether the one could be made the other. */
+/** Patches `old` to match `wanted`. Returns false if it must be replaced instead. */
 function updateNode(old: ChildNode, wanted: ChildNode): boolean {
   if (old instanceof Text && wanted instanceof Text) {
     if (old.data !== wanted.data) old.data = wanted.data;

@@ -3,8 +3,8 @@ import { send } from "./api.js";
 export type Listeners = Readonly<Record<string, (data: never) => void>>;
 
 /**
- * Reads server-sent events until they end. Not by `EventSource`, which sends no headers of ours: they
- * keep other sites out, and say who asks.
+ * Reads server-sent events until the stream ends. `EventSource` cannot be used because it cannot
+ * send our CSRF and authorization headers.
  */
 export async function readEvents(
   path: string,

@@ -1,22 +1,22 @@
 const whole = new Intl.NumberFormat("en");
 const short = new Intl.NumberFormat("en", { notation: "compact", maximumFractionDigits: 1 });
 
-/** `12,345` */
+/** Formats a number like `12,345`. */
 export function count(value: number): string {
   return whole.format(value);
 }
 
-/** `12.3K`: where room is scarce. */
+/** Formats a number compactly, like `12.3K`. */
 export function roughly(value: number): string {
   return value < 10_000 ? whole.format(Math.round(value)) : short.format(value);
 }
 
-/** `1 key`, `2 keys` */
+/** Formats a count with its noun: `1 key`, `2 keys`. */
 export function counted(value: number, one: string, many = `${one}s`): string {
   return `${count(value)} ${value === 1 ? one : many}`;
 }
 
-/** `64 MiB`, with three digits at most before the unit, and one behind the point below ten. */
+/** Formats a size like `64 MiB`, with at most three digits, and one decimal for values below 10. */
 export function bytes(value: number): string {
   const units = ["B", "KiB", "MiB", "GiB", "TiB"];
   let rest = value;
@@ -28,7 +28,7 @@ export function bytes(value: number): string {
   return `${rest >= 10 || unit === 0 ? Math.round(rest) : rest.toFixed(1)} ${units[unit]}`;
 }
 
-/** `0.4 ms`, `12 ms`, `3.5 s`, `4 min` */
+/** Formats a duration: `0.4 ms`, `12 ms`, `3.5 s`, `4 min`. */
 export function duration(ms: number): string {
   if (ms < 10) return `${ms.toFixed(1)} ms`;
   if (ms < 1_000) return `${Math.round(ms)} ms`;

@@ -21,7 +21,7 @@ const FORMS: readonly (readonly [ValueForm, string])[] = [
   ["hex", "Hex"],
 ];
 
-/** One key with its value, beside the list; follows its changes. */
+/** The side panel that shows one key and its value, updated live. */
 export class KeyPanel {
   readonly root = element("aside", { class: "panel", "aria-label": "Selected key", hidden: true });
   readonly #page: Page;
@@ -42,7 +42,7 @@ export class KeyPanel {
     this.#load(true);
   }
 
-  /** Asks for a key that is to be new. */
+  /** Shows the form for a new key. */
   create(prefix: string): void {
     this.#key = undefined;
     const name = element("input", { value: prefix, autocomplete: "off", spellcheck: "false" });
@@ -57,7 +57,7 @@ export class KeyPanel {
     if (changes.some(({ key }) => key === this.#key)) this.refresh();
   }
 
-  /** Reads the key again, unless somebody writes at it. */
+  /** Reloads the key unless the user is editing it. */
   refresh(): void {
     if (!this.#isEditing) this.#load(false);
   }
@@ -71,7 +71,7 @@ export class KeyPanel {
   #load(focus: boolean): void {
     const key = this.#key;
     if (key === undefined) return;
-    // What it still shows may be another key, whose buttons must not be taken for this one's.
+    // The panel may still show the previous key, so disable its buttons until the new one loads.
     if (focus) this.root.inert = true;
     this.#page.attempt(async () => {
       try {
@@ -148,7 +148,7 @@ export class KeyPanel {
     const { key, modRevision, lease } = entry;
     const subject = keyLabel(key);
     const remove = async (): Promise<void> => {
-      const text = "This takes effect for all programs at once.";
+      const text = "This takes effect immediately for all clients.";
       if (!(await confirmed({ title: "Delete this key?", text, subject, action: "Delete" })))
         return;
       await call("delete", { key, modRevision });
@@ -160,7 +160,7 @@ export class KeyPanel {
     const edit = button("Edit…", () =>
       this.#edit(subject, "", text ?? "", () => ({ key, modRevision, lease })),
     );
-    // Bytes that are no text would not survive the way through a text field.
+    // Binary values would be corrupted by a text field.
     edit.disabled = text === undefined || !isWhole;
     return [edit, button("Delete…", () => this.#page.attempt(remove), "danger")];
   }
@@ -176,7 +176,7 @@ export class KeyPanel {
       const subject = `${keyLabel(given.key)} = ${area.value}`;
       const question = {
         title: "Write this value?",
-        text: "Programs will see it at once.",
+        text: "Clients will see it immediately.",
         subject,
       };
       if (!(await confirmed({ ...question, action: "Write" }))) return;

@@ -11,7 +11,7 @@ const pageKeys = 50;
 const typingMs = 250;
 const retryMs = 1_000;
 
-/** The keys of the store by prefix, page by page, as they change. */
+/** Lists the store's keys by prefix, with paging and live updates. */
 export function keysView(page: Page): View {
   const view = new KeysView(page);
   return { root: view.root, close: () => view.close() };
@@ -30,15 +30,15 @@ class KeysView {
   readonly #summary = element("p", { class: "summary", role: "status" });
   readonly #list = element("div", { class: "list" });
   readonly #panel: KeyPanel;
-  /** Where each page begins that was turned to, the first without a key before it. */
+  /** The `after` cursor of each page visited so far; empty for the first page. */
   #pages: string[] = [""];
   #entries: readonly KeyEntry[] = [];
   #answer: KeysAnswer | undefined;
-  /** Keys that have changed since the last drawing, to be pointed out. */
+  /** Keys to highlight because they changed since the last render. */
   #fresh = new Set<string>();
   #typing = 0;
-  /** Of a look at which keys are on the page; 0: none is due. */
-  #looking = 0;
+  /** Timer for the pending reload of this page of keys; 0 if there is none. */
+  #reloadTimer = 0;
   #watch = new AbortController();
 
   constructor(page: Page) {
@@ -60,7 +60,7 @@ class KeysView {
 
   close(): void {
     clearTimeout(this.#typing);
-    clearTimeout(this.#looking);
+    clearTimeout(this.#reloadTimer);
     this.#watch.abort();
     this.#panel.close();
   }
@@ -75,18 +75,18 @@ class KeysView {
       const prefix = textToBase64(this.#prefix.value);
       const after = this.#pages.at(-1) ?? "";
       const answer = await call<KeysAnswer>("keys", { prefix, after, limit: pageKeys });
-      // Typed on meanwhile: that answer is on its way.
+      // The user kept typing, so a newer request is in flight.
       if (prefix !== textToBase64(this.#prefix.value)) return;
       this.#answer = answer;
       this.#entries = answer.entries;
       this.#draw();
       this.#follow(prefix, answer.revision);
-      // What changed between the end of one watch and the begin of the next, neither has told.
+      // Changes between the end of the old watch and the start of the new one were not reported.
       this.#panel.refresh();
     });
   }
 
-  /** Follows the changes behind what was read, so that none is missed. */
+  /** Watches from the revision that was read, so that no change is missed. */
   #follow(prefix: string, revision: number): void {
     this.#watch.abort();
     this.#watch = new AbortController();
@@ -95,7 +95,7 @@ class KeysView {
     const goOn = async (): Promise<void> => {
       await readEvents("watch", { prefix, revision }, listeners, signal).catch(() => undefined);
       await new Promise((resolve) => setTimeout(resolve, retryMs));
-      // Read anew: whatever ended the watch, changes may have been missed.
+      // Reload, because changes may have been missed when the watch ended.
       if (!signal.aborted && this.root.isConnected) this.#load();
     };
     void goOn();
@@ -116,10 +116,11 @@ class KeysView {
     this.#entries = [...byKey.values()];
     this.#draw(skipped);
     this.#panel.changed(changes);
-    // Which keys are on this page is for the node to say; changes that come meanwhile share a look.
-    if (isNew && this.#looking === 0) {
-      this.#looking = setTimeout(() => {
-        this.#looking = 0;
+    // Only the node knows which keys belong on this page. Changes that arrive in the meantime share
+    // one reload.
+    if (isNew && this.#reloadTimer === 0) {
+      this.#reloadTimer = setTimeout(() => {
+        this.#reloadTimer = 0;
         this.#load();
       }, retryMs);
     }
@@ -133,7 +134,7 @@ class KeysView {
     const dropped = skipped > 0 ? ` · ${counted(skipped, "change")} too fast to show` : "";
     this.#summary.textContent = `${total} · revision ${count(answer.revision)} · live${dropped}`;
     if (this.#entries.length === 0 && from === 0) {
-      const text = this.#prefix.value === "" ? "The store is empty" : "No key starts with this";
+      const text = this.#prefix.value === "" ? "The store is empty" : "No keys match this prefix";
       update(this.#list, emptyState(text));
       return;
     }

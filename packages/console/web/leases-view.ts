@@ -7,7 +7,7 @@ import { count, counted, duration } from "./format.js";
 import type { Page, View } from "./page.js";
 import { pollingView } from "./polling.js";
 
-/** The leases of clients, with the time that is left and the keys that end with them. */
+/** Lists client leases with their remaining time and attached keys. */
 export function leasesView(page: Page): View {
   let after = 0;
   return pollingView(page, async (root) => {
@@ -61,7 +61,7 @@ function leaseRow(lease: LeaseEntry, page: Page): HTMLElement {
   });
   const revoke = async (): Promise<void> => {
     const text =
-      "Its keys will be deleted at once. A program that holds a lock with it will lose the lock and notice it a little later.";
+      "Its keys will be deleted immediately. A client that holds a lock with this lease will lose the lock and notice shortly after.";
     const subject = keys.map(keyLabel).join("\n");
     const question = { title: `End lease ${id}?`, text, action: "End lease" };
     if (!(await confirmed(subject === "" ? question : { ...question, subject }))) return;
@@ -69,7 +69,8 @@ function leaseRow(lease: LeaseEntry, page: Page): HTMLElement {
     page.say(`Lease ${id} was ended.`);
   };
   const more = (keyCount ?? 0) - keys.length;
-  const shown = keyCount === null ? "you may not read them" : keys.map(keyLabel).join(", ");
+  const shown =
+    keyCount === null ? "no permission to read the keys" : keys.map(keyLabel).join(", ");
   return element(
     "tr",
     { "data-key": String(id) },

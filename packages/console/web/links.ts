@@ -1,6 +1,6 @@
 const svg = "http://www.w3.org/2000/svg";
 
-/** Draws a line from the leader to each of the others, behind their cards. */
+/** Draws a line from the leader to each other member, underneath the cards. */
 export function drawLinks(topology: HTMLElement): void {
   topology.querySelector("svg")?.remove();
   const leader = topology.querySelector<HTMLElement>(".leader-row .member");

@@ -4,18 +4,18 @@ import { readEvents } from "./event-source.js";
 const samplesKept = 600;
 const retryMs = 2_000;
 
-/** What the node tells once a second, and whether it still does. */
+/** Follows the node's once-a-second status stream and tracks whether it is still connected. */
 export class Live {
   samples: Sample[] = [];
   cluster: ClusterEvent | undefined;
-  /** Since when nothing is heard, in milliseconds since 1970. */
+  /** When the connection was lost, in Unix milliseconds. */
   lostSinceMs: number | undefined;
   readonly #changed: () => void;
   #open: AbortController | undefined;
 
   constructor(changed: () => void) {
     this.#changed = changed;
-    // Nobody looks at a hidden page, and browsers allow six connections to a host.
+    // Disconnect while the tab is hidden: browsers allow only six connections per host.
     document.addEventListener("visibilitychange", () => this.#follow());
     this.#follow();
   }
@@ -33,7 +33,7 @@ export class Live {
       try {
         await readEvents("overview", {}, this.#listeners, signal);
       } catch {
-        // Whatever it was, the page says that it hears nothing, and tries again.
+        // On any error, show that the connection is lost and retry.
       }
       if (signal.aborted) return;
       this.lostSinceMs ??= Date.now();

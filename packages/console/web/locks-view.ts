@@ -6,7 +6,7 @@ import { count, counted, duration } from "./format.js";
 import type { Page, View } from "./page.js";
 import { pollingView } from "./polling.js";
 
-/** Who holds and who waits, in the order in which they are served. */
+/** Lists the holders and waiters of each queue, in queue order. */
 export function locksView(page: Page): View {
   return pollingView(page, async (root) => {
     const { queues, more } = await call<LocksAnswer>("locks");
@@ -18,7 +18,7 @@ export function locksView(page: Page): View {
     update(
       root,
       ...queues.map(queueCard),
-      more ? element("p", { class: "note" }, "There are more than are listed here.") : "",
+      more ? element("p", { class: "note" }, "The list is truncated.") : "",
     );
   });
 }
@@ -27,7 +27,7 @@ function queueCard({ kind, name, limit, places, hidden }: QueueEntry): HTMLEleme
   const holders = places.filter(({ holds }) => holds).length;
   const waiting = places.length - holders + hidden;
   const held = limit === 1 ? "held" : `${count(holders)} of ${count(limit)} held`;
-  const waits = waiting === 0 ? "nobody is waiting" : `${count(waiting)} waiting`;
+  const waits = waiting === 0 ? "no waiters" : `${count(waiting)} waiting`;
   const names = ["", "Token", "Known as", "Lease", "Expires unless renewed"];
   const head = element("tr", {}, ...names.map((text) => element("th", { scope: "col" }, text)));
   return element(
@@ -41,7 +41,8 @@ function queueCard({ kind, name, limit, places, hidden }: QueueEntry): HTMLEleme
       element("thead", {}, head),
       element("tbody", {}, ...places.map(placeRow)),
     ),
-    hidden > 0 && element("p", { class: "note" }, `${counted(hidden, "more waits", "more wait")}.`),
+    hidden > 0 &&
+      element("p", { class: "note" }, `${counted(hidden, "more is waiting", "more are waiting")}.`),
   );
 }
 

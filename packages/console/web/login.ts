@@ -3,7 +3,7 @@ import { ApiError, call, NoAnswer, token } from "./api.js";
 import { element, emptyState } from "./element.js";
 import type { View } from "./page.js";
 
-/** Asks for a user, and its password, which go to the node and nowhere else. */
+/** The login form. Credentials are sent only to the node. */
 export function loginView(reason: string, loggedIn: () => Promise<void>): View {
   const user = element("input", { name: "user", autocomplete: "username", required: true });
   const password = element("input", {
@@ -18,7 +18,11 @@ export function loginView(reason: string, loggedIn: () => Promise<void>): View {
     "form",
     { class: "login" },
     element("h2", {}, "Log in"),
-    element("p", {}, "This cluster requires a user. You will see the keys that you may read."),
+    element(
+      "p",
+      {},
+      "This cluster requires a login. You will see only the keys that you have permission to read.",
+    ),
     element("label", {}, "User", user),
     element("label", {}, "Password", password),
     isSecureContext ? "" : element("p", { class: "warning" }, plaintextWarning),
@@ -51,7 +55,7 @@ const plaintextWarning =
   "This connection is not encrypted, so others on the network could read your password. Use a tunnel " +
   "such as ssh -L, or a proxy with TLS.";
 
-/** In place of what has to do with keys, where that is not to be seen. */
+/** The placeholder shown instead of key-related views when keys are hidden. */
 export function closedState(closed: string | null): HTMLElement {
   if (closed !== null) {
     return emptyState("Keys are not shown on this connection", element("p", {}, `${closed}.`));
@@ -71,8 +75,8 @@ export function closedState(closed: string | null): HTMLElement {
     element(
       "p",
       {},
-      "If authentication is on, everybody has to log in first. If it is off, " +
-        "everybody who can reach this port will see every key.",
+      "If authentication is on, users have to log in first. If it is off, anyone who can " +
+        "reach this port will see every key.",
     ),
   );
 }

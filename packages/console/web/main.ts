@@ -32,7 +32,7 @@ class Console implements Page {
 
   constructor(session: SessionAnswer) {
     this.session = session;
-    this.live = new Live(() => this.#heard());
+    this.live = new Live(() => this.#onStatus());
     addEventListener("hashchange", () => this.show());
   }
 
@@ -50,16 +50,16 @@ class Console implements Page {
     work().catch((error: unknown) => {
       if (!(error instanceof ApiError || error instanceof NoAnswer)) throw error;
       if (error instanceof ApiError && error.code === "UNAUTHENTICATED") {
-        void this.#askAgain("Your login has expired. Log in again.");
+        void this.#requireLogin("Your login has expired. Log in again.");
         return;
       }
       const isOpen = error instanceof ApiError && error.outcome === "unknown";
-      const unknown = isOpen ? " It may still take effect: look again before you repeat it." : "";
+      const unknown = isOpen ? " It may still take effect, so check before you retry." : "";
       this.say(`${error.message}.${unknown}`, "bad");
     });
   }
 
-  /** Opens the view that the address names. */
+  /** Opens the view named in the URL fragment. */
   show(reason = ""): void {
     const name = viewNamed(location.hash);
     this.#view?.close?.();
@@ -88,14 +88,14 @@ class Console implements Page {
     this.show(reason);
   }
 
-  async #askAgain(reason: string): Promise<void> {
+  async #requireLogin(reason: string): Promise<void> {
     token.forget();
     await this.#renew(reason);
   }
 
-  #heard(): void {
+  #onStatus(): void {
     const asks = this.live.cluster?.asksForUsers;
-    // Users were turned on or off: what may be shown is another now.
+    // Authentication was enabled or disabled, which changes what may be shown.
     if (asks !== undefined && asks !== this.session.asksForUsers) this.attempt(() => this.#renew());
     this.#showNotice();
     this.#view?.refresh?.();
@@ -106,7 +106,7 @@ class Console implements Page {
     const notices: HTMLElement[] = [];
     if (lostSinceMs !== undefined) {
       const since = duration(Date.now() - lostSinceMs);
-      const text = `Node ${this.session.nodeId} has not answered since ${since}. This page shows old data.`;
+      const text = `Node ${this.session.nodeId} has not responded for ${since}. This page shows stale data.`;
       notices.push(element("p", { class: "bad" }, text));
     } else if (cluster !== undefined && cluster.leaderId === null) {
       const text =
@@ -127,7 +127,7 @@ class Console implements Page {
     const node = element("span", { class: "node" }, `node ${nodeId}`);
     if (user === null) return byId("who").replaceChildren(node);
     const logOut = button("Log out", () =>
-      this.attempt(() => this.#askAgain("You have logged out.")),
+      this.attempt(() => this.#requireLogin("You have logged out.")),
     );
     byId("who").replaceChildren(node, element("span", { class: "user" }, user), logOut);
   }
@@ -138,7 +138,7 @@ function viewNamed(hash: string): ViewName {
   return Object.hasOwn(VIEWS, name) ? (name as ViewName) : "cluster";
 }
 
-/** A token that is no longer good is forgotten. */
+/** Loads the session, discarding the stored token if it is no longer valid. */
 async function readSession(): Promise<SessionAnswer> {
   try {
     return await call<SessionAnswer>("session");

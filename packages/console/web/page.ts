@@ -1,20 +1,20 @@
 import type { SessionAnswer } from "../src/api-types.js";
 import type { Live } from "./live.js";
 
-/** What views know of the page that they are on. */
+/** The page services that are available to views. */
 export interface Page {
   readonly session: SessionAnswer;
   readonly live: Live;
-  /** Tells the outcome of what somebody did. */
+  /** Shows the outcome of a user action. */
   say(text: string, kind?: "good" | "bad"): void;
-  /** Runs what a button does; tells what it was refused with, and asks for a login where one is due. */
+  /** Runs a button's action. Shows any error, and prompts for a login if one is needed. */
   attempt(work: () => Promise<void>): void;
 }
 
-/** One of the views; made when it is opened. */
+/** A view, created each time its tab is opened. */
 export interface View {
   readonly root: HTMLElement;
-  /** Something new was heard of the cluster. */
+  /** Called when new cluster status arrives. */
   refresh?(): void;
   close?(): void;
 }

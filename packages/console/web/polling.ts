@@ -3,7 +3,7 @@ import type { Page, View } from "./page.js";
 
 const everyMs = 1_000;
 
-/** A view that asks anew once a second, as long as it is looked at. */
+/** Creates a view that reloads once a second while the tab is visible. */
 export function pollingView(page: Page, draw: (root: HTMLElement) => Promise<void>): View {
   const root = document.createElement("div");
   root.append(emptyState("Loading …"));

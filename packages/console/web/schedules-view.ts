@@ -4,7 +4,7 @@ import { element, emptyState, update } from "./element.js";
 import type { Page, View } from "./page.js";
 import { pollingView } from "./polling.js";
 
-/** What is run by the clock, how that went, and when it is due again. */
+/** Lists schedules with their last result and next run time. */
 export function schedulesView(page: Page): View {
   return pollingView(page, async (root) => {
     const { schedules, more } = await call<SchedulesAnswer>("schedules");
@@ -23,7 +23,7 @@ export function schedulesView(page: Page): View {
         element("thead", {}, head),
         element("tbody", {}, ...schedules.map(scheduleRow)),
       ),
-      more ? element("p", { class: "note" }, "There are more than are listed here.") : "",
+      more ? element("p", { class: "note" }, "The list is truncated.") : "",
     );
   });
 }
@@ -37,13 +37,13 @@ function scheduleRow(entry: ScheduleEntry): HTMLElement {
     element("td", {}, name),
     element("td", { "data-label": "times" }, cron === null ? "–" : `${cron} (${timezone})`),
     element("td", {}, element("span", { class: isWell ? "state" : "state bad" }, state)),
-    element("td", { "data-label": "was for" }, timeOf(latest)),
-    element("td", { "data-label": "left out" }, timeOf(leftOut)),
+    element("td", { "data-label": "scheduled for" }, timeOf(latest)),
+    element("td", { "data-label": "skipped" }, timeOf(leftOut)),
     element("td", { "data-label": "next" }, timeOf(next)),
   );
 }
 
-/** `2026-03-01 03:00:00 UTC` */
+/** Formats a time like `2026-03-01 03:00:00 UTC`. */
 function timeOf(ms: number | null): string {
   if (ms === null) return "–";
   return `${new Date(ms).toISOString().slice(0, 19).replace("T", " ")} UTC`;

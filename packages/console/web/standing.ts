@@ -3,20 +3,20 @@ import { count, duration } from "./format.js";
 
 export type Tone = "leads" | "fine" | "behind" | "gone";
 
-interface Standing {
+interface MemberSummary {
   readonly tone: Tone;
   readonly role: string;
-  /** How far it is behind the leader, in words. */
+  /** Describes the member's lag relative to the leader. */
   readonly lag: string;
 }
 
-/** More entries than a busy cluster has on the way at any moment. */
+/** Lag threshold: more entries than a busy cluster normally has in flight. */
 const behindEntries = 10_000;
-/** Heartbeats come several times a second. */
+/** Heartbeats are sent several times a second, so this much silence means trouble. */
 const silentMs = 3_000;
 
-/** What is to be said of a member at one glance. */
-export function standingOf(member: MemberEntry, leaderId: number | null): Standing {
+/** Summarizes a member's state for its card. */
+export function summarizeMember(member: MemberEntry, leaderId: number | null): MemberSummary {
   const { id, status, lagEntries, problem } = member;
   const role = roleOf(member);
   if (id === leaderId && problem === null)

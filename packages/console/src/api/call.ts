@@ -4,30 +4,30 @@ import type { ConsoleLevel } from "../api-types.js";
 import type { EventStream } from "../http/event-stream.js";
 import type { Fields } from "../http/read-json.js";
 
-/** On whose behalf a call is made, and where. */
+/** The caller of an API call and the node that serves it. */
 export interface CallContext extends Actor {
   readonly started: StartedKvNode;
   readonly level: ConsoleLevel;
-  /** Why keys are not shown on this connection, whoever asks. */
+  /** Why keys are hidden from all users on this connection, if they are. */
   readonly closed: string | undefined;
 }
 
-/** What is behind one path. */
+/** The handler for one API path. */
 export type Call =
   | {
       readonly kind: "answer";
-      /** The level from which on it is served. */
+      /** The minimum console level that allows this call. */
       readonly from: ConsoleLevel;
       readonly run: (fields: Fields, context: CallContext) => Promise<unknown>;
     }
   | {
       readonly kind: "stream";
       readonly from: ConsoleLevel;
-      /** Refuses what cannot be served before the stream begins. */
+      /** Throws before the stream starts if the request cannot be served. */
       readonly open: (fields: Fields, context: CallContext) => (stream: EventStream) => void;
     };
 
-/** How long a call waits for the cluster, in milliseconds: as long as every other of this node. */
+/** How long a call waits for the cluster, in milliseconds: the node's regular request timeout. */
 export function timeoutOf({ started }: Pick<CallContext, "started">): number {
   return started.node.driver.options.requestTimeoutMs;
 }
@@ -40,10 +40,10 @@ type ResultOf<Query extends KvQuery> = Extract<
 >;
 
 /**
- * Reads what this node has applied, with the rights of the caller, as `KvService.Query` does: the
- * page works on every node, also where there is no leader, and shows the revision that it read.
+ * Reads this node's applied state with the caller's permissions, like `KvService.Query`. The page
+ * therefore works on every node, even without a leader, and shows the revision it read.
  */
-export async function ask<Query extends KvQuery>(
+export async function queryLocal<Query extends KvQuery>(
   { started, caller }: CallContext,
   query: Query,
   bytesMax?: number,

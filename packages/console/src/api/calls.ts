@@ -9,7 +9,7 @@ import { listSchedules } from "./schedules.js";
 import { openSession, readSession } from "./session.js";
 import { watchKeys } from "./watch.js";
 
-/** Everything that the page can ask, one function for each path. */
+/** The console's API: one handler per path. */
 export function callsOf(overview: Overview): ReadonlyMap<string, Call> {
   return new Map<string, Call>([
     ["/api/session", answer("status", readSession)],

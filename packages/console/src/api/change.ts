@@ -11,8 +11,8 @@ const ids = { min: 1, max: Number.MAX_SAFE_INTEGER };
 const memberIds = { min: 1, max: 2 ** 32 - 1 };
 
 /**
- * Writes a key that is still as the page has shown it (`modRevision`, 0: it is new). It stays with
- * its lease.
+ * Writes a key if it is unchanged since the page loaded it (`modRevision`, 0 for a new key). The
+ * key keeps its lease.
  */
 export async function putKey(fields: Fields, context: CallContext): Promise<ChangeAnswer> {
   const value = bytesOf(fields, "value");
@@ -22,7 +22,7 @@ export async function putKey(fields: Fields, context: CallContext): Promise<Chan
   return { changed: true };
 }
 
-/** Deletes a key that is still as the page has shown it. */
+/** Deletes a key if it is unchanged since the page loaded it. */
 export async function deleteKey(fields: Fields, context: CallContext): Promise<ChangeAnswer> {
   const key = bytesOf(fields, "key");
   await changeKey(fields, context, { kind: "deleteRange", key, rangeEnd: undefined });
@@ -44,7 +44,7 @@ export async function transferLeadership(
   return { changed: true };
 }
 
-/** Removes a member, if the members are still those that the page has shown (`version`). */
+/** Removes a member if the membership is unchanged since the page loaded it (`version`). */
 export async function removeMember(fields: Fields, context: CallContext): Promise<ChangeAnswer> {
   const version = integerOf(fields, "version", { ...ids, min: 0 });
   await using admin = adminFor(context);
@@ -69,11 +69,11 @@ async function changeKey(
     context,
   );
   if (succeeded) return;
-  const message = "the key has changed since you loaded it; load it again";
+  const message = "the key has changed since you loaded it; reload it and try again";
   throw new EngineError("VERSION_CONFLICT", message);
 }
 
-/** Writes here, or where the leader is, as the caller on both ways. */
+/** Writes locally or forwards to the leader, in both cases with the caller's identity. */
 async function write(
   command: KvCommand,
   context: CallContext,
@@ -88,7 +88,7 @@ async function write(
     const { configuration, nodeId } = node.status();
     const others = configuration.members.filter(({ id }) => id !== nodeId);
     if (!mayBeForwarded(error) || others.length === 0) throw error;
-    // Rare enough for a connection each, which then belongs to nobody else.
+    // Console writes are rare, so each one gets its own connection.
     const addresses = others.map(({ address }) => address);
     await using remote = connectLazily(addresses, { token, tls: security.clientTls });
     return await remote.carry(bytes, options);

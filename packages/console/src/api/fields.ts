@@ -1,14 +1,17 @@
 import type { Fields } from "../http/read-json.js";
 import { invalid } from "../http/refusal.js";
 
-/** Reads what a call is asked with; what does not fit is refused as `INVALID_REQUEST`. */
+/**
+ * Reads a string field. Like the other field readers, throws `INVALID_REQUEST` for an invalid
+ * value.
+ */
 export function textOf(fields: Fields, name: string): string {
   const value = fields[name];
   if (typeof value === "string") return value;
   throw invalid(`${name} must be a string`);
 }
 
-/** Bytes, which are sent as base64; nothing, when they are left out. */
+/** Reads a base64 field; empty if omitted. */
 export function bytesOf(fields: Fields, name: string): Uint8Array {
   if (fields[name] === undefined) return new Uint8Array(0);
   const text = textOf(fields, name);
@@ -16,7 +19,7 @@ export function bytesOf(fields: Fields, name: string): Uint8Array {
   throw invalid(`${name} must be base64`);
 }
 
-/** An integer from `min` to `max`, or `usual` when it is left out. */
+/** Reads an integer from `min` to `max`; `usual` if omitted. */
 export function integerOf(
   fields: Fields,
   name: string,
@@ -29,7 +32,6 @@ export function integerOf(
   throw invalid(`${name} must be an integer from ${min} to ${max}`);
 }
 
-/** As bytes are sent to the page. */
 export function base64(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
 }

@@ -1,17 +1,17 @@
 import { isEngineError } from "@d-engine/core";
 import type { LeaseEntry, LeasesAnswer } from "../api-types.js";
 import type { Fields } from "../http/read-json.js";
-import { ask, type CallContext } from "./call.js";
+import { type CallContext, queryLocal } from "./call.js";
 import { base64, integerOf } from "./fields.js";
 
 const pageLeases = 100;
-/** Keys of one lease that are named. */
+/** Maximum number of keys listed per lease. */
 const keysShown = 20;
 
-/** The leases behind the id `after`, in their order, as far as a page goes. */
+/** Returns one page of leases in ID order, starting after the ID `after`. */
 export async function listLeases(fields: Fields, context: CallContext): Promise<LeasesAnswer> {
   const after = integerOf(fields, "after", { min: 0, max: Number.MAX_SAFE_INTEGER, usual: 0 });
-  const { ids } = await ask(context, { kind: "leaseList" });
+  const { ids } = await queryLocal(context, { kind: "leaseList" });
   const page = ids
     .filter((id) => id > after)
     .sort((a, b) => a - b)
@@ -20,20 +20,20 @@ export async function listLeases(fields: Fields, context: CallContext): Promise<
   return { leases: leases.filter((lease) => lease !== null), count: ids.length };
 }
 
-/** `null` when it has ended. */
+/** Returns `null` if the lease has ended. */
 export async function leaseEntry(id: number, context: CallContext): Promise<LeaseEntry | null> {
   const found = await withKeys(id, context);
-  const lease = found ?? (await ask(context, { kind: "leaseTimeToLive", id, keys: false }));
+  const lease = found ?? (await queryLocal(context, { kind: "leaseTimeToLive", id, keys: false }));
   const { ttlMs, remainingMs, keys } = lease;
   if (ttlMs === 0) return null;
   const keyCount = found === undefined ? null : keys.length;
   return { id, ttlMs, remainingMs, keyCount, keys: keys.slice(0, keysShown).map(base64) };
 }
 
-/** `undefined`: the caller may not read all of its keys, and so none by this way. */
+/** Returns `undefined` unless the caller may read all of the lease's keys. */
 async function withKeys(id: number, context: CallContext) {
   try {
-    return await ask(context, { kind: "leaseTimeToLive", id, keys: true });
+    return await queryLocal(context, { kind: "leaseTimeToLive", id, keys: true });
   } catch (error) {
     if (isEngineError(error, "PERMISSION_DENIED")) return undefined;
     throw error;

@@ -3,14 +3,14 @@ import { type KvPair, keyToString } from "@d-engine/codec";
 import { type QueuePlaceKey, readPlaceKey, recipesRoot } from "@d-engine/coordination/internal";
 import type { LocksAnswer, PlaceEntry, QueueEntry } from "../api-types.js";
 import type { Fields } from "../http/read-json.js";
-import { ask, type CallContext } from "./call.js";
+import { type CallContext, queryLocal } from "./call.js";
 import { base64 } from "./fields.js";
-import { presentState } from "./keys.js";
+import { currentState } from "./keys.js";
 
-/** Keys of recipes that are read at once, and their bytes. */
+/** Limits on the number and total size of the recipe keys read per call. */
 const recipeKeysMax = 10_000;
 const recipeBytesMax = 4 * 1024 * 1024;
-/** Places of one queue that are listed. */
+/** Maximum number of entries listed per queue. */
 const placesShown = 20;
 const queuesShown = 100;
 const valueBytesShown = 160;
@@ -19,13 +19,13 @@ interface Place extends QueuePlaceKey {
   readonly pair: KvPair;
 }
 
-/** The queues of locks, semaphores and elections: who holds, who waits, in their order. */
+/** Lists the queues of locks, semaphores and elections, with holders and waiters in order. */
 export async function listLocks(_: Fields, context: CallContext): Promise<LocksAnswer> {
   const span = spanOf({ prefix: recipesRoot });
-  const query = { kind: "range", ...span, ...presentState, limit: recipeKeysMax } as const;
-  const { entries, more } = await ask(context, query, recipeBytesMax);
+  const query = { kind: "range", ...span, ...currentState, limit: recipeKeysMax } as const;
+  const { entries, more } = await queryLocal(context, query, recipeBytesMax);
   const queues = [...queuesOf(entries).values()];
-  // Keys lie in the order of random ids: of a queue that was cut off the holder may be missing.
+  // Keys are sorted by random ID, so a truncated queue may be missing its holder.
   if (more) queues.pop();
   const shown = queues.slice(0, queuesShown);
   return {
@@ -67,7 +67,7 @@ async function placeEntry(
   context: CallContext,
 ): Promise<PlaceEntry> {
   const { key, value, createRevision: token, lease } = pair;
-  const { ttlMs, remainingMs } = await ask(context, {
+  const { ttlMs, remainingMs } = await queryLocal(context, {
     kind: "leaseTimeToLive",
     id: lease,
     keys: false,

@@ -3,17 +3,17 @@ import { keyToString } from "@d-engine/codec";
 import { readSchedules, schedulesRoot } from "@d-engine/coordination/internal";
 import type { SchedulesAnswer } from "../api-types.js";
 import type { Fields } from "../http/read-json.js";
-import { ask, type CallContext } from "./call.js";
-import { presentState } from "./keys.js";
+import { type CallContext, queryLocal } from "./call.js";
+import { currentState } from "./keys.js";
 
-/** Each schedule has two keys at most. */
+/** Each schedule has at most two keys. */
 const keysMax = 2_000;
 
-/** How each schedule of `@d-engine/coordination` stands, in the order of their names. */
+/** Lists the status of each `@d-engine/coordination` schedule, sorted by name. */
 export async function listSchedules(_: Fields, context: CallContext): Promise<SchedulesAnswer> {
   const span = spanOf({ prefix: schedulesRoot });
-  const query = { kind: "range", ...span, ...presentState, limit: keysMax } as const;
-  const { entries, more } = await ask(context, query);
+  const query = { kind: "range", ...span, ...currentState, limit: keysMax } as const;
+  const { entries, more } = await queryLocal(context, query);
   const pairs = entries.map(({ key, value, modRevision }) => {
     return { key: keyToString(key), value, modRevision };
   });

@@ -4,12 +4,12 @@ import type { Fields } from "../http/read-json.js";
 import { type CallContext, timeoutOf } from "./call.js";
 import { textOf } from "./fields.js";
 
-/** What the page may show, and to whom. */
+/** Returns the console level and the signed-in user. */
 export async function readSession(_: Fields, context: CallContext): Promise<SessionAnswer> {
   const { started, level, closed, token, caller } = context;
   const { identity, auth } = started.node;
   const asksForUsers = auth.state.enabled;
-  // A token that is no longer good is told here, and not by the first list that stays empty.
+  // Report an invalid token here, so that the user does not just see an empty list.
   const isUser = asksForUsers && token !== undefined && closed === undefined;
   return {
     level,
@@ -21,7 +21,7 @@ export async function readSession(_: Fields, context: CallContext): Promise<Sess
   };
 }
 
-/** Gives a token for a password, by the same way as `AuthService.Authenticate`. */
+/** Exchanges a password for a token, using the same code as `AuthService.Authenticate`. */
 export async function openSession(fields: Fields, context: CallContext): Promise<LoginAnswer> {
   const { node, attempts } = context.started;
   const tokens = { clusterId: node.identity.clusterId, nowMs: () => Date.now() };

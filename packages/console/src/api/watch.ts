@@ -10,13 +10,15 @@ import type { CallContext } from "./call.js";
 import { entryOfRecord } from "./entries.js";
 import { base64, bytesOf, integerOf } from "./fields.js";
 
-/** People read no faster; of more changes in between the newest are shown. */
+/**
+ * People cannot read faster than this. If more changes arrive per flush, only the newest are shown.
+ */
 const flushEveryMs = 250;
 const changesShown = 50;
-/** Of events that are taken in one turn. */
+/** Bytes of events to take per event-loop iteration. */
 const sliceBytes = 256 * 1024;
 
-/** Follows the keys that begin with `prefix`, from behind `revision` on, with the caller's rights. */
+/** Watches the keys with `prefix` for changes after `revision`, with the caller's permissions. */
 export function watchKeys(
   fields: Fields,
   { started, caller }: CallContext,
@@ -34,7 +36,7 @@ class WatchedKeys {
   #events: KvEvent[] = [];
   #skipped = 0;
   #revision: number;
-  #goesOn = false;
+  #readScheduled = false;
 
   constructor(watch: LocalWatch, stream: EventStream) {
     this.#watch = watch;
@@ -46,22 +48,25 @@ class WatchedKeys {
     this.#read();
   }
 
-  /** Takes all there is, a slice in a turn: a watch that is not read would end by its own bound. */
+  /**
+   * Drains the watch, one slice per event-loop iteration. An unread watch would overflow its buffer
+   * and end.
+   */
   #read(): void {
-    if (this.#goesOn) return;
+    if (this.#readScheduled) return;
     try {
       const message = this.#watch.take(sliceBytes);
       if (message === undefined) return;
       this.#revision = message.revision;
       if (message.kind === "events") this.#keep(message.events);
-      this.#goesOn = true;
+      this.#readScheduled = true;
       setImmediate(() => {
-        this.#goesOn = false;
+        this.#readScheduled = false;
         if (!this.#stream.over.aborted) this.#read();
       });
     } catch (error) {
       this.#flush();
-      // What ends a watch is told by errors of the engine alone.
+      // A watch only ever fails with an `EngineError`.
       this.#stream.send("end", refusalOf(error)?.body ?? { message: String(error) });
       this.#stream.close();
     }

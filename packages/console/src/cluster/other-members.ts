@@ -5,21 +5,21 @@ import type { StartedKvNode } from "@d-engine/server";
 const everyMs = 1_000;
 const timeoutMs = 900;
 
-/** What a member said of itself last, or why it says nothing. */
-export type Heard =
+/** A member's latest status report, or why it is not responding. */
+export type PollResult =
   | { readonly kind: "report"; readonly report: NodeReport }
   | { readonly kind: "silent"; readonly problem: string };
 
 interface Member {
   readonly address: string;
   readonly admin: ClusterAdmin;
-  heard: Heard | undefined;
-  isAsked: boolean;
+  heard: PollResult | undefined;
+  isPolling: boolean;
 }
 
 /**
- * Asks the other members how they stand, once a second, as long as somebody looks. One question at a
- * time to each, on a connection of its own.
+ * Polls the other members for their status once a second while a page is open. Each member has its
+ * own connection and at most one request in flight.
  */
 export class OtherMembers {
   readonly #started: StartedKvNode;
@@ -31,17 +31,17 @@ export class OtherMembers {
     this.#started = started;
   }
 
-  /** `undefined`: it has not been asked yet. */
-  heardOf(id: number): Heard | undefined {
+  /** Returns `undefined` if the member has not been polled yet. */
+  lastResultOf(id: number): PollResult | undefined {
     return this.#members.get(id)?.heard;
   }
 
-  /** Begins to ask; the answer ends that for this caller. */
+  /** Starts polling. Returns a function that unsubscribes this caller. */
   follow(): () => void {
     this.#watchers += 1;
     if (this.#watchers === 1) {
-      this.#ask();
-      this.#timer = setInterval(() => this.#ask(), everyMs).unref();
+      this.#poll();
+      this.#timer = setInterval(() => this.#poll(), everyMs).unref();
     }
     let ended = false;
     return () => {
@@ -58,7 +58,7 @@ export class OtherMembers {
     this.#members.clear();
   }
 
-  #ask(): void {
+  #poll(): void {
     const { node, security } = this.#started;
     const { configuration, nodeId } = node.status();
     const others = configuration.members.filter(({ id }) => id !== nodeId);
@@ -71,25 +71,25 @@ export class OtherMembers {
       const known = this.#members.get(id);
       const member = known ?? {
         address,
-        // No user: how a node stands is told to whoever asks.
+        // Status requests need no credentials.
         admin: connectAdmin([address], { tls: security.clientTls, connectTimeoutMs: timeoutMs }),
         heard: undefined,
-        isAsked: false,
+        isPolling: false,
       };
       this.#members.set(id, member);
-      if (!member.isAsked) void askOne(member);
+      if (!member.isPolling) void pollMember(member);
     }
   }
 }
 
-async function askOne(member: Member): Promise<void> {
-  member.isAsked = true;
+async function pollMember(member: Member): Promise<void> {
+  member.isPolling = true;
   try {
     member.heard = { kind: "report", report: await member.admin.status({ timeoutMs }) };
   } catch (error) {
     const problem = isEngineError(error) ? error.message : String(error);
     member.heard = { kind: "silent", problem };
   } finally {
-    member.isAsked = false;
+    member.isPolling = false;
   }
 }

@@ -3,10 +3,10 @@ import type { StoreRoom } from "@d-engine/kv";
 import { type LocalNodeStatus, reportOf, type StartedKvNode } from "@d-engine/server";
 import type { ClusterEvent, MemberEntry } from "../api-types.js";
 import type { EventStream } from "../http/event-stream.js";
-import { type Heard, OtherMembers } from "./other-members.js";
+import { OtherMembers, type PollResult } from "./other-members.js";
 import { Sampler } from "./sampler.js";
 
-/** Tells pages how node and cluster stand, once a second. Nothing of it is about keys. */
+/** Streams node and cluster status to open pages once a second. Exposes no keys. */
 export class Overview {
   readonly #started: StartedKvNode;
   readonly #sampler: Sampler;
@@ -18,13 +18,13 @@ export class Overview {
     this.#others = new OtherMembers(started);
   }
 
-  /** Sends what was measured so far, then what is new, until the stream ends. */
+  /** Sends the stored samples, then new ones until the stream ends. */
   show(stream: EventStream): void {
     const endFollowing = this.#others.follow();
     stream.send("history", this.#sampler.samples);
     stream.send("cluster", this.#cluster());
     const unsubscribe = this.#sampler.subscribe((sample) => {
-      // A page that does not keep up has a gap in its charts: time is on their axis.
+      // A page that cannot keep up misses samples, which shows as a gap on the charts' time axis.
       if (!stream.isReady) return;
       stream.send("sample", sample);
       stream.send("cluster", this.#cluster());
@@ -48,7 +48,7 @@ export class Overview {
     const { node } = this.#started;
     const status = node.status();
     const { ready, reasons } = node.health();
-    const room = roomReasons(node.store.limits.room);
+    const room = quotaWarnings(node.store.limits.room);
     return {
       nodeId: status.nodeId,
       leaderId: status.leaderId ?? null,
@@ -57,20 +57,23 @@ export class Overview {
       ready,
       reasons: [...reasons, ...room],
       asksForUsers: node.auth.state.enabled,
-      members: membersOf(status, (id) => this.#others.heardOf(id)),
+      members: membersOf(status, (id) => this.#others.lastResultOf(id)),
     };
   }
 }
 
-/** What there is to say of the memory that the store may take. */
-function roomReasons(room: StoreRoom | undefined): readonly string[] {
+/** Returns a warning if the store is running out of its memory quota. */
+function quotaWarnings(room: StoreRoom | undefined): readonly string[] {
   return room === undefined || room.reading.level === "ample" ? [] : [String(room)];
 }
 
-/** Who leads knows how far the others are; of each other thing a member itself knows best. */
+/**
+ * Builds the member list. Lag comes from the leader; everything else comes from each member's own
+ * report.
+ */
 export function membersOf(
   status: LocalNodeStatus,
-  heardOf: (id: number) => Heard | undefined,
+  heardOf: (id: number) => PollResult | undefined,
 ): readonly MemberEntry[] {
   const { nodeId, configuration } = status;
   const reports = new Map<number, NodeReport>([[nodeId, reportOf(status)]]);
@@ -78,7 +81,7 @@ export function membersOf(
     const heard = heardOf(id);
     if (heard?.kind === "report") reports.set(id, heard.report);
   }
-  // Whoever leads by the highest term: one that was deposed may not know it yet.
+  // Pick the leader with the highest term: a deposed leader may not know it was replaced.
   const leader = [...reports.values()]
     .filter(({ role }) => role === "leader")
     .sort((a, b) => b.term - a.term)[0];

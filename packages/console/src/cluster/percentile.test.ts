@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { percentileBetween } from "./percentile.js";
 
-/** Of so many within 1, 2 and 4 ms, and beyond. */
+/** Builds a histogram from the counts for up to 1, 2 and 4 ms, and above. */
 function histogram(...counts: readonly [number, number, number, number]) {
   const [one, two, four, beyond] = counts;
   const buckets = [
@@ -16,12 +16,17 @@ describe("percentileBetween", () => {
   const before = histogram(1_000, 0, 0, 0);
 
   it.each([
-    { name: "nothing came", after: before, share: 0.5, expected: null },
-    { name: "spread evenly", after: histogram(1_100, 0, 0, 0), share: 0.5, expected: 0.5 },
-    { name: "in the second", after: histogram(1_050, 50, 0, 0), share: 0.75, expected: 1.5 },
-    { name: "at a bound", after: histogram(1_050, 50, 0, 0), share: 0.5, expected: 1 },
-    { name: "beyond the last bound", after: histogram(1_000, 0, 0, 9), share: 0.99, expected: 4 },
-  ])("counts only what came in between: $name", ({ after, share, expected }) => {
+    { name: "no new samples", after: before, share: 0.5, expected: null },
+    {
+      name: "interpolates within a bucket",
+      after: histogram(1_100, 0, 0, 0),
+      share: 0.5,
+      expected: 0.5,
+    },
+    { name: "in the second bucket", after: histogram(1_050, 50, 0, 0), share: 0.75, expected: 1.5 },
+    { name: "at a bucket boundary", after: histogram(1_050, 50, 0, 0), share: 0.5, expected: 1 },
+    { name: "above the last bucket", after: histogram(1_000, 0, 0, 9), share: 0.99, expected: 4 },
+  ])("uses only the samples between two readings: $name", ({ after, share, expected }) => {
     expect(percentileBetween(before, after, share)).toBe(expected);
   });
 });

@@ -3,8 +3,8 @@ import type { NodeReading } from "@d-engine/server";
 type Histogram = NodeReading["latencies"]["sync"];
 
 /**
- * About how long `share` of what came between two readings took, in milliseconds; `null` when
- * nothing came. Within a bound of the histogram it is taken to be spread evenly.
+ * Estimates the `share` quantile, in milliseconds, of the samples recorded between two readings;
+ * `null` if there were none. Interpolates linearly within a bucket.
  */
 export function percentileBetween(
   before: Histogram,

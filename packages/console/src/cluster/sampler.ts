@@ -4,11 +4,13 @@ import type { Sample } from "../api-types.js";
 import { percentileBetween } from "./percentile.js";
 
 const everyMs = 1_000;
-/** Ten minutes: who opens the page after something has happened sees it. */
+/**
+ * Ten minutes of samples, so that an operator who opens the page after an incident still sees it.
+ */
 const samplesKept = 600;
 const loopResolutionMs = 20;
 
-/** Measures a node once a second, by what it counts anyway, and keeps the last ten minutes. */
+/** Samples a node's existing counters once a second and keeps the last ten minutes. */
 export class Sampler {
   readonly #started: StartedKvNode;
   readonly #listeners = new Set<(sample: Sample) => void>();
@@ -26,12 +28,12 @@ export class Sampler {
     this.#timer = setInterval(() => this.#measure(), everyMs).unref();
   }
 
-  /** The oldest first. */
+  /** The stored samples, oldest first. */
   get samples(): readonly Sample[] {
     return this.#samples;
   }
 
-  /** Calls back with each later one, until the answer is called. */
+  /** Calls `listener` with each new sample. Returns a function that unsubscribes. */
   subscribe(listener: (sample: Sample) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -77,7 +79,7 @@ export class Sampler {
       memberLag: lags.length === 0 ? null : Math.max(...lags),
       residentBytes: rss,
       heapBytes: heapUsed,
-      // A turn that was not late is measured as one pause between two looks.
+      // The measured delay includes the sampling interval, so subtract it.
       loopP50: Math.max(0, this.#loop.percentile(50) / 1e6 - loopResolutionMs),
       loopMax: Math.max(0, this.#loop.max / 1e6 - loopResolutionMs),
     };

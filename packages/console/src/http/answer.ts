@@ -1,8 +1,8 @@
 import type { ServerResponse } from "node:http";
 
 /**
- * What a browser may do with our pages: run and load our own files, and nothing else. Texts never
- * become markup: where a browser knows trusted types, it refuses the attempt.
+ * Security headers: the browser may load and run only our own files. Browsers that support Trusted
+ * Types also block any attempt to turn a string into markup.
  */
 const PAGE_HEADERS = {
   "content-security-policy":
@@ -17,7 +17,7 @@ const PAGE_HEADERS = {
   "cache-control": "no-store",
 };
 
-/** Answers as a whole. */
+/** Sends a complete response. */
 export function sendBody(
   response: ServerResponse,
   status: number,
@@ -36,12 +36,12 @@ export function sendJson(response: ServerResponse, status: number, value: unknow
   sendBody(response, status, "application/json; charset=utf-8", `${JSON.stringify(value)}\n`);
 }
 
-/** Begins an answer that goes on. */
+/** Starts a server-sent event stream. */
 export function beginEvents(response: ServerResponse): void {
   response.writeHead(200, {
     ...PAGE_HEADERS,
     "content-type": "text/event-stream; charset=utf-8",
-    // nginx, and what is built like it, would hold events back until some KiB have gathered.
+    // Otherwise nginx and similar proxies buffer events until they have a few KiB.
     "x-accel-buffering": "no",
   });
   response.flushHeaders();

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { CallBudget } from "./call-budget.js";
 
 describe("CallBudget", () => {
-  it("takes sixty calls at once, and then twenty a second", () => {
+  it("allows a burst of 60 calls, then 20 per second", () => {
     let nowMs = 0;
     const budget = new CallBudget(() => nowMs);
     const taken = (): number => {

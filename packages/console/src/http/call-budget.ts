@@ -1,18 +1,18 @@
 import { EngineError } from "@d-engine/core";
 
-/** Calls that may come at once, and how fast more are allowed again. */
+/** Token bucket: burst size and refill rate. */
 const callsMax = 60;
 const callsPerSecond = 20;
 const streamsMax = 32;
 
-/** Bounds what all pages together may take of the node, which has other work. */
+/** Limits the total load that all open pages can put on the node. */
 export class CallBudget {
   readonly #nowMs: () => number;
   #left = callsMax;
   #sinceMs: number;
   #streams = 0;
 
-  /** By a monotonic clock. */
+  /** `nowMs` must be a monotonic clock. */
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs;
     this.#sinceMs = nowMs();
@@ -25,13 +25,13 @@ export class CallBudget {
     this.#left = Math.min(callsMax, this.#left + regained);
     this.#sinceMs = nowMs;
     if (this.#left < 1) {
-      const message = `the console accepts ${callsPerSecond} calls a second; try again in a second`;
+      const message = `the console accepts ${callsPerSecond} calls per second; try again in a second`;
       throw new EngineError("RATE_LIMITED", message, { retryAfterMs: 1_000 });
     }
     this.#left -= 1;
   }
 
-  /** Until `ended` aborts. */
+  /** Counts a stream as open until `ended` aborts. */
   takeStream(ended: AbortSignal): void {
     this.#streams += 1;
     ended.addEventListener("abort", () => (this.#streams -= 1), { once: true });
@@ -40,7 +40,7 @@ export class CallBudget {
   /** @throws EngineError `RATE_LIMITED` */
   checkStreams(): void {
     if (this.#streams < streamsMax) return;
-    const message = `${streamsMax} streams of the console are open on this node; close a page`;
+    const message = `this node already has ${streamsMax} console streams open; close a console tab`;
     throw new EngineError("RATE_LIMITED", message, { retryAfterMs: 1_000 });
   }
 }

@@ -3,7 +3,7 @@ import type { ServerResponse } from "node:http";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { EventStream } from "./event-stream.js";
 
-/** A reader that takes what it is given, or nothing. */
+/** A fake response that either accepts writes or signals backpressure. */
 class Reader extends EventEmitter {
   takes = true;
   readonly written: string[] = [];
@@ -34,13 +34,13 @@ describe("EventStream", () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());
 
-  it("asks proxies to hold nothing back", () => {
+  it("disables proxy buffering", () => {
     const reader = new Reader();
     new EventStream(reader as unknown as ServerResponse).close();
     expect(reader.headers["x-accel-buffering"]).toBe("no");
   });
 
-  it("says when there is no room, and lets go of who does not read", () => {
+  it("reports backpressure and disconnects a client that stops reading", () => {
     const reader = new Reader();
     const stream = new EventStream(reader as unknown as ServerResponse);
     stream.send("sample", { text: "a\nb" });

@@ -2,21 +2,21 @@ import type { ServerResponse } from "node:http";
 import { beginEvents } from "./answer.js";
 
 /**
- * Without a word for so long, a connection that is gone would not be noticed; and who has read nothing
- * for so long takes the place of others.
+ * Interval for keep-alive comments, which reveal dead connections. A client that reads nothing for
+ * this long is disconnected to free its slot.
  */
-const lookEveryMs = 15_000;
+const checkEveryMs = 15_000;
 
 /**
- * Server-sent events to one reader. Nothing is queued for a reader that does not keep up: `isReady`
- * says whether there is room, and whoever sends decides what is left out, and says so.
+ * Sends server-sent events to one client. Nothing is queued for a slow client: the sender checks
+ * `isReady`, decides what to drop, and reports the gap.
  */
 export class EventStream {
   readonly #response: ServerResponse;
   readonly #timer: NodeJS.Timeout;
   readonly #over = new AbortController();
   #isFull = false;
-  /** Not read from since the last look. */
+  /** True if the client has read nothing since the last check. */
   #isStuck = false;
 
   constructor(response: ServerResponse) {
@@ -28,10 +28,10 @@ export class EventStream {
     });
     response.on("close", () => this.#end());
     response.on("error", () => this.#end());
-    this.#timer = setInterval(() => this.#look(), lookEveryMs).unref();
+    this.#timer = setInterval(() => this.#checkClient(), checkEveryMs).unref();
   }
 
-  /** Aborts when nobody reads any more. */
+  /** Aborts when the stream closes. */
   get over(): AbortSignal {
     return this.#over.signal;
   }
@@ -41,7 +41,7 @@ export class EventStream {
   }
 
   send(event: string, data: unknown): void {
-    // JSON has no line breaks of its own.
+    // JSON.stringify emits no line breaks, so the data fits on one line.
     if (!this.over.aborted) this.#write(`event: ${event}\ndata: ${JSON.stringify(data)}\n\n`);
   }
 
@@ -50,7 +50,7 @@ export class EventStream {
     this.#end();
   }
 
-  #look(): void {
+  #checkClient(): void {
     if (this.#isStuck) this.#response.destroy();
     else if (this.#isFull) this.#isStuck = true;
     else this.#write(":\n\n");

@@ -2,16 +2,16 @@ import type { IncomingMessage } from "node:http";
 import { JsonScanner, LimitError } from "@d-engine/codec";
 import { HttpRefusal } from "./refusal.js";
 
-/** A value of this size, in base64, and what is said of it. */
+/** Maximum request body size, including the base64 value and the other fields. */
 const bodyBytesMax = 512 * 1024;
 
 /** Bodies are flat objects with a few fields. */
 const valuesMax = 64;
 
-/** The fields of a body, which is an object. */
+/** The fields of a JSON request body. */
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** Reads the body of a call, as far as it may go. */
+/** Reads and parses a request body, enforcing the size limits. */
 export async function readJson(request: IncomingMessage): Promise<Fields> {
   const body = await readBody(request);
   checkCounts(body);
@@ -19,16 +19,16 @@ export async function readJson(request: IncomingMessage): Promise<Fields> {
   try {
     value = JSON.parse(body.toString("utf8"));
   } catch {
-    // Nothing of the body goes into the message: it may hold a password.
-    throw new HttpRefusal(400, "the body of the call is not JSON");
+    // Do not quote the body in the message: it may contain a password.
+    throw new HttpRefusal(400, "the request body is not JSON");
   }
   if (typeof value === "object" && value !== null && !Array.isArray(value)) return value as Fields;
-  throw new HttpRefusal(400, "the body of the call is not a JSON object");
+  throw new HttpRefusal(400, "the request body is not a JSON object");
 }
 
 function checkCounts(body: Buffer): void {
   const tooMany = (max: number, what: string): HttpRefusal =>
-    new HttpRefusal(400, `the body of the call has more than ${max} ${what}`);
+    new HttpRefusal(400, `the request body has more than ${max} ${what}`);
   try {
     if (new JsonScanner(body).skipValue(valuesMax) > valuesMax)
       throw tooMany(valuesMax, "JSON values");
@@ -41,15 +41,15 @@ async function readBody(request: IncomingMessage): Promise<Buffer> {
   const pieces: Buffer[] = [];
   let bytes = 0;
   try {
-    // Whoever sends too much is told so, and would not be if the stream were destroyed.
+    // Keep the stream open so that a client that sends too much still receives the error.
     for await (const piece of request.iterator({ destroyOnReturn: false })) {
       bytes += piece.length;
       if (bytes > bodyBytesMax) break;
       pieces.push(piece);
     }
   } catch {
-    throw new HttpRefusal(400, "the call ended before its body was there");
+    throw new HttpRefusal(400, "the request ended before its body was complete");
   }
   if (bytes <= bodyBytesMax) return Buffer.concat(pieces);
-  throw new HttpRefusal(413, `a call can have at most ${bodyBytesMax} bytes`);
+  throw new HttpRefusal(413, `the request body can have at most ${bodyBytesMax} bytes`);
 }

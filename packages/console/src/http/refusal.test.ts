@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { checkCall } from "./checks.js";
 import { refusalOf } from "./refusal.js";
 
-it("says with a status what HTTP wants to be said with it", () => {
+it("includes the headers that HTTP requires for the status", () => {
   const refused = (): unknown => {
     try {
       checkCall({ method: "GET", headers: {} } as IncomingMessage);

@@ -1,10 +1,9 @@
 import { EngineError, type EngineErrorCode, isEngineError } from "@d-engine/core";
 import type { Refusal } from "../api-types.js";
 
-/** By their names. */
 export type HttpHeaders = Readonly<Record<string, string>>;
 
-/** What is refused before the node is asked: by a status of HTTP that says so. */
+/** A request rejected at the HTTP level, before it reaches the node. */
 export class HttpRefusal extends Error {
   readonly status: number;
   readonly headers: HttpHeaders;
@@ -18,12 +17,12 @@ export class HttpRefusal extends Error {
 
 export interface RefusalAnswer {
   readonly status: number;
-  /** What HTTP wants to be said with that status. */
+  /** Headers that HTTP requires for this status. */
   readonly headers: HttpHeaders;
   readonly body: Refusal;
 }
 
-/** `undefined` for what is a bug of ours. */
+/** Maps an error to an HTTP response. Returns `undefined` for unexpected errors, which are bugs. */
 export function refusalOf(error: unknown): RefusalAnswer | undefined {
   if (error instanceof HttpRefusal) {
     const { status, headers, message } = error;
@@ -36,7 +35,6 @@ export function refusalOf(error: unknown): RefusalAnswer | undefined {
   return { status, headers, body: { code, message, outcome } };
 }
 
-/** How the caller of something unknown is refused. */
 export function invalid(message: string): EngineError {
   return new EngineError("INVALID_REQUEST", message);
 }
