@@ -1,15 +1,15 @@
 import type { EngineClient } from "@d-engine/client";
 
 /**
- * An engine, however it was started: `SharedEngine`, `EmbeddedEngine` and `ThreadedEngine` of `d-engine`
- * are such.
+ * An engine that the app owns, such as a `SharedEngine`, `EmbeddedEngine` or `ThreadedEngine` from
+ * `d-engine`.
  */
 export interface EngineOfApp {
-  /** The client that the app works with. */
+  /** Returns the client for the app to use. */
   client(): EngineClient;
-  /** Called once, when the app has closed. */
+  /** Closes the engine. Called once, after the app has closed. */
   close(): Promise<void>;
 }
 
-/** Starts the engine of an app, or connects to one. The app closes it when it closes itself. */
+/** Starts or connects to the app's engine. The app closes the engine on shutdown. */
 export type StartEngine = () => EngineOfApp | Promise<EngineOfApp>;

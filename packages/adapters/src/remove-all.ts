@@ -1,9 +1,9 @@
 import type { EngineClient } from "@d-engine/client";
 
-/** Half of what one command may delete, as others may add keys meanwhile. */
+/** Half the limit for a single delete, because other clients may add keys concurrently. */
 const partKeysDefault = 50_000;
 
-/** Removes all keys that begin with `prefix`: at once, or in parts where there are too many for that. */
+/** Deletes all keys that start with `prefix`, in batches if there are too many for one command. */
 export async function removeAll(
   client: EngineClient,
   prefix: string,
@@ -13,7 +13,7 @@ export async function removeAll(
     const { entries } = await client.range({ prefix }, { limit: partKeys, keysOnly: true });
     const last = entries.at(-1);
     if (last === undefined) return;
-    // The next possible key, so that the last of this part goes too.
+    // The end is exclusive, so append a zero byte to include the last key.
     await client.deleteRange({ start: prefix, end: Uint8Array.of(...last.key, 0) });
   }
   await client.deleteRange({ prefix });

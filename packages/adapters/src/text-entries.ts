@@ -1,17 +1,17 @@
 import type { EngineClient } from "@d-engine/client";
 
-/** Keys read at a time. */
+/** Keys per page. */
 const pageKeys = 500;
 const utf8 = new TextDecoder();
 
-/** Bytes as the text that they were made of. */
+/** Decodes UTF-8. */
 export function textOf(bytes: Uint8Array): string {
   return utf8.decode(bytes);
 }
 
 /**
- * The keys that begin with `prefix`, without what `root` of it all of them have in common, and their
- * values; all as they were at one moment.
+ * Yields the keys under `root + prefix`, with `root` stripped, and their values. All are read at
+ * one revision.
  */
 export async function* textEntries(
   client: EngineClient,

@@ -1,6 +1,7 @@
 /**
- * The suite of Keyv, for Vitest as it is set up here. Packages of others are loaded under the condition
- * `import` too, by which `json-bigint` requires a module where it expects a function.
+ * Loads Keyv's test suite. Our Vitest setup also resolves dependencies with the `import` condition,
+ * so `json-bigint` gets a module namespace where it expects a function. Patch the require cache to
+ * fix that.
  */
 import { createRequire } from "node:module";
 

@@ -8,13 +8,13 @@ export type Middleware = (
   next: (error?: unknown) => void,
 ) => void;
 
-/** What a path was answered, and the cookie that counts from then on. */
+/** Requests a path and returns the response body and the cookie to send next. */
 export type Ask = (
   path: string,
   cookie?: string,
 ) => Promise<{ readonly text: string; readonly cookie: string }>;
 
-/** Small apps that have one middleware each, as Express would call it. */
+/** Minimal HTTP servers that each run one middleware the way Express would. */
 export class TestApps {
   readonly #servers: Server[] = [];
 

@@ -5,15 +5,15 @@ import type { EngineClient } from "@d-engine/client";
 import { EmbeddedEngine } from "../../d-engine/src/index.js";
 
 export interface TestEngine {
-  /** Good from `start` on. */
+  /** Usable once `start` has resolved. */
   readonly client: EngineClient;
   start(): Promise<void>;
   close(): Promise<void>;
-  /** The keys below a prefix, without it. */
+  /** Returns the keys under a prefix, with the prefix stripped. */
   keys(prefix: string): Promise<string[]>;
 }
 
-/** An engine of one node, in a directory that goes with it. */
+/** Creates a single-node engine in a temporary directory that is removed on close. */
 export function testEngine(): TestEngine {
   const directory = mkdtempSync(join(tmpdir(), "adapters-"));
   let engine: EmbeddedEngine | undefined;
@@ -21,7 +21,7 @@ export function testEngine(): TestEngine {
     if (engine === undefined) throw new Error("the engine was not started");
     return engine;
   };
-  // Suites want their stores before anything runs.
+  // Test suites create their stores before the engine starts, so resolve the client lazily.
   const client = new Proxy({} as EngineClient, {
     has: (_, name) => name === "txn",
     get: (_, name) => {

@@ -1,5 +1,6 @@
 /**
- * express-rate-limit with one count for all processes. Begin with {@link rateLimitStore}.
+ * An express-rate-limit store that shares hit counts across processes. Start with
+ * {@link rateLimitStore}.
  * @module @d-engine/adapters/express-rate-limit
  */
 

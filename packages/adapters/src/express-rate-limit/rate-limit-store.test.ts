@@ -21,7 +21,7 @@ function storeOf(prefix: string, windowMs = 60_000) {
 }
 
 describe("rateLimitStore", () => {
-  it("counts what several processes count at once, each number once", async () => {
+  it("gives each concurrent hit from several processes a unique count", async () => {
     const stores = [storeOf("many/"), storeOf("many/"), storeOf("many/")];
     const counted = await Promise.all(
       Array.from({ length: 300 }, (_, at) => stores[at % 3]!.increment("::1")),
@@ -31,7 +31,7 @@ describe("rateLimitStore", () => {
     expect(new Set(counted.map(({ resetTime }) => resetTime.getTime())).size).toBe(1);
   });
 
-  it("takes requests back, forgets one client or all, and knows what it has", async () => {
+  it("decrements, reads and resets the count of one client or all clients", async () => {
     const store = storeOf("some/");
     for (let hit = 0; hit < 3; hit++) await store.increment("a/ä");
     await store.decrement("a/ä");
@@ -45,7 +45,7 @@ describe("rateLimitStore", () => {
     expect(await engine.keys("some/")).toEqual([]);
   });
 
-  it("begins anew when the time of the first request is over, whatever came after it", async () => {
+  it("resets the count one window after the first hit, regardless of later hits", async () => {
     const bed = new StoreBed();
     const bedClient = bed.client();
     const store = rateLimitStore(bedClient, { prefix: "time/" });
@@ -58,11 +58,11 @@ describe("rateLimitStore", () => {
     };
     expect([await hitAfter(0), await hitAfter(500), await hitAfter(400)]).toEqual([1, 2, 3]);
     expect([await hitAfter(200), await hitAfter(0)]).toEqual([1, 2]);
-    // Both keys of a client end together, so that no request has to be sent twice.
+    // Both of a client's keys expire together, so no transaction needs a retry.
     expect(bedClient.calls).toEqual(["txn", "txn", "txn", "txn", "txn"]);
   });
 
-  it("counts right where one of the two keys is left", async () => {
+  it("restarts the count when only one of the two keys remains", async () => {
     const store = storeOf("half/");
     for (const key of ["hits/k", "end/k"]) {
       for (let hit = 0; hit < 3; hit++) await store.increment("k");
@@ -72,7 +72,7 @@ describe("rateLimitStore", () => {
     }
   });
 
-  it("limits what all processes of an app answer together", async () => {
+  it("enforces one limit across all processes of an app", async () => {
     const processes = [1, 2].map(() => {
       const limiter = rateLimit({
         ...{ windowMs: 60_000, limit: 2, store: rateLimitStore(client), validate: false },

@@ -12,38 +12,38 @@ import { EngineError } from "@d-engine/core";
 import { removeAll } from "../remove-all.js";
 import { textOf } from "../text-entries.js";
 
-/** How often a client was there, and when its count begins anew. */
+/** A client's hit count in the current window. */
 export interface RateLimitHits {
-  /** Requests since the count began, this one included. */
+  /** Number of requests in the current window, including this one. */
   readonly totalHits: number;
-  /** When the count begins anew. */
+  /** When the window ends and the count resets. */
   readonly resetTime: Date;
 }
 
-/** What `rateLimit` of express-rate-limit takes as its `store`. */
+/** A store to pass as the `store` option of express-rate-limit. */
 export interface RateLimitStore {
-  /** Other stores with this prefix count the same. */
+  /** Always `false`: all stores with the same prefix share their counts. */
   readonly localKeys: false;
-  /** What the keys begin with. */
+  /** Prefix of this store's keys. */
   readonly prefix: string;
-  /** Called by `rateLimit`. */
+  /** Sets the window length. Called by `rateLimit`. */
   init(options: { readonly windowMs: number }): void;
-  /** The count of a client, without a request; `undefined`: it has none. */
+  /** Returns a client's count without incrementing it, or `undefined` if the client has no hits. */
   get(key: string): Promise<RateLimitHits | undefined>;
-  /** Counts a request. */
+  /** Counts a request and returns the client's new count. */
   increment(key: string): Promise<RateLimitHits>;
-  /** Takes a request back. */
+  /** Subtracts one request from a client's count. */
   decrement(key: string): Promise<void>;
-  /** Forgets one client. */
+  /** Resets one client's count. */
   resetKey(key: string): Promise<void>;
-  /** Forgets all clients. */
+  /** Resets the counts of all clients. */
   resetAll(): Promise<void>;
 }
 
-/** Options of `rateLimitStore`. */
+/** Options for `rateLimitStore`. */
 export interface RateLimitStoreOptions {
   /**
-   * What the keys begin with. Two limiters that count by themselves need two.
+   * Key prefix. Give each independent limiter its own prefix.
    * @defaultValue "rate-limit/"
    */
   readonly prefix?: string;
@@ -55,8 +55,8 @@ const checkRateLimitStore = declareCall("rateLimitStore", {
 });
 
 /**
- * Counts the requests of all processes together. Each one that is counted is a write to the disk. The
- * client stays yours to close.
+ * Creates a store that counts requests across all processes. Each counted request costs one disk
+ * write. The store never closes the client.
  *
  * @example
  * app.use(rateLimit({ windowMs: 60_000, limit: 100, store: rateLimitStore(client) }));
@@ -70,9 +70,9 @@ export function rateLimitStore(
 }
 
 /**
- * A client has two keys, which are made together and end together. The store counts the writes of a
- * key, so each request is one write of the first, and nobody has to read before. The second holds the
- * time at which the count begins anew; its writes are the requests that were taken back.
+ * Each client has two keys that are created together and expire together. The version of the `hits`
+ * key counts requests, so an increment is a single write with no prior read. The `end` key holds
+ * the reset time, and its version counts decrements.
  */
 class EngineRateLimitStore implements RateLimitStore {
   readonly localKeys = false;
@@ -117,8 +117,8 @@ class EngineRateLimitStore implements RateLimitStore {
         return { totalHits: 1, resetTime: new Date(endsMs) };
       }
     }
-    // Each attempt has met keys of which one had just ended.
-    const message = `the count of ${JSON.stringify(key)} ended ${attemptsMax} times while it was written`;
+    // Every attempt found that one of the two keys had just expired.
+    const message = `the rate limit window for ${JSON.stringify(key)} expired during each of ${attemptsMax} attempts to count the request`;
     throw new EngineError("RATE_LIMITED", message);
   }
 
@@ -149,7 +149,10 @@ class EngineRateLimitStore implements RateLimitStore {
     return { hits: `${this.prefix}hits/${key}`, end: `${this.prefix}end/${key}` };
   }
 
-  /** The first request; where one of the keys has outlived the other by a moment, it goes first. */
+  /**
+   * Starts a new window. If one key briefly outlived the other, deletes it instead, and the caller
+   * retries.
+   */
   #begin(hits: string, end: string, endsMs: number): TxnStep {
     const ttlMs = this.#windowMs;
     return {
@@ -158,7 +161,7 @@ class EngineRateLimitStore implements RateLimitStore {
         { key: hits, exists: false },
         { key: end, exists: false },
       ],
-      // biome-ignore lint/suspicious/noThenProperty: the name that transactions have everywhere
+      // biome-ignore lint/suspicious/noThenProperty: `then` is the transaction's success branch
       then: [
         { kind: "put", key: hits, value: "", ttlMs },
         { kind: "put", key: end, value: String(endsMs), ttlMs },
@@ -171,7 +174,7 @@ class EngineRateLimitStore implements RateLimitStore {
   }
 }
 
-/** One is for the rest of an older count, another for the new one. */
+/** Clearing a leftover key takes one attempt, and starting the new window takes another. */
 const attemptsMax = 5;
 
 function recordOf(result: TxnStepResult | undefined): KeyRecord | undefined {

@@ -1,5 +1,5 @@
 /**
- * express-session with its sessions in the engine. Begin with {@link sessionStore}.
+ * An express-session store backed by d-engine. Start with {@link sessionStore}.
  * @module @d-engine/adapters/express-session
  */
 

@@ -21,7 +21,7 @@ afterAll(async () => {
   await engine.close();
 });
 
-/** One process of an app. */
+/** Starts a server that stands in for one process of an app. */
 function serve(options: { maxAge?: number; touchAfterMs?: number } = {}) {
   const { maxAge, ...given } = options;
   const cookie = maxAge === undefined ? {} : { maxAge };
@@ -40,7 +40,7 @@ function serve(options: { maxAge?: number; touchAfterMs?: number } = {}) {
 const revision = async () => (await client.range("none", { countOnly: true })).revision;
 
 describe("sessionStore", () => {
-  it("lets every process know a session, until one ends it", async () => {
+  it("shares a session across processes until one of them destroys it", async () => {
     const [one, two] = [await serve(), await serve()];
     const { cookie } = await one("/count");
     expect((await two("/count", cookie)).text).toBe("2");
@@ -49,14 +49,14 @@ describe("sessionStore", () => {
     expect((await one("/count", cookie)).text).toBe("1");
   });
 
-  it("ends a session with its cookie", async () => {
+  it("expires a session together with its cookie", async () => {
     const ask = await serve({ maxAge: 80 });
     await ask("/count");
     expect(await engine.keys("session/")).toHaveLength(1);
     await expect.poll(() => engine.keys("session/")).toEqual([]);
   });
 
-  it("writes nothing for a session that is only read, before a part of its time is over", async () => {
+  it("does not rewrite an unchanged session before touchAfterMs has elapsed", async () => {
     const ask = await serve({ maxAge: 60_000 });
     const { cookie } = await ask("/count");
     const before = await revision();
@@ -68,7 +68,7 @@ describe("sessionStore", () => {
   });
 });
 
-describe("the calls of a store", () => {
+describe("session store methods", () => {
   const store = sessionStore(client, { prefix: "calls/" });
   const call = <Result>(run: (done: (error: unknown, result?: Result) => void) => void) =>
     promisify(run)() as Promise<Result>;
@@ -76,7 +76,7 @@ describe("the calls of a store", () => {
     return { cookie: { originalMaxAge: null, expires }, views } as session.SessionData;
   };
 
-  it("list, count and clear what there is, whatever the ids are", async () => {
+  it("lists, counts and clears sessions with unusual IDs", async () => {
     const ids = ["a", "__proto__", "ä/😀"];
     for (const [at, id] of ids.entries()) await call((done) => store.set(id, data(at), done));
     const all = await call<unknown>((done) => store.all(done));
@@ -87,7 +87,7 @@ describe("the calls of a store", () => {
     expect(await call((done) => store.get("a", done))).toBeNull();
   });
 
-  it("touch brings nothing back, and undoes no change", async () => {
+  it("does not resurrect a session or undo a change on touch", async () => {
     const later = new Date(Date.now() + 60_000);
     await call((done) => store.touch("gone", data(1, later), () => done(null)));
     expect(await call((done) => store.get("gone", done))).toBeNull();
@@ -96,13 +96,13 @@ describe("the calls of a store", () => {
     expect(await call((done) => store.get("s", done))).toMatchObject({ views: 2 });
   });
 
-  it("set with a cookie that is over removes the session", async () => {
+  it("removes a session that is set with an expired cookie", async () => {
     await call((done) => store.set("old", data(1), done));
     await call((done) => store.set("old", data(1, new Date(0)), done));
     expect(await call((done) => store.get("old", done))).toBeNull();
   });
 
-  it("hand over what goes wrong, with the limit that was exceeded", async () => {
+  it("passes errors to the callback and names the exceeded limit", async () => {
     const large = { ...data(1), text: "x".repeat(2 ** 20) };
     const refused = call((done) => store.set("large", large, done));
     await expect(refused).rejects.toThrow("valueBytesMax = 1048576");

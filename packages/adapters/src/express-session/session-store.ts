@@ -4,22 +4,22 @@ import session from "express-session";
 import { removeAll } from "../remove-all.js";
 import { textEntries } from "../text-entries.js";
 
-/** Options of `sessionStore`. */
+/** Options for `sessionStore`. */
 export interface SessionStoreOptions {
   /**
-   * What the keys begin with.
+   * Key prefix.
    * @defaultValue "session/"
    */
   readonly prefix?: string;
   /**
-   * How long a session lives whose cookie has no `maxAge`, in milliseconds after it was used.
-   * @defaultValue 86400000, a day
+   * Lifetime of a session whose cookie has no `maxAge`, in milliseconds since its last use.
+   * @defaultValue 86400000 (one day)
    */
   readonly ttlMs?: number;
   /**
-   * A session that is used but not changed is written again after this time, in milliseconds, to live
-   * longer. It may end by as much before its cookie does. 0: with every request.
-   * @defaultValue a tenth of the time that the session lives
+   * Minimum time in milliseconds between writes that only extend an unchanged session. A session
+   * can therefore expire up to this long before its cookie. Use 0 to write on every request.
+   * @defaultValue one tenth of the session's lifetime
    */
   readonly touchAfterMs?: number;
 }
@@ -34,8 +34,8 @@ const checkSessionStore = declareCall("sessionStore", {
 });
 
 /**
- * Keeps the sessions of express-session in the engine: every process knows them, and they end with
- * their cookies. The client stays yours to close.
+ * Creates an express-session store backed by the engine. Sessions are shared by all processes and
+ * expire with their cookies. The store never closes the client.
  *
  * @example
  * app.use(session({ store: sessionStore(client), secret, resave: false, saveUninitialized: false }));
@@ -52,9 +52,9 @@ type Data = session.SessionData;
 type Sessions = Record<string, Data>;
 type Callback<Result = void> = (error: unknown, result?: Result) => void;
 
-/** What a key holds. */
+/** The JSON value stored for each session. */
 interface Stored {
-  /** When the session was to end, by the clock of whoever wrote it. */
+  /** Expiry time, according to the writer's clock. */
   readonly endsMs: number;
   readonly session: Data;
 }
@@ -74,14 +74,14 @@ class EngineSessionStore extends session.Store {
   }
 
   override get(id: string, done: Callback<Data | null>): void {
-    answer(done, async () => {
+    callbackWith(done, async () => {
       const text = await this.#client.getString(this.#prefix + id);
       return text === undefined ? null : read(text).session;
     });
   }
 
   override set(id: string, data: Data, done?: Callback): void {
-    answer(done, async () => {
+    callbackWith(done, async () => {
       const endsMs = this.#endOf(data.cookie);
       const ttlMs = endsMs - Date.now();
       if (ttlMs <= 0) await this.#client.delete(this.#prefix + id);
@@ -90,15 +90,15 @@ class EngineSessionStore extends session.Store {
   }
 
   override touch(id: string, data: Data, done?: () => void): void {
-    answer(done, () => this.#touch(this.#prefix + id, data));
+    callbackWith(done, () => this.#touch(this.#prefix + id, data));
   }
 
   override destroy(id: string, done?: Callback): void {
-    answer(done, async () => void (await this.#client.delete(this.#prefix + id)));
+    callbackWith(done, async () => void (await this.#client.delete(this.#prefix + id)));
   }
 
   override all(done: Callback<Sessions>): void {
-    answer(done, async () => {
+    callbackWith(done, async () => {
       const sessions: Sessions = Object.create(null);
       for await (const [id, text] of textEntries(this.#client, this.#prefix)) {
         sessions[id] = read(text).session;
@@ -108,17 +108,19 @@ class EngineSessionStore extends session.Store {
   }
 
   override length(done: Callback<number>): void {
-    answer(done, async () => {
+    callbackWith(done, async () => {
       const { count } = await this.#client.range({ prefix: this.#prefix }, { countOnly: true });
       return count;
     });
   }
 
   override clear(done?: Callback): void {
-    answer(done, () => removeAll(this.#client, this.#prefix));
+    callbackWith(done, () => removeAll(this.#client, this.#prefix));
   }
 
-  /** Only what is still as it was read: nothing that was changed or destroyed meanwhile comes back. */
+  /**
+   * Uses compare-and-swap, so it cannot undo a concurrent change or resurrect a destroyed session.
+   */
   async #touch(key: string, { cookie }: Data): Promise<void> {
     const text = await this.#client.getString(key);
     if (text === undefined) return;
@@ -135,7 +137,7 @@ class EngineSessionStore extends session.Store {
       .commit();
   }
 
-  /** In whole milliseconds. */
+  /** Returns the expiry time in whole milliseconds. */
   #endOf({ expires }: Data["cookie"]): number {
     return expires ? new Date(expires).getTime() : Date.now() + this.#ttlMs;
   }
@@ -149,8 +151,14 @@ function write(stored: Stored): string {
   return JSON.stringify(stored);
 }
 
-/** What a callback throws is its program's, and never taken for a failure of the work. */
-function answer<Result>(done: Callback<Result> | undefined, work: () => Promise<Result>): void {
+/**
+ * Calls `done` outside the promise chain, so an error it throws is not mistaken for a failure of
+ * `work`.
+ */
+function callbackWith<Result>(
+  done: Callback<Result> | undefined,
+  work: () => Promise<Result>,
+): void {
   work().then(
     (result) => process.nextTick(() => done?.(null, result)),
     (error: unknown) => process.nextTick(() => done?.(error)),

@@ -9,13 +9,13 @@ declare module "fastify" {
   }
 }
 
-/** An engine that tells what was asked of it. */
+/** A fake engine that logs when it is closed. */
 function countingEngine(log: string[]): EngineOfApp {
   const client = { getString: async () => "100" } as unknown as EngineClient;
   return { client: () => client, close: async () => void log.push("closed") };
 }
 
-it("starts with the app, serves all of it, and closes after the last request", async () => {
+it("starts the engine with the app, exposes it to all routes, and closes it after the last request", async () => {
   const log: string[] = [];
   const app = fastify();
   await app.register(enginePlugin, {
@@ -37,7 +37,7 @@ it("starts with the app, serves all of it, and closes after the last request", a
   expect([body, log]).toEqual(["100", ["started", "answered", "closed"]]);
 });
 
-it("keeps the app from starting without an engine", async () => {
+it("fails app startup when the engine cannot start", async () => {
   const failing = fastify().register(enginePlugin, {
     start: () => Promise.reject(new Error("locked")),
   });

@@ -1,17 +1,19 @@
 import { declareCall, isFunction, isOptions } from "@d-engine/client";
 import type { EngineOfApp, StartEngine } from "../engine-of-app.js";
 
-/** What the plugin needs of a Fastify app. */
+/** The subset of a Fastify instance that the plugin uses. */
 export interface FastifyApp {
-  /** Makes the engine `app.engine`. */
+  /** Exposes the engine as `app.engine`. */
   decorate(name: "engine", engine: EngineOfApp): unknown;
-  /** Closes the engine with the app. */
+  /** Registers the hook that closes the engine with the app. */
   addHook(name: "onClose", close: () => Promise<void>): unknown;
 }
 
-/** Options of `enginePlugin`. */
+/** Options for `enginePlugin`. */
 export interface EnginePluginOptions {
-  /** Starts the engine. The app waits for it before it listens, and closes it. */
+  /**
+   * Starts the engine. The app waits for the engine before listening, and closes it on shutdown.
+   */
   readonly start: StartEngine;
 }
 
@@ -21,8 +23,9 @@ const checkPlugin = declareCall("enginePlugin", {
 });
 
 /**
- * Starts an engine with a Fastify app, as `fastify.engine` in every plugin and route. It closes after the
- * last request. For TypeScript, declare the type of `engine` once, as in the example.
+ * Starts an engine with a Fastify app and exposes it as `fastify.engine` in every plugin and route.
+ * The engine closes after the last request. In TypeScript, declare the type of `engine` once, as in
+ * the example.
  *
  * @example
  * declare module "fastify" {
@@ -44,7 +47,7 @@ export async function enginePlugin(
   fastify.decorate("engine", engine);
 }
 
-/** What `fastify-plugin` does: the engine is there for the whole app, and not for this plugin alone. */
+/** Disables encapsulation, as `fastify-plugin` would, so the whole app can see the engine. */
 Object.assign(enginePlugin, {
   [Symbol.for("skip-override")]: true,
   [Symbol.for("fastify.display-name")]: "d-engine",

@@ -1,5 +1,5 @@
 /**
- * An engine that starts and closes with a Fastify app. Begin with {@link enginePlugin}.
+ * A Fastify plugin that starts and closes an engine with the app. Start with {@link enginePlugin}.
  * @module @d-engine/adapters/fastify
  */
 

@@ -1,5 +1,5 @@
 /**
- * Keyv with its values in the engine. Begin with {@link keyvStore}.
+ * A Keyv store backed by d-engine. Start with {@link keyvStore}.
  * @module @d-engine/adapters/keyv
  */
 

@@ -7,7 +7,10 @@ import { testEngine } from "../../test/test-engine.js";
 import { keyvStore } from "./index.js";
 
 const { afterAll, beforeAll, describe, expect, it } = vitest;
-/** Keyv 6 answers for each key, which the suite, written for Keyv 5, takes for a yes. */
+/**
+ * Skipped for Keyv 6, whose `deleteMany` returns a result per key. The suite expects the single
+ * boolean of Keyv 5.
+ */
 const ofKeyv5 = ".deleteMany([keys]) with nonexistent keys resolves to false";
 const others = { ...vitest, it: Object.assign(ownRules, it) } as unknown as typeof vitest;
 
@@ -26,12 +29,12 @@ describe.each([
 ])("$name", ({ name, Cache, test }) => {
   const prefix = `suite of ${name}/`;
   const store = () => keyvStore(client, { prefix });
-  describe("passes the suite of Keyv", () => {
+  describe("Keyv's own test suite", () => {
     keyvTestSuite(test, Cache, store);
     keyvIteratorTests(test, Cache, store);
   });
 
-  it("keeps any key and text apart, and clears its own alone", async () => {
+  it("stores unusual keys and clears only its own prefix", async () => {
     const [one, two] = ["one/", "two/"].map((under) => {
       return new Cache({ store: keyvStore(client, { prefix: name + under }) });
     });
@@ -43,13 +46,13 @@ describe.each([
     expect([await one!.get("a:b"), await two!.get("a:b")]).toEqual([undefined, "two"]);
   });
 
-  it("lets the engine end what has a time to live", async () => {
+  it("expires keys that have a TTL", async () => {
     const cache = new Cache({ store: keyvStore(client, { prefix: `${name} ends/` }) });
     await cache.set("k", "v", 50);
     await expect.poll(() => engine.keys(`${name} ends/`)).toEqual([]);
   });
 
-  it("tells why a value is not taken", async () => {
+  it("reports why a value was rejected", async () => {
     const cache = new Cache({ store: store() });
     const errors: Error[] = [];
     cache.on("error", (error: Error) => void errors.push(error));
@@ -58,7 +61,7 @@ describe.each([
   });
 });
 
-it("clears the namespace of its Keyv alone, in as few writes as that takes", async () => {
+it("clears only its own namespace, in a single write", async () => {
   const store = () => keyvStore(client, { prefix: "many/" });
   const [one, two] = ["one", "two"].map((namespace) => new Keyv({ store: store(), namespace }));
   await Promise.all(Array.from({ length: 20 }, (_, at) => one!.set(String(at), at)));
@@ -69,7 +72,7 @@ it("clears the namespace of its Keyv alone, in as few writes as that takes", asy
   expect([before.count, count, revision - before.revision]).toEqual([21, 1, 1]);
 });
 
-it("serves cache-manager, which NestJS caches with", async () => {
+it("works with cache-manager, which NestJS uses for caching", async () => {
   const cache = createCache({ stores: [new Keyv({ store: keyvStore(client) })], ttl: 60_000 });
   const read = () => cache.wrap("report", async () => ({ made: "once" }));
   expect(await read()).toEqual({ made: "once" });

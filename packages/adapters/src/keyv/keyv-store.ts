@@ -5,32 +5,32 @@ import { EngineError } from "@d-engine/core";
 import { removeAll } from "../remove-all.js";
 import { textEntries, textOf } from "../text-entries.js";
 
-/** What Keyv takes as its `store`. */
+/** A store to pass as the `store` option of Keyv. */
 export interface KeyvStore extends EventEmitter {
-  /** Keyv 5 iterates over stores of the kinds that it knows, and over no others. */
+  /** Identifies the store as etcd, because Keyv 5 only iterates over dialects that it knows. */
   readonly opts: { readonly dialect: "etcd"; readonly url: string };
-  /** Set by Keyv. */
+  /** The namespace, set by Keyv. */
   namespace?: string | undefined;
-  /** The text that Keyv has made of a value. */
+  /** Returns the serialized value, or `undefined` if the key does not exist. */
   get<Value>(key: string): Promise<Value | undefined>;
-  /** The same for several keys, as of one moment. */
+  /** Returns the serialized values of several keys, all read at the same revision. */
   getMany<Value>(keys: string[]): Promise<(Value | undefined)[]>;
-  /** Whether there is such a key. */
+  /** Returns whether the key exists. */
   has(key: string): Promise<boolean>;
-  /** Sets a key; it ends after `ttl` milliseconds. */
+  /** Sets a key. If `ttl` is given, the key expires after that many milliseconds. */
   set(key: string, value: unknown, ttl?: number): Promise<boolean>;
-  /** Removes a key; resolves to whether it existed. */
+  /** Deletes a key and resolves to whether it existed. */
   delete(key: string): Promise<boolean>;
-  /** Removes the keys of the namespace, or all. */
+  /** Deletes all keys in the namespace, or all of the store's keys if it has no namespace. */
   clear(): Promise<void>;
-  /** The keys and texts of a namespace, or all. */
+  /** Iterates over keys and serialized values, optionally limited to one namespace. */
   iterator(namespace?: string): AsyncGenerator<readonly [string, string], undefined>;
 }
 
-/** Options of `keyvStore`. */
+/** Options for `keyvStore`. */
 export interface KeyvStoreOptions {
   /**
-   * What the keys begin with.
+   * Key prefix.
    * @defaultValue "keyv/"
    */
   readonly prefix?: string;
@@ -42,8 +42,8 @@ const checkKeyvStore = declareCall("keyvStore", {
 });
 
 /**
- * Keeps what Keyv 5 or 6 caches in the engine, so that all processes see it. Give each Keyv a store of
- * its own. The client stays yours to close.
+ * Creates a store for Keyv 5 or 6 whose entries are shared by all processes. Give each Keyv
+ * instance its own store. The store never closes the client.
  *
  * @example
  * const cache = new Keyv({ store: keyvStore(client) });
@@ -54,12 +54,15 @@ export function keyvStore(client: EngineClient, options: KeyvStoreOptions = {}):
   return new EngineKeyvStore(client, options.prefix ?? "keyv/");
 }
 
-/** Every method is declared `async`, as Keyv 6 tells stores from maps by that. */
+/**
+ * Every method must be declared `async`, because that is how Keyv 6 distinguishes a store from a
+ * `Map`.
+ */
 class EngineKeyvStore extends EventEmitter implements KeyvStore {
   readonly opts = { dialect: "etcd", url: "" } as const;
   /**
-   * Only there once Keyv 5 has set it, which also puts it before the keys. Keyv 6 does that for stores
-   * that have no such property.
+   * Must not exist until Keyv 5 sets it. Keyv 5 always prefixes keys with the namespace, but Keyv 6
+   * does so only for stores without this property.
    */
   declare namespace?: string | undefined;
   readonly #client: EngineClient;
@@ -87,7 +90,7 @@ class EngineKeyvStore extends EventEmitter implements KeyvStore {
 
   async set(key: string, value: unknown, ttl?: number): Promise<boolean> {
     if (typeof value !== "string") {
-      const message = `Keyv gave a value of type ${typeof value}: leave its serialization turned on`;
+      const message = `expected a string from Keyv, got ${typeof value}; keep Keyv's serialization enabled`;
       throw new EngineError("INVALID_REQUEST", message);
     }
     const ends = ttl !== undefined && Number.isFinite(ttl);

@@ -2,7 +2,7 @@ import type { EngineClient } from "@d-engine/client";
 import { expect, it } from "vitest";
 import { ENGINE, ENGINE_CLIENT, EngineModule, type EngineModuleDefinition } from "./index.js";
 
-/** What the app gets of a module, made in the order of its providers, as NestJS does. */
+/** Instantiates a module's providers in order, as NestJS does. */
 async function provide({ providers }: EngineModuleDefinition, given: Map<unknown, unknown>) {
   for (const { provide, useFactory, inject } of providers) {
     const injected = (inject ?? []).map((token: unknown) => given.get(token));
@@ -11,7 +11,7 @@ async function provide({ providers }: EngineModuleDefinition, given: Map<unknown
   return given;
 }
 
-it("starts the engine with what is injected, and closes it once the app has shut down", async () => {
+it("starts the engine with injected arguments and closes it on app shutdown", async () => {
   const log: string[] = [];
   const client = {} as EngineClient;
   const engine = { client: () => client, close: async () => void log.push("closed") };
@@ -31,7 +31,7 @@ it("starts the engine with what is injected, and closes it once the app has shut
   expect(log).toEqual(["started in ./data", "closed"]);
 });
 
-it("refuses a directory in place of a function that starts the engine", () => {
+it("rejects a directory path passed instead of a start function", () => {
   expect(() => EngineModule.forRoot("./data" as never)).toThrow(
     'EngineModule.forRoot: start must be a function, got "./data"',
   );

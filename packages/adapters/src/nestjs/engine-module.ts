@@ -1,28 +1,28 @@
 import { declareCall, isArray, isFunction, isOptions, optional } from "@d-engine/client";
 import type { EngineOfApp, StartEngine } from "../engine-of-app.js";
 
-/** What the client of the engine is injected by: `@Inject(ENGINE_CLIENT) client: EngineClient`. */
+/** Injection token for the engine's client: `@Inject(ENGINE_CLIENT) client: EngineClient`. */
 export const ENGINE_CLIENT = Symbol.for("d-engine/client");
-/** What the engine itself is injected by. */
+/** Injection token for the engine itself. */
 export const ENGINE = Symbol.for("d-engine/engine");
 
-/** Options of `EngineModule.forRootAsync`. */
+/** Options for `EngineModule.forRootAsync`. */
 export interface EngineModuleAsyncOptions<Injected extends readonly unknown[] = readonly never[]> {
-  /** Modules that provide what is injected. */
+  /** Modules that export the providers listed in `inject`. */
   readonly imports?: readonly unknown[];
-  /** What `useFactory` is called with. */
+  /** Providers to pass to `useFactory` as arguments. */
   readonly inject?: readonly unknown[];
   /** Starts the engine. */
   readonly useFactory: (...injected: Injected) => EngineOfApp | Promise<EngineOfApp>;
 }
 
-/** A dynamic module, as NestJS has it in `imports`. */
+/** A NestJS dynamic module, to be listed in a module's `imports`. */
 export interface EngineModuleDefinition {
   readonly module: typeof EngineModule;
   readonly global: true;
-  // biome-ignore lint/suspicious/noExplicitAny: the types of NestJS, which need not be installed
+  // biome-ignore lint/suspicious/noExplicitAny: NestJS may not be installed, so avoid its types
   readonly imports: any[];
-  // biome-ignore lint/suspicious/noExplicitAny: as above
+  // biome-ignore lint/suspicious/noExplicitAny: NestJS may not be installed, so avoid its types
   readonly providers: any[];
   readonly exports: symbol[];
 }
@@ -46,13 +46,15 @@ const checkForRootAsync = declareCall("EngineModule.forRootAsync", {
  * class AppModule {}
  */
 export class EngineModule {
-  /** The module with the engine that `start` gives. */
+  /** Creates the module with the engine that `start` returns. */
   static forRoot(start: StartEngine): EngineModuleDefinition {
     checkForRoot({ start });
     return definitionOf({ useFactory: () => start() });
   }
 
-  /** The same where starting needs something that is injected, such as the configuration. */
+  /**
+   * Like `forRoot`, for an engine that needs injected dependencies to start, such as configuration.
+   */
   static forRootAsync<Injected extends readonly unknown[]>(
     options: EngineModuleAsyncOptions<Injected>,
   ): EngineModuleDefinition {
@@ -80,7 +82,7 @@ function definitionOf<Injected extends readonly unknown[]>({
       },
       {
         provide: closer,
-        // The last of the hooks: requests have ended by then.
+        // This is the last lifecycle hook, so all requests have finished by then.
         useFactory: (engine: EngineOfApp) => ({ onApplicationShutdown: () => engine.close() }),
         inject: [ENGINE],
       },

@@ -1,5 +1,5 @@
 /**
- * An engine that starts and closes with a NestJS app. Begin with {@link EngineModule}.
+ * A NestJS module that starts and closes an engine with the app. Start with {@link EngineModule}.
  * @module @d-engine/adapters/nestjs
  */
 

@@ -1,5 +1,5 @@
 /**
- * node-cron, with each run once in all processes. Begin with {@link runCoordinator}.
+ * Runs each node-cron execution in only one process. Start with {@link runCoordinator}.
  * @module @d-engine/adapters/node-cron
  */
 

@@ -4,7 +4,7 @@ import { type BedClient, follow, StoreBed } from "../../../coordination/test/bed
 import { runCoordinator } from "./index.js";
 
 let bed: StoreBed;
-/** The seconds that each process has run, in order. */
+/** For each process, the scheduled times it has run, in order. */
 let runs: string[][];
 
 beforeEach(() => {
@@ -21,7 +21,7 @@ afterEach(async () => {
   vi.useRealTimers();
 });
 
-/** A process that schedules the same task as all others, each with its own client. */
+/** Simulates a process that schedules the shared task with its own client. */
 function start(client: BedClient, name = "a task/with: anything ä"): void {
   const seconds: string[] = [];
   runs.push(seconds);
@@ -45,7 +45,7 @@ async function pass(seconds: number): Promise<void> {
 const secondsFrom = (first: number, count: number) =>
   Array.from({ length: count }, (_, at) => `2026-05-01T12:00:0${first + at}.000Z`);
 
-it("runs each time once in all processes, and goes on without one that died", async () => {
+it("executes each run once across processes and continues after one of them dies", async () => {
   const clients = [bed.client(), bed.client(), bed.client()];
   for (const client of clients) start(client);
   await pass(3);
@@ -54,14 +54,14 @@ it("runs each time once in all processes, and goes on without one that died", as
   expect(runs.flat().sort()).toEqual(secondsFrom(1, 6));
 });
 
-it("runs tasks of other names by themselves", async () => {
+it("runs tasks with different names independently", async () => {
   start(bed.client(), "one");
   start(bed.client(), "another");
   await pass(2);
   expect(runs).toEqual([secondsFrom(1, 2), secondsFrom(1, 2)]);
 });
 
-it("remembers a run for longer than node-cron asks for, as clocks differ", async () => {
+it("remembers a run longer than node-cron requests, to tolerate clock skew", async () => {
   const [first, late] = [bed.client(), bed.client()].map((client) => runCoordinator(client));
   const asked = follow(first!.shouldRun("cleanup:3", 30_000));
   await bed.clock.advance(60_000);

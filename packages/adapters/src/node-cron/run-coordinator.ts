@@ -1,22 +1,25 @@
 import { declareCall, type EngineClient, isNumber, isOptions, isText } from "@d-engine/client";
 import { claim, isClient } from "@d-engine/coordination/internal";
 
-/** What `cron.setRunCoordinator` of node-cron 4 takes. */
+/** A coordinator to pass to `cron.setRunCoordinator` in node-cron 4. */
 export interface RunCoordinator {
-  /** Whether this process is to run what `key` names: a task, and the time of the run. */
+  /**
+   * Returns whether this process should execute the run. `key` identifies the task and its
+   * scheduled time.
+   */
   shouldRun(key: string, ttlMs: number): Promise<boolean>;
 }
 
-/** Options of `runCoordinator`. */
+/** Options for `runCoordinator`. */
 export interface RunCoordinatorOptions {
   /**
-   * What the keys begin with.
+   * Key prefix.
    * @defaultValue "node-cron/"
    */
   readonly prefix?: string;
   /**
-   * How long it is remembered that a run has been taken. The clocks of all machines must agree to
-   * within this time, or a slow one runs it again.
+   * How long to remember that a run was claimed, in milliseconds. All machines' clocks must agree
+   * to within this time, or a machine with a slow clock repeats the run.
    * @defaultValue 3600000
    */
   readonly keepMs?: number;
@@ -28,11 +31,11 @@ const checkRunCoordinator = declareCall("runCoordinator", {
 });
 
 /**
- * Lets each run of a `distributed` task happen in one process: in the first that asks for it. While the
- * cluster does not answer it is asked for up to 30 seconds, for instance until another process
- * has taken over the engine. After that node-cron skips the run in this process, and says so.
+ * Makes each run of a `distributed` task execute in only one process: the first to claim it. If the
+ * cluster is unavailable, for example while another process takes over the engine, the claim is
+ * retried for up to 30 seconds. After that, node-cron skips the run in this process and reports it.
  *
- * A run is never started twice. One whose process dies is not started again.
+ * A run is never started twice, even if its process dies partway through.
  *
  * @example
  * cron.setRunCoordinator(runCoordinator(client));

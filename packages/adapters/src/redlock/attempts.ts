@@ -3,9 +3,9 @@ import { isPassing, pause } from "@d-engine/coordination/internal";
 import { ExecutionError, type ExecutionStats, ResourceLockedError } from "./errors.js";
 import type { Settings } from "./settings.js";
 
-/** What a transaction has come to. */
+/** The result of one transaction. */
 export interface Applied {
-  /** How many of the resources it was applied to. */
+  /** Number of resources that the transaction applied to. */
   readonly count: number;
   readonly revision: number;
 }
@@ -13,25 +13,25 @@ export interface Applied {
 export interface Operation {
   readonly client: EngineClient;
   readonly settings: Settings;
-  /** How many resources there are. */
+  /** Total number of resources. */
   readonly wanted: number;
-  /** Must do no harm when it is repeated. */
+  /** Must be idempotent. */
   readonly attempt: () => Promise<Applied>;
-  /** Whether resources that are not ours may become so. */
+  /** Whether to retry when another lock holds the resources. */
   readonly mayBecomeFree: boolean;
-  /** Ends the attempts. */
+  /** Stops further retries. */
   readonly signal?: AbortSignal | undefined;
-  /** Told of each attempt that failed. */
+  /** Called for each failed attempt. */
   readonly onError: (error: Error) => void;
 }
 
 export interface Success extends Applied {
   readonly attempts: readonly Promise<ExecutionStats>[];
-  /** When the attempt that went well was sent, by the `LeaseTime` of the client. */
+  /** When the successful attempt was sent, on the client's `LeaseTime` clock. */
   readonly sentMs: number;
 }
 
-/** Repeats an operation as often as the settings allow. Rejects with an `ExecutionError`. */
+/** Retries an operation as often as the settings allow, then rejects with an `ExecutionError`. */
 export async function repeat(operation: Operation): Promise<Success> {
   const { client, settings, wanted, attempt, mayBecomeFree, signal = never, onError } = operation;
   const { retryCount, retryDelay, retryJitter } = settings;
@@ -46,18 +46,20 @@ export async function repeat(operation: Operation): Promise<Success> {
         attempts.push(Promise.resolve(statsOf(client, undefined)));
         return { ...applied, attempts, sentMs };
       }
-      failure = new ResourceLockedError(`${applied.count} of ${wanted} resources could be used`);
+      failure = new ResourceLockedError(
+        `the operation applied to ${applied.count} of ${wanted} resources`,
+      );
     } catch (error) {
       failure = error instanceof Error ? error : new Error(String(error));
     }
     attempts.push(Promise.resolve(statsOf(client, failure)));
     onError(failure);
     const isLocked = failure instanceof ResourceLockedError;
-    const isWorthIt = isLocked ? mayBecomeFree : isPassing(failure);
+    const isRetryable = isLocked ? mayBecomeFree : isPassing(failure);
     const isLast = retryCount !== -1 && attempts.length > retryCount;
-    if (isLast || !isWorthIt || signal.aborted) {
+    if (isLast || !isRetryable || signal.aborted) {
       const what = isLocked ? "the resources are locked" : failure.message;
-      throw new ExecutionError(`given up after ${attempts.length} attempts: ${what}`, attempts, {
+      throw new ExecutionError(`failed after ${attempts.length} attempts: ${what}`, attempts, {
         cause: failure,
       });
     }

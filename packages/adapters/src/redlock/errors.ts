@@ -1,6 +1,9 @@
 import type { EngineClient } from "@d-engine/client";
 
-/** How one attempt went, in the terms of redlock: the cluster is one member, which has one vote. */
+/**
+ * The outcome of one attempt, in redlock's format. The whole cluster counts as one member with one
+ * vote.
+ */
 export interface ExecutionStats {
   readonly membershipSize: number;
   readonly quorumSize: number;
@@ -8,17 +11,20 @@ export interface ExecutionStats {
   readonly votesAgainst: Map<EngineClient, Error>;
 }
 
-/** What `release` resolves to. */
+/** The result of `release`. */
 export interface ExecutionResult {
   readonly attempts: readonly Promise<ExecutionStats>[];
 }
 
-/** At least one of the resources is held by another lock, or no longer by this one. */
+/** At least one resource is held by another lock, or is no longer held by this lock. */
 export class ResourceLockedError extends Error {
   override readonly name = "ResourceLockedError";
 }
 
-/** A lock was not acquired, extended or released, after all attempts; `cause` is what the last one met. */
+/**
+ * All attempts to acquire, extend or release a lock failed. `cause` is the error from the last
+ * attempt.
+ */
 export class ExecutionError extends Error {
   override readonly name = "ExecutionError";
   readonly attempts: readonly Promise<ExecutionStats>[];

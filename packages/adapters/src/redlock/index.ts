@@ -1,5 +1,5 @@
 /**
- * The class of redlock 5 on a cluster of d-engine. Begin with {@link Redlock}.
+ * The redlock 5 API on top of a d-engine cluster. Start with {@link Redlock}.
  * @module @d-engine/adapters/redlock
  */
 

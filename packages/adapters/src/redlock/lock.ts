@@ -1,7 +1,7 @@
 import type { ExecutionResult, ExecutionStats } from "./errors.js";
 import type { Redlock } from "./redlock.js";
 
-/** What a lock consists of. */
+/** Constructor arguments for `Lock`. */
 export interface LockParts {
   readonly redlock: Redlock;
   readonly resources: readonly string[];
@@ -12,24 +12,33 @@ export interface LockParts {
   readonly untilMs: number;
 }
 
-/** Resources that are locked until `expiration`, unless they are released or extended before. */
+/**
+ * A lock on a set of resources. It lasts until `expiration` unless it is released or extended
+ * first.
+ */
 export class Lock implements AsyncDisposable {
   readonly redlock: Redlock;
   readonly resources: readonly string[];
-  /** Random, and stored with each resource: it says whose they are. */
+  /** A random value, stored with each resource, that identifies this lock as the owner. */
   readonly value: string;
-  /** Higher than that of every earlier lock of these resources: hand it on to what must refuse latecomers. */
+  /**
+   * The fencing token, higher than that of any earlier lock on these resources. Pass it to systems
+   * that must reject stale holders.
+   */
   readonly token: number;
   readonly attempts: readonly Promise<ExecutionStats>[];
-  /** When the lock ends, as `Date.now()` counts; 0 once it was released, or extended by another. */
+  /**
+   * When the lock expires, as a `Date.now()` timestamp. Set to 0 once the lock is released or
+   * replaced by `extend`.
+   */
   expiration: number;
   /**
-   * The same by the `LeaseTime` of the client.
+   * The expiry time on the client's `LeaseTime` clock.
    * @internal
    */
   readonly untilMs: number;
 
-  /** Locks come from `Redlock.acquire` and `extend`. */
+  /** Use `Redlock.acquire` or `extend` to get a lock. */
   constructor(parts: LockParts) {
     this.redlock = parts.redlock;
     this.resources = parts.resources;
@@ -40,17 +49,17 @@ export class Lock implements AsyncDisposable {
     this.untilMs = parts.untilMs;
   }
 
-  /** As `Redlock.release`. */
+  /** Releases the lock. See `Redlock.release`. */
   release(): Promise<ExecutionResult> {
     return this.redlock.release(this);
   }
 
-  /** As `Redlock.extend`. */
+  /** Extends the lock and resolves to its replacement. See `Redlock.extend`. */
   extend(duration: number): Promise<Lock> {
     return this.redlock.extend(this, duration);
   }
 
-  /** Releases it at the end of a block, by `await using`. */
+  /** Releases the lock at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release();
   }

@@ -14,7 +14,7 @@ beforeEach(() => {
   other = new Redlock(b);
 });
 
-/** What a promise settles with while `ms` pass. */
+/** Advances the clock by `ms` and returns the state of the promise. */
 async function within<T>(ms: number, promise: Promise<T>) {
   const followed = follow(promise);
   await bed.clock.advance(ms);
@@ -27,12 +27,12 @@ const storedValue = (resource: string) => {
 };
 const once = { retryCount: 0 };
 
-/** What redlock's own tests ask for, but for what they read from Redis. */
-describe("Redlock, as redlock's own tests have it,", () => {
+/** Ported from redlock's own tests, minus the assertions that read from Redis. */
+describe("Redlock compatibility", () => {
   it.each([
     { name: "one resource", resources: ["{redlock}a"] },
     { name: "several resources", resources: ["{redlock}a1", "{redlock}a2"] },
-  ])("acquires, extends and releases a lock of $name", async ({ resources }) => {
+  ])("acquires, extends and releases a lock on $name", async ({ resources }) => {
     const duration = Math.floor(Number.MAX_SAFE_INTEGER / 10);
     const lock = (await within(10, redlock.acquire(resources, duration))).value!;
     expect(resources.map(storedValue)).toEqual(resources.map(() => lock.value));
@@ -43,13 +43,13 @@ describe("Redlock, as redlock's own tests have it,", () => {
     expect([released.error, bed.keys()]).toEqual([undefined, []]);
   });
 
-  it("lets a lock end after its duration", async () => {
+  it("expires a lock after its duration", async () => {
     await within(10, redlock.acquire(["d"], 200));
     const next = await within(1_000, redlock.acquire(["d"], 200));
     expect(next.value?.resources).toEqual(["d"]);
   });
 
-  it("excludes others from each resource, and leaves nothing behind when it fails", async () => {
+  it("locks out others from every resource and leaves no keys after a failed acquire", async () => {
     const lock = (await within(10, redlock.acquire(["b", "c"], 60_000))).value!;
     const { error } = await within(10, other.acquire(["c", "d"], 60_000, once));
     expect(error).toBeInstanceOf(ExecutionError);
@@ -60,7 +60,7 @@ describe("Redlock, as redlock's own tests have it,", () => {
     expect(lock.expiration).toBeGreaterThan(bed.clock.wallMs());
   });
 
-  it("extends the lock in `using`, and releases it", async () => {
+  it("extends and then releases the lock in `using`", async () => {
     let aborted: boolean | undefined;
     const used = follow(
       redlock.using(["x"], 500, { automaticExtensionThreshold: 200 }, async (signal) => {
@@ -74,7 +74,7 @@ describe("Redlock, as redlock's own tests have it,", () => {
     expect([used.value, aborted, bed.keys()]).toEqual([true, false, []]);
   });
 
-  it("runs the routines of `using` one after the other", async () => {
+  it("runs competing `using` routines one at a time", async () => {
     const log: string[] = [];
     const run = (lock: Redlock, client: BedClient, name: string) =>
       lock.using(["y"], 1_000, async () => {
@@ -89,7 +89,7 @@ describe("Redlock, as redlock's own tests have it,", () => {
 });
 
 describe("Redlock", () => {
-  it("has no deadlock between callers that name resources in different order", async () => {
+  it("does not deadlock when callers list resources in different orders", async () => {
     let [most, now, runs] = [0, 0, 0];
     const run = (lock: Redlock, resources: readonly string[]) =>
       lock.using(resources, 1_000, { retryCount: -1 }, async () => {
@@ -110,7 +110,7 @@ describe("Redlock", () => {
     expect([done.isSettled, done.error, runs, most]).toEqual([true, undefined, 8, 1]);
   });
 
-  it("knows its own lock again when the answer was lost", async () => {
+  it("recognizes its own lock after a lost response", async () => {
     let losses = 0;
     a.fate = () => ({ thereMs: 1, backMs: losses++ < 1 ? undefined : 1 });
     const lock = (await within(10_000, redlock.acquire(["a"], 60_000))).value!;
@@ -119,7 +119,7 @@ describe("Redlock", () => {
     expect([released.isSettled, released.error, bed.keys()]).toEqual([true, undefined, []]);
   });
 
-  it("aborts the signal of `using` before another can have the lock, and rejects", async () => {
+  it("aborts the `using` signal and rejects before another client can get the lock", async () => {
     const options = { automaticExtensionThreshold: 500 };
     let abortedMs: number | undefined;
     const used = follow(
@@ -145,7 +145,7 @@ describe("Redlock", () => {
     expect(used.error).toBeInstanceOf(ExecutionError);
   });
 
-  it("aborts the signal soon after the machine has slept for longer than the lock lasts", async () => {
+  it("aborts the signal soon after the machine wakes from a sleep that outlasted the lock", async () => {
     let signal: AbortSignal | undefined;
     const used = follow(
       redlock.using(["x"], 5_000, async (given) => {
@@ -163,7 +163,7 @@ describe("Redlock", () => {
     expect(used.error).toBeInstanceOf(ExecutionError);
   });
 
-  it("rejects at once when a lock that has ended is extended or released", async () => {
+  it("rejects immediately when an expired lock is extended or released", async () => {
     const lock = (await within(10, redlock.acquire(["a"], 100))).value!;
     await bed.clock.advance(200);
     const taken = (await within(10, other.acquire(["a"], 60_000))).value!;
@@ -176,7 +176,7 @@ describe("Redlock", () => {
     expect([storedValue("a"), taken.token > lock.token]).toEqual([taken.value, true]);
   });
 
-  it("gives back the error of the routine, and tells listeners of each attempt", async () => {
+  it("rethrows the routine's error and emits an error event for each failed attempt", async () => {
     const errors: Error[] = [];
     redlock.on("error", (error) => errors.push(error));
     const failed = await within(
@@ -189,17 +189,20 @@ describe("Redlock", () => {
     expect(errors).toEqual([1, 2, 3].map(() => expect.any(ResourceLockedError)));
   });
 
-  it("does not repeat what is refused", async () => {
+  it("does not retry an invalid request", async () => {
     const { error } = await within(10, redlock.acquire(["a".repeat(5_000)], 1_000));
     expect(error).toMatchObject({ cause: { code: "INVALID_REQUEST" } });
     expect((error as ExecutionError).attempts).toHaveLength(1);
   });
 
   it.each([
-    { name: "a duration in fractions", call: () => redlock.acquire(["a"], 1.5) },
-    { name: "a duration that leaves no time", call: () => redlock.using(["a"], 500, () => 1) },
-    { name: "one resource that is no list", call: () => redlock.acquire("a" as never, 1_000) },
-  ])("refuses $name", async ({ call }) => {
+    { name: "a fractional duration", call: () => redlock.acquire(["a"], 1.5) },
+    {
+      name: "a duration too short for automatic extension",
+      call: () => redlock.using(["a"], 500, () => 1),
+    },
+    { name: "resources that are not an array", call: () => redlock.acquire("a" as never, 1_000) },
+  ])("rejects $name", async ({ call }) => {
     await expect(call()).rejects.toMatchObject({ code: "INVALID_REQUEST" });
     expect(a.calls).toEqual([]);
   });

@@ -27,16 +27,16 @@ const checkUsing = declareCall("using", {
   routine: isFunction,
 });
 
-/** All resources are stored under this. */
+/** Key prefix for all resources. */
 const prefix = "redlock/";
-/** The longest time to live that the cluster knows, ten years. */
+/** The longest TTL that the cluster accepts: ten years. */
 const ttlMsMax = 10 * 365 * 24 * 3_600_000;
 
 type Routine<Result> = (signal: RedlockAbortSignal) => Promise<Result> | Result;
 
 /**
- * The class of redlock 5, on a cluster of d-engine: several resources in one lock, all of them or none.
- * So callers that name the same resources in different order never wait for each other in a circle.
+ * The redlock 5 API on top of a d-engine cluster. A lock acquires all of its resources or none, so
+ * callers that list the same resources in different orders cannot deadlock.
  *
  * @example
  * const redlock = new Redlock(client);
@@ -48,23 +48,29 @@ export class Redlock extends EventEmitter {
   readonly settings: Settings;
   readonly #client: EngineClient;
 
-  /** Takes a client, or a list with one, as redlock has it: the cluster is its own quorum. */
+  /**
+   * Takes a client or, for compatibility with redlock, an array of one client. The cluster provides
+   * its own quorum.
+   */
   constructor(client: EngineClient | readonly [EngineClient], settings: Partial<Settings> = {}) {
     super();
     const [first, ...others] = Array.isArray(client) ? client : [client];
     if (others.length > 0) {
-      throw new EngineError("INVALID_REQUEST", "one client is enough: its cluster is the quorum");
+      throw new EngineError(
+        "INVALID_REQUEST",
+        "pass exactly one client; the cluster provides its own quorum",
+      );
     }
     checkNew({ client: first, settings });
     this.#client = first;
     this.settings = Object.freeze({ ...SETTING_DEFAULTS, ...settings });
-    // As there: who does not listen to errors is not ended by them.
+    // As in redlock, an error event without a listener must not crash the process.
     this.on("error", () => undefined);
   }
 
   /**
-   * Locks all of the resources at one moment, for `duration` milliseconds.
-   * @throws ExecutionError when one of them is still locked after all attempts
+   * Atomically locks all of the resources for `duration` milliseconds.
+   * @throws ExecutionError if a resource is still locked after all attempts
    */
   async acquire(
     resources: readonly string[],
@@ -73,15 +79,15 @@ export class Redlock extends EventEmitter {
   ): Promise<Lock> {
     checkAcquire({ resources, settings });
     const keys = keysOf(resources);
-    // By the chance that a simulation can replace.
+    // Use `Math.random`, which a simulation can replace.
     const value = Array.from({ length: 3 }, () => Math.random().toString(36).slice(2)).join("");
     const puts = putsOf(keys, value, duration);
     const attempt = this.#client
       .txn()
       .if(...keys.map((key) => ({ key, exists: false })))
       .then(...puts)
-      // They may be ours already, by an attempt whose answer was lost.
-      // biome-ignore lint/suspicious/noThenProperty: data, and the name of a transaction's part
+      // We may already hold the keys from an attempt whose response was lost.
+      // biome-ignore lint/suspicious/noThenProperty: `then` is the transaction's success branch
       .else({ kind: "txn", if: keys.map((key) => ({ key, value })), then: puts });
     const success = await this.#repeat(settings, keys, {
       mayBecomeFree: true,
@@ -92,8 +98,8 @@ export class Redlock extends EventEmitter {
   }
 
   /**
-   * Lets a lock end `duration` milliseconds from now. Use the lock that this resolves to.
-   * @throws ExecutionError when the lock has ended, or the cluster does not answer
+   * Extends a lock to expire `duration` milliseconds from now. Use the returned lock from then on.
+   * @throws ExecutionError if the lock has expired or the cluster does not respond
    */
   async extend(
     existing: Lock,
@@ -102,7 +108,7 @@ export class Redlock extends EventEmitter {
   ): Promise<Lock> {
     const { signal, ...given } = settings;
     if (existing.expiration === 0 || this.#nowMs() >= existing.untilMs) {
-      throw new ExecutionError("the lock has ended, and cannot be extended", []);
+      throw new ExecutionError("cannot extend an expired lock", []);
     }
     const { resources, value } = existing;
     const keys = keysOf(resources);
@@ -120,8 +126,8 @@ export class Redlock extends EventEmitter {
   }
 
   /**
-   * Gives the resources to others.
-   * @throws ExecutionError when the lock had ended before, so others may have had them meanwhile
+   * Releases the lock so that others can acquire its resources.
+   * @throws ExecutionError if the lock had already expired, so others may have held the resources
    */
   async release(lock: Lock, settings: Partial<Settings> = {}): Promise<ExecutionResult> {
     const keys = keysOf(lock.resources);
@@ -132,7 +138,7 @@ export class Redlock extends EventEmitter {
       .txn()
       .if(...keys.map((key) => ({ key, value })))
       .then(...keys.map((key) => ({ kind: "delete", keys: key }) as const));
-    /** By an attempt whose answer was lost. */
+    /** Whether an attempt whose response was lost may have released the lock. */
     let mayBeReleased = false;
     const attempt = async (): Promise<Applied> => {
       try {
@@ -148,9 +154,10 @@ export class Redlock extends EventEmitter {
   }
 
   /**
-   * Runs `routine` while the resources are locked. The lock is extended until the routine has ended; if
-   * it is lost, the signal aborts, with the reason also in `signal.error`.
-   * @throws ExecutionError when the resources could not be locked, or were lost before the routine ended
+   * Runs `routine` while holding a lock on the resources, and extends the lock until the routine
+   * finishes. If the lock is lost, the signal aborts and `signal.error` holds the reason.
+   * @throws ExecutionError if the lock could not be acquired, or was lost before the routine
+   *   finished
    */
   using<Result>(
     resources: readonly string[],
@@ -175,7 +182,7 @@ export class Redlock extends EventEmitter {
     checkUsing({ resources, settings, routine });
     const { automaticExtensionThreshold: earlyMs } = { ...this.settings, ...settings };
     if (earlyMs > duration - 100) {
-      const what = `a duration of ${duration} ms must exceed automaticExtensionThreshold, ${earlyMs} ms, by 100`;
+      const what = `duration (${duration} ms) must exceed automaticExtensionThreshold (${earlyMs} ms) by at least 100 ms`;
       throw new EngineError("INVALID_REQUEST", what);
     }
     const clock = AbstractKvClient.clockOf(this.#client);
@@ -183,7 +190,7 @@ export class Redlock extends EventEmitter {
     return await whileExtended({ clock, lock, duration, earlyMs }, routine as Routine<Result>);
   }
 
-  /** Closes nothing: the client stays with who has made it. */
+  /** Does nothing. The caller remains responsible for closing the client. */
   quit(): Promise<void> {
     return Promise.resolve();
   }
@@ -227,7 +234,7 @@ function keysOf(resources: readonly string[]): string[] {
 
 function putsOf(keys: readonly string[], value: string, duration: number): TxnStep[] {
   if (!Number.isInteger(duration) || duration < 1) {
-    const what = "Duration must be an integer value in milliseconds."; // the words of redlock
+    const what = "Duration must be an integer value in milliseconds."; // same message as redlock
     throw new EngineError("INVALID_REQUEST", what);
   }
   const ttlMs = Math.min(duration, ttlMsMax);

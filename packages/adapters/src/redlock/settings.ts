@@ -1,29 +1,31 @@
 import { type FieldChecks, isNumber } from "@d-engine/client";
 
-/** The settings of redlock, with the same defaults. */
+/** Redlock's settings, with the same defaults. */
 export interface Settings {
   /**
-   * The part of its duration by which a lock ends early for its holder, as clocks run at different speeds.
+   * Fraction of the duration by which the holder treats a lock as expiring early, to allow for
+   * clock drift.
    * @defaultValue 0.01
    */
   readonly driftFactor: number;
   /**
-   * How often to try again when a resource is locked, or the cluster does not answer; -1: without end.
+   * Maximum number of retries when a resource is locked or the cluster does not respond. Use -1 for
+   * no limit.
    * @defaultValue 10
    */
   readonly retryCount: number;
   /**
-   * Milliseconds between two attempts.
+   * Delay between attempts, in milliseconds.
    * @defaultValue 200
    */
   readonly retryDelay: number;
   /**
-   * By how many milliseconds at most that differs, at random.
+   * Maximum random deviation from `retryDelay`, in milliseconds.
    * @defaultValue 100
    */
   readonly retryJitter: number;
   /**
-   * How many milliseconds before its end `using` extends a lock.
+   * How many milliseconds before a lock expires `using` extends it.
    * @defaultValue 500
    */
   readonly automaticExtensionThreshold: number;

@@ -3,19 +3,19 @@ import type { Clock, Timer } from "@d-engine/core";
 import { ExecutionError } from "./errors.js";
 import type { Lock } from "./lock.js";
 
-/** Aborts when the lock is lost; `error` says why, as in redlock. */
+/** Aborts when the lock is lost. As in redlock, `error` holds the reason. */
 export type RedlockAbortSignal = AbortSignal & { error?: Error };
 
 export interface ExtenderSetup {
   readonly clock: Clock;
   readonly lock: Lock;
-  /** For how long the lock is extended each time. */
+  /** Length of each extension, in milliseconds. */
   readonly duration: number;
-  /** How many milliseconds before its end that begins. */
+  /** How many milliseconds before expiry to extend the lock. */
   readonly earlyMs: number;
 }
 
-/** Runs `routine` and extends the lock until it has ended; then the lock is released. */
+/** Runs `routine`, extending the lock until it finishes, and then releases the lock. */
 export async function whileExtended<Result>(
   setup: ExtenderSetup,
   routine: (signal: RedlockAbortSignal) => Promise<Result> | Result,
@@ -25,7 +25,7 @@ export async function whileExtended<Result>(
   try {
     result = await routine(extender.signal);
   } catch (error) {
-    // That the lock was lost, too, is told by the error event and by the signal.
+    // Rethrow the routine's error. The error event and the signal already report a lost lock.
     await extender.finish().catch(() => undefined);
     throw error;
   }
@@ -37,7 +37,7 @@ class Extender {
   readonly signal: RedlockAbortSignal;
   readonly #setup: ExtenderSetup;
   readonly #controller = new AbortController();
-  /** Aborts when the lock is needed no more, or lost. */
+  /** Aborts when the lock is lost or no longer needed. */
   readonly #ended = new AbortController();
   readonly #time: LeaseTime;
   readonly #forgetWake: () => void;
@@ -50,12 +50,12 @@ class Extender {
     this.#lock = setup.lock;
     this.signal = this.#controller.signal;
     this.#time = LeaseTime.of(setup.clock);
-    // Timers may stand still while the machine sleeps, and the lock ends all the same.
+    // Timers may stop while the machine sleeps, but the lock still expires.
     this.#forgetWake = this.#time.onWake(() => this.#arm());
     this.#arm();
   }
 
-  /** Rejects when the lock was lost before. */
+  /** Stops extending and releases the lock. Rejects if the lock was already lost. */
   async finish(): Promise<void> {
     this.#end();
     await this.#extending;
@@ -67,7 +67,7 @@ class Extender {
     const leftMs = Math.max(0, this.#lock.untilMs - this.#time.nowMs());
     for (const timer of this.#timers) timer.cancel();
     this.#timers = [
-      clock.setTimer(leftMs, () => this.#lose(new ExecutionError("the lock has ended", []))),
+      clock.setTimer(leftMs, () => this.#lose(new ExecutionError("the lock has expired", []))),
       clock.setTimer(Math.max(0, leftMs - earlyMs), () => {
         this.#extending ??= this.#extend().finally(() => {
           this.#extending = undefined;
@@ -79,7 +79,7 @@ class Extender {
   async #extend(): Promise<void> {
     const { signal } = this.#ended;
     try {
-      // Repeated until the lock has ended; what is not its own any more is given up at once.
+      // Retries until the lock expires, but fails immediately if the resources are no longer ours.
       const settings = { retryCount: -1, signal };
       const extended = await this.#lock.redlock.extend(this.#lock, this.#setup.duration, settings);
       this.#lock = extended;

@@ -1,5 +1,5 @@
 /**
- * unstorage over the engine. Begin with {@link unstorageDriver}.
+ * An unstorage driver backed by d-engine. Start with {@link unstorageDriver}.
  * @module @d-engine/adapters/unstorage
  */
 

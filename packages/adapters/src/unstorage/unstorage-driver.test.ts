@@ -13,7 +13,7 @@ const storageOf = (prefix: string) => {
 };
 
 describe("unstorageDriver", () => {
-  it("keeps values of every kind, for all who have the same prefix", async () => {
+  it("shares values of every type between storages with the same prefix", async () => {
     const [one, two] = [storageOf("kinds/"), storageOf("kinds/")];
     const values = { text: "t", zero: 0, no: false, list: [1, { a: null }], "deep:er:ä": { b: 1 } };
     await one.setItems(Object.entries(values).map(([key, value]) => ({ key, value })));
@@ -29,19 +29,19 @@ describe("unstorageDriver", () => {
     expect(await two.has("zero")).toBe(false);
   });
 
-  it("lists and clears a part", async () => {
+  it("lists and clears the keys under a base", async () => {
     const storage = storageOf("parts/");
     for (const key of ["a:1", "a:2", "ab", "b:c:1"]) await storage.set(key, key);
     expect(await storage.getKeys("a")).toEqual(["a:1", "a:2"]);
     expect(await storage.getKeys(undefined, { maxDepth: 1 })).toEqual(["a:1", "a:2", "ab"]);
-    // unstorage itself clears whole mounts alone.
+    // Call the driver directly, because unstorage only clears whole mounts.
     await unstorageDriver(client, { prefix: "parts/" }).clear("a:");
     expect(await storage.getKeys()).toEqual(["ab", "b:c:1"]);
     await storage.clear();
     expect(await engine.keys("parts/")).toEqual([]);
   });
 
-  it("ends items after their time, in seconds", async () => {
+  it("expires items after their TTL in seconds", async () => {
     const storage = createStorage({
       driver: unstorageDriver(client, { prefix: "ttl/", ttl: 0.05 }),
     });
@@ -50,7 +50,7 @@ describe("unstorageDriver", () => {
     await expect.poll(() => storage.getKeys()).toEqual(["long"]);
   });
 
-  it("tells of the changes of all processes, until it is told to stop", async () => {
+  it("reports changes from all processes until unwatched", async () => {
     const [one, two] = [storageOf("watched/"), storageOf("watched/")];
     const told: string[] = [];
     const unwatch = await one.watch((event, key) => void told.push(`${event} ${key}`));
@@ -67,12 +67,12 @@ describe("unstorageDriver", () => {
     await one.dispose();
   });
 
-  it("goes on after a listener that throws", async () => {
+  it("keeps watching after a listener throws", async () => {
     const storage = storageOf("thrown/");
     const told: string[] = [];
     const unwatch = await storage.watch((_, key) => {
       told.push(key);
-      throw new Error("a fault of the program");
+      throw new Error("a bug in the listener");
     });
     await storage.set("one", 1);
     await storage.set("two", 2);
@@ -80,7 +80,7 @@ describe("unstorageDriver", () => {
     await unwatch();
   });
 
-  it("refuses a value that is too large, and names the limit", async () => {
+  it("rejects an oversized value and names the limit", async () => {
     const large = storageOf("large/").set("k", "x".repeat(2 ** 20 + 1));
     await expect(large).rejects.toThrow("valueBytesMax = 1048576");
   });

@@ -6,44 +6,47 @@ import { textEntries, textOf } from "../text-entries.js";
 
 type ChangeListener = (event: "update" | "remove", key: string) => unknown;
 
-/** What `createStorage` of unstorage takes as its `driver`. */
+/** A driver to pass as the `driver` option of unstorage's `createStorage`. */
 export interface UnstorageDriver {
-  /** "d-engine". */
+  /** Always "d-engine". */
   readonly name: string;
-  /** It ends items by itself. */
+  /** Declares that the driver supports TTLs natively. */
   readonly flags: { readonly ttl: true };
-  /** As they were given. */
+  /** The options passed to `unstorageDriver`. */
   readonly options: UnstorageDriverOptions;
-  /** The client that was given. */
+  /** Returns the client passed to `unstorageDriver`. */
   getInstance(): EngineClient;
-  /** Whether there is such an item. */
+  /** Returns whether the item exists. */
   hasItem(key: string): Promise<boolean>;
-  /** The text of an item; `null`: there is none. */
+  /** Returns the serialized item, or `null` if it does not exist. */
   getItem(key: string): Promise<string | null>;
-  /** Sets an item; it ends after `ttl` seconds. */
+  /** Sets an item. If `ttl` is given, the item expires after that many seconds. */
   setItem(key: string, value: string, options?: { readonly ttl?: number }): Promise<void>;
-  /** Removes an item, if there is one. */
+  /** Removes an item if it exists. */
   removeItem(key: string): Promise<void>;
-  /** All keys that begin with `base`. */
+  /** Returns all keys that start with `base`. */
   getKeys(base?: string): Promise<string[]>;
-  /** Removes all items whose keys begin with `base`. */
+  /** Removes all items whose keys start with `base`. */
   clear(base?: string): Promise<void>;
-  /** Tells of changes by any process, until the function that it resolves to is called. */
+  /**
+   * Calls `listener` for each change made by any process. Resolves to a function that stops the
+   * watch.
+   */
   watch(listener: ChangeListener): Promise<() => void>;
-  /** Ends all watches. The client stays open. */
+  /** Stops all watches. The client stays open. */
   dispose(): void;
 }
 
-/** Options of `unstorageDriver`. */
+/** Options for `unstorageDriver`. */
 export interface UnstorageDriverOptions {
   /**
-   * What the keys begin with.
+   * Key prefix.
    * @defaultValue "unstorage/"
    */
   readonly prefix?: string;
   /**
-   * How long items live, in seconds, unless `setItem` says it.
-   * @defaultValue for ever
+   * Default TTL of items, in seconds. `setItem` can override it.
+   * @defaultValue no expiry
    */
   readonly ttl?: number;
 }
@@ -54,8 +57,8 @@ const checkUnstorageDriver = declareCall("unstorageDriver", {
 });
 
 /**
- * Keeps the items of unstorage in the engine, so that all processes see them and hear of their changes.
- * The client stays yours to close.
+ * Creates an unstorage driver whose items all processes can read and watch. The driver never closes
+ * the client.
  *
  * @example
  * const storage = createStorage({ driver: unstorageDriver(client) });
@@ -68,7 +71,7 @@ export function unstorageDriver(
   checkUnstorageDriver({ client, options });
   const { prefix = "unstorage/", ttl: ttlDefault } = options;
   const watches = new Set<AbortController>();
-  // unstorage calls these functions by themselves, so none of them may need `this`.
+  // unstorage calls these functions unbound, so they must not use `this`.
   return {
     name: "d-engine",
     flags: { ttl: true },
@@ -106,7 +109,7 @@ export function unstorageDriver(
   };
 }
 
-/** Resolves when every later change will be told. */
+/** Resolves once the watch is established, so that no later change is missed. */
 async function follow(
   client: EngineClient,
   prefix: string,
@@ -115,7 +118,7 @@ async function follow(
 ): Promise<void> {
   const watch = client.watch({ prefix }, { signal });
   await watch.ready();
-  const tell = async (): Promise<void> => {
+  const deliver = async (): Promise<void> => {
     for await (const { events } of watch) {
       for (const event of events) {
         const isPut = event.kind === "put";
@@ -123,16 +126,16 @@ async function follow(
         try {
           listener(isPut ? "update" : "remove", key);
         } catch (error) {
-          // The fault of one call is not to cost the others.
-          warn("a listener of unstorage threw", error);
+          // One failing listener call must not drop the remaining events.
+          warn("an unstorage watch listener threw", error);
         }
       }
     }
   };
-  tell().catch((error: unknown) => {
+  deliver().catch((error: unknown) => {
     if (signal.aborted || isEngineError(error, "CLOSED")) return;
-    // There is nobody else to tell: unstorage knows no end of a watch.
-    warn("unstorage hears of no more changes", error);
+    // unstorage has no way to report a failed watch, so emit a warning.
+    warn("an unstorage watch failed and will report no more changes", error);
   });
 }
 
