@@ -1,4 +1,4 @@
 import type { EngineClient } from "@d-engine/client";
 
-/** What the recipes stand on: every client of an engine, embedded or remote. */
+/** The client that recipes run on: any engine client, embedded or remote. */
 export type CoordinationClient = EngineClient;

@@ -1,5 +1,6 @@
 /**
- * What programs agree on, over any client. Begin with {@link withLock} or {@link runAsLeader}.
+ * Locks, elections and other coordination recipes for any client. Start with {@link withLock} or
+ * {@link runAsLeader}.
  * @module @d-engine/coordination
  */
 

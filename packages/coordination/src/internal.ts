@@ -1,4 +1,4 @@
-/** What the console and the adapters need of recipes; no program does. */
+/** Internals shared with the console and the adapters. Not for use by applications. */
 export { type ClaimOptions, claim } from "./claim/claim.js";
 export { isPassing } from "./internal/passing-errors.js";
 export { pause } from "./internal/waiting.js";

@@ -2,12 +2,12 @@ import { expect, it } from "vitest";
 import type { CoordinationClient } from "./coordination-client.js";
 import * as recipes from "./index.js";
 
-/** Of which nothing is asked before the arguments are looked at. */
+/** A stub is enough, because arguments are validated before the client is used. */
 const client = { txn: () => undefined } as unknown as CoordinationClient;
 const wrong = { signal: new AbortController() as unknown as AbortSignal };
 const work = () => undefined;
 
-/** Every recipe, with options that cannot be meant. */
+/** A call to each recipe with an invalid option. */
 const calls: Readonly<Record<string, () => unknown>> = {
   withLock: () => recipes.withLock(client, "n", work, wrong),
   acquireLock: () => recipes.acquireLock(client, "n", wrong),
@@ -31,12 +31,12 @@ const functions = Object.entries(recipes).filter(([, value]) => {
   return typeof value === "function" && !/^class\b/.test(String(value));
 });
 
-it("knows all recipes", () => {
+it("covers every recipe", () => {
   expect(functions.map(([name]) => name).filter((name) => !(name in calls))).toEqual([]);
 });
 
 it.each(Object.keys(calls))(
-  "%s refuses a wrong option before it asks the cluster",
+  "%s rejects an invalid option before contacting the cluster",
   async (name) => {
     await expect((async () => await calls[name]!())()).rejects.toMatchObject({
       code: "INVALID_REQUEST",
@@ -47,7 +47,7 @@ it.each(Object.keys(calls))(
   },
 );
 
-it("a recipe without its client says where there is one", async () => {
+it("explains how to get a client when it is missing", async () => {
   const forgotten = recipes.withLock as unknown as (...given: unknown[]) => Promise<void>;
   await expect(forgotten("invoices", work)).rejects.toThrow(
     'withLock: client must be a client from engine.client() or connect(), got "invoices"',

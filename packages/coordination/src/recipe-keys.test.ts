@@ -6,11 +6,11 @@ describe("recipePrefix", () => {
     { name: "invoices", prefix: "_coordination/lock/invoices/" },
     { name: "a/b", prefix: "_coordination/lock/a%2Fb/" },
     { name: "ä %", prefix: "_coordination/lock/%C3%A4%20%25/" },
-  ])("is readable and has no further slash: $name", ({ name, prefix }) => {
+  ])("builds a readable prefix with slashes escaped: $name", ({ name, prefix }) => {
     expect(recipePrefix("lock", name)).toBe(prefix);
   });
 
-  it("is for no two names the beginning of one another", () => {
+  it("never makes one name's prefix a prefix of another's", () => {
     const prefixes = ["a", "a/", "a/b", "ab", "a%2F"].map((name) => recipePrefix("lock", name));
     for (const one of prefixes) {
       expect(prefixes.filter((other) => other.startsWith(one))).toEqual([one]);
@@ -20,9 +20,9 @@ describe("recipePrefix", () => {
   it.each([
     { name: "", what: "must be a string, got an empty one" },
     { name: 7 as unknown as string, what: "must be a string, got number" },
-    { name: "x".repeat(401), what: "takes 401 bytes as part of a key, at most 400" },
-    { name: "\ud800", what: "holds half of a surrogate pair" },
-  ])("refuses a name that is none: $what", ({ name, what }) => {
+    { name: "x".repeat(401), what: "is 401 bytes long when escaped; the limit is 400" },
+    { name: "\ud800", what: "contains an unpaired surrogate" },
+  ])("rejects an invalid name: $what", ({ name, what }) => {
     expect(() => recipePrefix("lock", name)).toThrow(what);
   });
 });

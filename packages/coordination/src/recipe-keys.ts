@@ -1,16 +1,17 @@
 import { EngineError } from "@d-engine/core";
 
-/** Every key of a recipe begins with this, so that the recipes meet no key of the program. */
+/** Prefix of all recipe keys, which keeps them apart from application keys. */
 export const recipesRoot = "_coordination/";
 
-/** Leaves room for what a recipe appends, within the longest key that a store may take. */
+/** Leaves enough of the maximum key length for the suffix that a recipe appends. */
 const nameCharsMax = 400;
 
 /**
- * The prefix of all keys of one recipe of this name, `_coordination/KIND/NAME/`. No prefix begins
- * with another: in the name all but letters, digits and `-_.!~*'()` is escaped, slashes too.
+ * Returns the key prefix of one named recipe, `_coordination/KIND/NAME/`. No prefix is a prefix of
+ * another, because every character of the name except letters, digits and `-_.!~*'()` is escaped,
+ * including slashes.
  *
- * @throws EngineError `INVALID_REQUEST` for a name that is empty, too long, or no text
+ * @throws EngineError `INVALID_REQUEST` if the name is empty, too long, or not valid Unicode
  */
 export function recipePrefix(kind: string, name: string): string {
   if (typeof name !== "string" || name === "") {
@@ -21,7 +22,7 @@ export function recipePrefix(kind: string, name: string): string {
   if (escaped.length <= nameCharsMax) return `${recipesRoot}${kind}/${escaped}/`;
   throw new EngineError(
     "INVALID_REQUEST",
-    `the name of the ${kind} takes ${escaped.length} bytes as part of a key, at most ${nameCharsMax}`,
+    `the name of the ${kind} is ${escaped.length} bytes long when escaped; the limit is ${nameCharsMax}`,
   );
 }
 
@@ -29,7 +30,7 @@ function escapedName(kind: string, name: string): string {
   try {
     return encodeURIComponent(name);
   } catch (cause) {
-    const what = `the name of the ${kind} holds half of a surrogate pair`;
+    const what = `the name of the ${kind} contains an unpaired surrogate`;
     throw new EngineError("INVALID_REQUEST", what, { cause });
   }
 }

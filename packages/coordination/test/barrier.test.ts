@@ -14,7 +14,7 @@ beforeEach(() => {
 const waiting = () => bed.keys("_coordination/barrier/x/waiting/");
 
 describe("barrier", () => {
-  it("lets all go on when enough wait, and leaves nothing but an open door", async () => {
+  it("releases all parties once enough are waiting, and leaves only the open key", async () => {
     const first = [a, b].map((client) => follow(barrier(client, "x", 3).wait()));
     await bed.clock.advance(5_000);
     expect(first.map(({ isSettled }) => isSettled)).toEqual([false, false]);
@@ -29,7 +29,7 @@ describe("barrier", () => {
     expect(late.isSettled).toBe(true);
   });
 
-  it("does not count who gave up, or died", async () => {
+  it("does not count parties that canceled or died", async () => {
     const stop = new AbortController();
     const leaving = follow(barrier(a, "x", 3).wait({ signal: stop.signal }));
     const dying = follow(barrier(b, "x", 3).wait({ ttlMs: 2_000 }));
@@ -45,7 +45,7 @@ describe("barrier", () => {
     expect(rest.some(({ isSettled }) => isSettled)).toBe(false);
     b.heal();
     await bed.clock.advance(10_000);
-    // It stands anew with another lease.
+    // The disconnected party rejoins with a new lease.
     expect([dying, ...rest].map(({ isSettled, error }) => [isSettled, error])).toEqual([
       [true, undefined],
       [true, undefined],
@@ -53,7 +53,7 @@ describe("barrier", () => {
     ]);
   });
 
-  it("ends by its timeout, and says what it waited for", async () => {
+  it("times out with an error that names the barrier", async () => {
     const alone = follow(barrier(a, "x", 2).wait({ timeoutMs: 300 }));
     await bed.clock.advance(400);
     expect(alone.error).toMatchObject({
@@ -64,7 +64,7 @@ describe("barrier", () => {
     expect(waiting()).toEqual([]);
   });
 
-  it("refuses who comes with another number", async () => {
+  it("rejects a caller that expects a different number of parties", async () => {
     const two = follow(barrier(a, "x", 2).wait());
     await bed.clock.advance(100);
     const three = follow(barrier(b, "x", 3).wait());
@@ -75,7 +75,7 @@ describe("barrier", () => {
     expect(() => barrier(a, "x", 0.5)).toThrow("1 to 100 parties");
   });
 
-  it("is closed again by reset", async () => {
+  it("closes again after reset", async () => {
     const first = follow(barrier(a, "x", 1).wait());
     await bed.clock.advance(100);
     const reset = follow(barrier(b, "x", 1).reset());
@@ -85,7 +85,7 @@ describe("barrier", () => {
     expect([first.isSettled, reset.isSettled, second.isSettled]).toEqual([true, true, false]);
   });
 
-  it("does not count who gave up while it was coming", async () => {
+  it("does not count a party that canceled while its join was in flight", async () => {
     const stop = new AbortController();
     a.fate = (kind) => ({ thereMs: kind === "txn" ? 2_000 : 1, backMs: 1 });
     const leaving = follow(barrier(a, "x", 2).wait({ signal: stop.signal }));
@@ -97,7 +97,7 @@ describe("barrier", () => {
     expect(staying.isSettled).toBe(false);
   });
 
-  it("does not open with somebody who has left when it would", async () => {
+  it("does not open if a party leaves just before the opening transaction", async () => {
     const stop = new AbortController();
     const all = [a, b, c].map((client, at) => {
       let txns = 0;
@@ -111,7 +111,7 @@ describe("barrier", () => {
     expect(bed.keys("_coordination/barrier/x/open")).toEqual([]);
   });
 
-  it("opens for all or for none, whatever becomes of the calls", async () => {
+  it("opens for all parties or none, whichever response is lost", async () => {
     for (let lost = 0; lost < 8; lost++) {
       bed = new StoreBed();
       const clients = [bed.client(), bed.client(), bed.client()];

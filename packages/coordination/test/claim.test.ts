@@ -13,7 +13,7 @@ beforeEach(() => {
 const forAnHour = { ttlMs: 3_600_000 };
 
 describe("claim", () => {
-  it("is won by one of all who ask, until its time is over", async () => {
+  it("lets exactly one caller win until the TTL expires", async () => {
     const clients = [a, b, bed.client()];
     const asked = clients.map((client) => follow(claim(client, "k", { ttlMs: 5_000 })));
     await bed.clock.advance(100);
@@ -24,7 +24,7 @@ describe("claim", () => {
     expect(later.value).toBe(true);
   });
 
-  it("knows its own claim again when the answer was lost", async () => {
+  it("recognizes its own claim after a lost response", async () => {
     let losses = 0;
     a.fate = (kind) => ({
       thereMs: 1,
@@ -35,7 +35,7 @@ describe("claim", () => {
     expect([asked.value, losses]).toEqual([true, 2]);
   });
 
-  it("waits for a cluster that is away for a while", async () => {
+  it("waits out a temporary cluster outage", async () => {
     bed.goDown();
     const asked = follow(claim(a, "k", { ...forAnHour, timeoutMs: 30_000 }));
     await bed.clock.advance(10_000);
@@ -44,21 +44,21 @@ describe("claim", () => {
     expect(asked.isSettled).toBe(true);
   });
 
-  it("says that it may still be taken when an attempt of it may arrive", async () => {
+  it("reports an unknown outcome when an attempt may still be applied", async () => {
     a.fate = (kind) => ({ thereMs: 1, backMs: kind === "txn" ? undefined : 1 });
     const asked = follow(claim(a, "k", { ...forAnHour, timeoutMs: 2_000 }));
     await bed.clock.advance(3_000);
     expect(asked.error).toMatchObject({ outcome: "unknown" });
   });
 
-  it("does not repeat what is refused", async () => {
+  it("does not retry an invalid request", async () => {
     const asked = follow(claim(a, "k".repeat(5_000), forAnHour));
     await bed.clock.advance(100);
     expect(asked.error).toMatchObject({ code: "INVALID_REQUEST" });
     expect(a.calls).toEqual(["leaseGrant", "txn"]);
   });
 
-  it("costs one round trip, and one more for the first of a client", async () => {
+  it("takes one round trip, plus one more for a client's first claim", async () => {
     for (const key of ["k", "l"]) {
       const asked = follow(claim(a, key, forAnHour));
       await bed.clock.advance(5);

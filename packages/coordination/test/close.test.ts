@@ -6,7 +6,7 @@ interface Closable {
   close(): Promise<void>;
 }
 
-/** What each recipe gives to its user, in use, with what is under way. */
+/** Opens each recipe's closable object and puts it to use. */
 const opened: readonly {
   readonly name: string;
   readonly open: (client: BedClient) => Promise<Closable> | Closable;
@@ -46,25 +46,22 @@ async function resolved<T>(promise: Promise<T>): Promise<T> {
   return await promise;
 }
 
-describe("close, while no node answers,", () => {
-  it.each(opened)(
-    "ends $name within two seconds, and its keys end by themselves",
-    async ({ open }) => {
-      const one = await resolved(Promise.resolve(open(client)));
-      await bed.clock.advance(3_000);
-      client.cut();
-      const closed = follow(one.close());
-      await bed.clock.advance(2_000);
-      expect(closed).toMatchObject({ isSettled: true, error: undefined });
-      await bed.clock.advance(35_000);
-      expect(bed.machine.leaseCount).toBe(0);
-    },
-  );
+describe("close while no node responds", () => {
+  it.each(opened)("closes $name within two seconds and lets its keys expire", async ({ open }) => {
+    const one = await resolved(Promise.resolve(open(client)));
+    await bed.clock.advance(3_000);
+    client.cut();
+    const closed = follow(one.close());
+    await bed.clock.advance(2_000);
+    expect(closed).toMatchObject({ isSettled: true, error: undefined });
+    await bed.clock.advance(35_000);
+    expect(bed.machine.leaseCount).toBe(0);
+  });
 
   it.each([
     { name: "a session", put: sessionPut },
     { name: "a counter", put: counterAdd },
-  ])("gives up what $name had under way, and says that it may have been done", async ({ put }) => {
+  ])("abandons the in-flight write of $name and reports an unknown outcome", async ({ put }) => {
     const { one, write } = await resolved(put(client));
     client.cut();
     const written = follow(write());
@@ -78,7 +75,7 @@ describe("close, while no node answers,", () => {
   it.each([
     { name: "a session", put: sessionPut },
     { name: "a counter", put: counterAdd },
-  ])("waits for what $name had under way while a node answers", async ({ put }) => {
+  ])("waits for the in-flight write of $name while a node still responds", async ({ put }) => {
     const { one, write } = await resolved(put(client));
     client.fate = (kind) => ({
       thereMs: kind === "txn" || kind === "put" ? undefined : 1,

@@ -15,7 +15,7 @@ beforeEach(() => {
 const key = "_coordination/counter/n/value";
 
 describe("counter", () => {
-  it("adds from several processes, each with a result of its own", async () => {
+  it("gives each addition from several processes a unique result", async () => {
     const counters = [counter(a, "n"), counter(b, "n")];
     const added = counters.flatMap((one) => [1, 2, 3].map(() => follow(one.add())));
     await bed.clock.advance(200);
@@ -26,7 +26,7 @@ describe("counter", () => {
     expect(read.value).toBe(6);
   });
 
-  it("puts additions that come together into one transaction", async () => {
+  it("batches concurrent additions into one transaction", async () => {
     const one = counter(a, "n");
     const added = [5, -2, 0].map((by) => follow(one.add(by)));
     await bed.clock.advance(20);
@@ -34,7 +34,7 @@ describe("counter", () => {
     expect(a.calls.filter((kind) => kind === "txn")).toHaveLength(1);
   });
 
-  it("adds once what had to be sent again (rule R17)", async () => {
+  it("applies a retried addition exactly once", async () => {
     const one = counter(a, "n");
     const first = follow(one.add());
     await bed.clock.advance(20);
@@ -48,7 +48,7 @@ describe("counter", () => {
     expect([first.value, second.value, losses > 1]).toEqual([1, 2, true]);
   });
 
-  it("refuses what is no integer, and what would leave its range, alone", async () => {
+  it("rejects only the additions that are fractional or would overflow", async () => {
     const one = counter(a, "n");
     await expect(one.add(0.5)).rejects.toMatchObject({ code: "INVALID_REQUEST" });
     const [large, beyond, small] = [Number.MAX_SAFE_INTEGER, 1, -1].map((by) =>
@@ -60,7 +60,7 @@ describe("counter", () => {
     expect(small!.value).toBe(Number.MAX_SAFE_INTEGER - 1);
   });
 
-  it("says so when something else wrote its key", async () => {
+  it("reports a key that does not hold an integer", async () => {
     const written = follow(a.put(key, "many"));
     await bed.clock.advance(20);
     expect(written.isSettled).toBe(true);
@@ -72,7 +72,7 @@ describe("counter", () => {
     }
   });
 
-  it("goes on in another session when its own has ended", async () => {
+  it("opens a new session after its session expires", async () => {
     const one = counter(a, "n");
     const first = follow(one.add());
     await bed.clock.advance(20);
@@ -85,13 +85,14 @@ describe("counter", () => {
     const third = follow(one.add());
     await bed.clock.advance(1_000);
     expect(first.value).toBe(1);
-    // The first one to notice may have to say that it does not know, and then nothing was added.
+    // The first addition after the expiry may report an unknown outcome, in which case it was not
+    // applied.
     expect([third.value, second.value ?? "unknown"]).toEqual(
       second.value === undefined ? [2, "unknown"] : [3, 2],
     );
   });
 
-  it("refuses more additions than may wait, and makes those that do", async () => {
+  it("rejects additions beyond the queue limit and applies the queued ones", async () => {
     const one = counter(a, "n");
     const added = Array.from({ length: 10_000 }, () => one.add());
     await expect(one.add()).rejects.toMatchObject({ code: "RATE_LIMITED", outcome: "rejected" });
@@ -100,7 +101,7 @@ describe("counter", () => {
     expect(all.value?.at(-1)).toBe(10_000);
   });
 
-  it("ends its session when it is closed, and takes nothing more", async () => {
+  it("revokes its session on close and rejects further additions", async () => {
     const one = counter(a, "n");
     const added = follow(one.add());
     const closed = follow(one.close());
@@ -110,7 +111,7 @@ describe("counter", () => {
     expect(a.calls.at(-1)).toBe("leaseRevoke");
   });
 
-  it("never counts twice or not at all, whatever becomes of its calls", async () => {
+  it("counts each addition exactly once despite delayed and lost messages", async () => {
     const fate = fc.record({
       thereMs: fc.oneof(fc.integer({ min: 0, max: 40 }), fc.constant(undefined)),
       backMs: fc.oneof(fc.integer({ min: 0, max: 40 }), fc.constant(undefined)),

@@ -24,7 +24,7 @@ const codeOf = (error: unknown) => (error as EngineError).code;
 const text = ({ value }: { readonly value: Uint8Array }) => Buffer.from(value).toString();
 
 describe("elect", () => {
-  it("lets the first lead, and the next when it resigns, with a higher token", async () => {
+  it("elects the first candidate, then the next with a higher token after a resignation", async () => {
     const first = follow(elect(a, "x", { value: "a" }));
     await bed.clock.advance(20);
     const second = follow(elect(b, "x", { value: "b" }));
@@ -41,7 +41,7 @@ describe("elect", () => {
     expect(queue()).toEqual([]);
   });
 
-  it("aborts the signal before the cluster lets another lead (R18)", async () => {
+  it("aborts the signal before the cluster elects another leader", async () => {
     const first = follow(elect(a, "x", { ttlMs: 1_000 }));
     await bed.clock.advance(20);
     const second = follow(elect(b, "x", { ttlMs: 1_000 }));
@@ -53,7 +53,7 @@ describe("elect", () => {
     expect(await bed.clock.advanceUntil(() => second.isSettled, 2_000)).toBe(true);
   });
 
-  it("fails at once, locally, after a stall, before any timer has run (R18)", async () => {
+  it("fails locally right after a stall, before any timer has fired", async () => {
     const first = follow(elect(a, "x", { ttlMs: 1_000 }));
     await bed.clock.advance(20);
     const leadership = first.value!;
@@ -72,7 +72,7 @@ describe("elect", () => {
     expect(() => leadership.assertHeld()).toThrow('election "x"');
   });
 
-  it("has the store refuse what a stale leader writes or proclaims, by its token", async () => {
+  it("rejects a stale leader's proclamation by its token", async () => {
     const first = follow(elect(a, "x", { value: "a" }));
     await bed.clock.advance(20);
     const second = follow(elect(b, "x", { value: "b" }));
@@ -89,7 +89,7 @@ describe("elect", () => {
     ]);
   });
 
-  it("takes no candidate for the leader whose lease has ended", async () => {
+  it("does not elect a candidate whose lease has expired", async () => {
     const first = follow(elect(a, "x"));
     await bed.clock.advance(20);
     const dead = follow(elect(b, "x", { ttlMs: 1_000 }));
@@ -104,7 +104,7 @@ describe("elect", () => {
     expect([dead.isSettled, third.value?.isHeld]).toEqual([false, true]);
   });
 
-  it("leaves nothing behind when it is aborted or has waited for too long", async () => {
+  it("leaves no keys behind after an abort or timeout", async () => {
     follow(elect(a, "x"));
     await bed.clock.advance(20);
     const caller = new AbortController();
@@ -120,7 +120,7 @@ describe("elect", () => {
 });
 
 describe("observe", () => {
-  /** All that an observation has told. */
+  /** Collects everything that an observation yields. */
   function watched(client: BedClient, signal?: AbortSignal) {
     const seen: (Leader | undefined)[] = [];
     const end = follow(
@@ -132,7 +132,7 @@ describe("observe", () => {
     return { seen, end, told: () => seen.map((leader) => leader && text(leader)) };
   }
 
-  it("tells of nobody, of each leader, and of what it proclaims", async () => {
+  it("reports no leader, then each leader and each proclaimed value", async () => {
     const { told, seen } = watched(bed.client());
     await bed.clock.advance(20);
     expect(told()).toEqual([undefined]);
@@ -158,7 +158,7 @@ describe("observe", () => {
     expect(seen[2]!.revision).toBeGreaterThan(token);
   });
 
-  it("leaves out what was overtaken before it was taken", async () => {
+  it("yields only the latest state to a slow consumer", async () => {
     const leaders = observe(bed.client(), "x");
     const first = follow(elect(a, "x", { value: "a" }));
     await bed.clock.advance(20);
@@ -169,7 +169,7 @@ describe("observe", () => {
     expect(text(taken.value!.value!)).toBe("a2");
   });
 
-  it("says nothing of candidates who come and go behind the leader", async () => {
+  it("ignores candidates that join and leave while the leader stays", async () => {
     follow(elect(a, "x", { value: "a" }));
     await bed.clock.advance(20);
     const { told } = watched(bed.client());
@@ -181,7 +181,7 @@ describe("observe", () => {
     expect(told()).toEqual(["a"]);
   });
 
-  it("goes on where it was, and never back, over cuts, stale reads and compaction", async () => {
+  it("resumes without going backward after disconnects, stale reads and compaction", async () => {
     const observer = bed.client();
     const { seen, told } = watched(observer);
     await bed.clock.advance(20);
@@ -206,7 +206,7 @@ describe("observe", () => {
     expect(revisions).toEqual([...revisions].sort((one, other) => one - other));
   });
 
-  it("ends with its signal, and with its client, and leaves no watch", async () => {
+  it("ends when its signal aborts or its client closes, and releases its watch", async () => {
     const observer = bed.client();
     const caller = new AbortController();
     const one = watched(observer, caller.signal);
@@ -222,7 +222,7 @@ describe("observe", () => {
     expect(codeOf(other.end.error)).toBe("CLOSED");
   });
 
-  it("releases its watch when the loop is left, and has one consumer", async () => {
+  it("releases its watch when the loop exits, and allows only one consumer", async () => {
     const observer = bed.client();
     const leaders = observe(observer, "x");
     await bed.clock.advance(20);
@@ -237,8 +237,11 @@ describe("observe", () => {
 });
 
 describe("runAsLeader", () => {
-  /** One that leads until `end` or `fail` is called, each time anew. */
-  function standing(client: BedClient, options: RunAsLeaderOptions = {}) {
+  /**
+   * Starts a candidate whose work runs, in each term of leadership, until `end` or `fail` is
+   * called.
+   */
+  function candidate(client: BedClient, options: RunAsLeaderOptions = {}) {
     const state = {
       led: [] as Leadership[],
       losses: [] as LeadershipLoss[],
@@ -256,10 +259,10 @@ describe("runAsLeader", () => {
     return { state, outcome };
   }
 
-  it("ends with the work, and lets the next lead", async () => {
-    const one = standing(a);
+  it("settles with the work's outcome and lets the next candidate lead", async () => {
+    const one = candidate(a);
     await bed.clock.advance(20);
-    const other = standing(b);
+    const other = candidate(b);
     await bed.clock.advance(20);
     expect([one.state.led.length, other.state.led.length]).toEqual([1, 0]);
     one.state.end("done");
@@ -277,10 +280,10 @@ describe("runAsLeader", () => {
       name: "rejects",
       finish: (state: { fail(_: unknown): void }) => state.fail(new Error("aborted")),
     },
-  ])("stands again after a loss, once the work $name", async ({ name, finish }) => {
-    const one = standing(a, { ttlMs: 1_000 });
+  ])("campaigns again after losing leadership, once the work $name", async ({ name, finish }) => {
+    const one = candidate(a, { ttlMs: 1_000 });
     await bed.clock.advance(20);
-    const other = standing(b, { ttlMs: 1_000 });
+    const other = candidate(b, { ttlMs: 1_000 });
     await bed.clock.advance(20);
     a.cut();
     const [lost] = one.state.led;
@@ -288,7 +291,7 @@ describe("runAsLeader", () => {
     expect(other.state.led).toEqual([]);
     a.heal();
     await bed.clock.advance(2_000);
-    // Never before its own work has ended, though it could.
+    // It must not campaign again until its own work has finished.
     expect([other.state.led.length, queue().length, one.state.losses]).toEqual([1, 1, []]);
     finish(one.state);
     await bed.clock.advance(20);
@@ -303,8 +306,8 @@ describe("runAsLeader", () => {
     expect([one.outcome.isSettled, one.state.led[1]!.isHeld]).toEqual([false, true]);
   });
 
-  it("knows a loss after a stall, whatever its timers have done", async () => {
-    const { state, outcome } = standing(a, { ttlMs: 1_000 });
+  it("detects lost leadership after a stall even if no timer has fired", async () => {
+    const { state, outcome } = candidate(a, { ttlMs: 1_000 });
     await bed.clock.advance(20);
     a.stop();
     await bed.clock.advance(950);
@@ -315,8 +318,8 @@ describe("runAsLeader", () => {
     expect([outcome.isSettled, state.losses.length, state.led.length]).toEqual([false, 1, 2]);
   });
 
-  it("is over when its work has resigned, and not lost", async () => {
-    const { state, outcome } = standing(a);
+  it("treats resigning from within the work as completion, not as a loss", async () => {
+    const { state, outcome } = candidate(a);
     await bed.clock.advance(20);
     await Promise.all([state.led[0]!.resign(), bed.clock.advance(20)]);
     state.end("resigned");
@@ -324,11 +327,11 @@ describe("runAsLeader", () => {
     expect([outcome.value, state.losses, state.led.length]).toEqual(["resigned", [], 1]);
   });
 
-  it("ends with its signal: at once while it stands, with the work while it leads", async () => {
+  it("rejects immediately on abort while waiting, but waits for the work while leading", async () => {
     const caller = new AbortController();
-    const one = standing(a, { signal: caller.signal });
+    const one = candidate(a, { signal: caller.signal });
     await bed.clock.advance(20);
-    const other = standing(b, { signal: caller.signal });
+    const other = candidate(b, { signal: caller.signal });
     await bed.clock.advance(20);
     caller.abort();
     await bed.clock.advance(20);
@@ -342,10 +345,10 @@ describe("runAsLeader", () => {
     expect([one.outcome.value, queue()]).toEqual(["tidied up", []]);
   });
 
-  it("stands again through an outage that answers with refusals", async () => {
+  it("keeps campaigning through an outage", async () => {
     const caller = new AbortController();
     a.cut();
-    const one = standing(a, { signal: caller.signal });
+    const one = candidate(a, { signal: caller.signal });
     await bed.clock.advance(60_000);
     expect([one.outcome.isSettled, one.state.led.length]).toEqual([false, 0]);
     a.heal();
@@ -355,8 +358,8 @@ describe("runAsLeader", () => {
     expect(lead!.isHeld).toBe(true);
   });
 
-  it("rejects with what is refused for good", async () => {
-    const { outcome } = standing(a, { ttlMs: 5 });
+  it("rejects on a non-retryable error", async () => {
+    const { outcome } = candidate(a, { ttlMs: 5 });
     await bed.clock.advance(20);
     expect(codeOf(outcome.error)).toBe("INVALID_REQUEST");
   });
@@ -364,8 +367,8 @@ describe("runAsLeader", () => {
   it.each([
     { name: "shorter than the lease", downMs: 3_000, isKept: true },
     { name: "longer than the lease", downMs: 30_000, isKept: false },
-  ])("#73 has one leader over a restart of all servers, $name", async ({ downMs, isKept }) => {
-    const all = [a, b, bed.client(), bed.client()].map((client) => standing(client));
+  ])("has at most one leader across a full cluster outage $name", async ({ downMs, isKept }) => {
+    const all = [a, b, bed.client(), bed.client()].map((client) => candidate(client));
     const observer = bed.client();
     const seen: (Leader | undefined)[] = [];
     follow(
@@ -380,7 +383,7 @@ describe("runAsLeader", () => {
       const now = leading();
       expect(now.length).toBeLessThanOrEqual(1);
       for (const { token } of now) if (tokens.at(-1) !== token) tokens.push(token);
-      // Work that is told of its loss ends.
+      // End any work whose signal has aborted.
       for (const { state } of all) if (state.led.at(-1)?.signal.aborted) state.end("lost");
     };
     check();

@@ -11,7 +11,7 @@ beforeEach(() => {
   [a, b] = [bed.client(), bed.client()];
 });
 
-/** A holder of the lock `x` that holds until `done` is called. */
+/** Holds the lock `x` until `done` is called. */
 function holding(client: BedClient, options = {}) {
   const holder: { lock: Lock | undefined; done: () => void } = {
     lock: undefined,
@@ -30,7 +30,7 @@ const queue = () => bed.keys("_coordination/lock/x/");
 const codeOf = (error: unknown) => (error as EngineError).code;
 
 describe("withLock", () => {
-  it("costs two round trips uncontended, and one more for the first lease", async () => {
+  it("takes two round trips when uncontended, plus one for the first lease", async () => {
     const first = follow(withLock(a, "x", () => 7));
     await bed.clock.advance(20);
     expect([first.value, a.calls]).toEqual([7, ["leaseGrant", "txn", "delete"]]);
@@ -41,7 +41,7 @@ describe("withLock", () => {
     expect(bed.keys()).toEqual([]);
   });
 
-  it("gives it to one at a time, in the order of asking, with growing tokens", async () => {
+  it("grants the lock to one caller at a time, in FIFO order, with increasing tokens", async () => {
     const clients = [a, b, bed.client(), bed.client()];
     const order: { client: number; token: number }[] = [];
     let inside = 0;
@@ -64,7 +64,7 @@ describe("withLock", () => {
     expect(queue()).toEqual([]);
   });
 
-  it("lets each wait for the one before it only, so that an end wakes one", async () => {
+  it("makes each waiter watch only its predecessor, so a release wakes one waiter", async () => {
     const { holder } = holding(a);
     await bed.clock.advance(20);
     const waiters = [b, bed.client(), bed.client()];
@@ -76,18 +76,18 @@ describe("withLock", () => {
     for (const waiter of waiters) waiter.calls.length = 0;
     holder.done();
     await bed.clock.advance(20);
-    // The next in the queue looks again; the others hear nothing.
+    // Only the next waiter rereads the queue; the others are not woken.
     expect(waiters.map(({ calls }) => calls)).toEqual([["range"], [], []]);
   });
 
-  it("rejects with what the work rejects with, and gives the lock up", async () => {
+  it("rethrows the work's error and releases the lock", async () => {
     const broken = new Error("broken");
     const outcome = follow(withLock(a, "x", () => Promise.reject(broken)));
     await bed.clock.advance(20);
     expect([outcome.error, queue()]).toEqual([broken, []]);
   });
 
-  it("aborts the signal before the cluster gives the lock to another (R18)", async () => {
+  it("aborts the signal before the cluster grants the lock to another caller", async () => {
     const { holder, outcome } = holding(a, { ttlMs: 1_000 });
     await bed.clock.advance(20);
     const waiting = holding(b, { ttlMs: 1_000 });
@@ -100,13 +100,13 @@ describe("withLock", () => {
     expect(codeOf(lock.signal.reason)).toBe("LOCK_LOST");
     expect(await bed.clock.advanceUntil(() => waiting.holder.lock !== undefined, 2_000)).toBe(true);
     expect(waiting.holder.lock!.token).toBeGreaterThan(lock.token);
-    // It had it not throughout, however well the work went.
+    // The work succeeds, but the lock was not held throughout.
     holder.done();
     await bed.clock.advance(20);
     expect(codeOf(outcome.error)).toBe("LOCK_LOST");
   });
 
-  it("fails at once, locally, after a stall, before any timer has run (R18)", async () => {
+  it("fails locally right after a stall, before any timer has fired", async () => {
     const { holder } = holding(a, { ttlMs: 1_000 });
     await bed.clock.advance(20);
     const lock = holder.lock!;
@@ -122,7 +122,7 @@ describe("withLock", () => {
     expect(lock.signal.aborted).toBe(true);
   });
 
-  it("aborts the signal at the first turn after a stall (R18)", async () => {
+  it("aborts the signal in the first event-loop iteration after a stall", async () => {
     const { holder } = holding(a, { ttlMs: 1_000 });
     await bed.clock.advance(20);
     a.stop();
@@ -133,14 +133,14 @@ describe("withLock", () => {
     expect(holder.lock!.signal.aborted).toBe(true);
   });
 
-  it("#71 has the store refuse what a stale holder writes, by its token", async () => {
+  it("rejects a stale holder's write by its token", async () => {
     const { holder } = holding(a);
     await bed.clock.advance(20);
     const lock = holder.lock!;
     const first = follow(lock.put("k", "mine"));
     await bed.clock.advance(20);
     expect(first.value?.revision).toBe(lock.token + 1);
-    // Its lease ends, and it cannot know.
+    // Revoke the holder's lease without its knowledge.
     for (const id of await listed()) void b.execute({ kind: "leaseRevoke", id });
     const next = holding(b);
     await bed.clock.advance(20);
@@ -155,7 +155,7 @@ describe("withLock", () => {
     expect(good.value).toBe(true);
   });
 
-  it("#72 lets no waiter win whose lease has ended", async () => {
+  it("does not grant the lock to a waiter whose lease has expired", async () => {
     const { holder } = holding(a);
     await bed.clock.advance(20);
     const waiting = holding(b, { ttlMs: 1_000 });
@@ -170,7 +170,7 @@ describe("withLock", () => {
     expect(third.holder.lock).toBeDefined();
     b.resume();
     await bed.clock.advance(500);
-    // It asks again, behind all others.
+    // The waiter rejoins at the back of the queue.
     expect(waiting.holder.lock).toBeUndefined();
     expect(queue()).toHaveLength(2);
     third.holder.done();
@@ -178,22 +178,22 @@ describe("withLock", () => {
     expect(waiting.holder.lock!.isHeld).toBe(true);
   });
 
-  it("#72 takes no lock by an answer that waited out a stall", async () => {
+  it("does not trust a grant whose response was delayed by a stall", async () => {
     const { holder } = holding(a, { ttlMs: 1_000 });
     await bed.clock.advance(2.5);
     expect([a.calls, holder.lock]).toEqual([["leaseGrant", "txn"], undefined]);
     a.stop();
     await bed.clock.advance(950);
     const [stale] = queue();
-    // The answer came before the timers of the lease fell due, and is looked at before them.
+    // The response arrived before the lease's timers were due, so it is processed first.
     a.resume();
     await bed.clock.advance(20);
-    // It has asked again, by another lease.
+    // The client has rejoined with a new lease.
     expect([holder.lock!.isHeld, queue().length]).toEqual([true, 1]);
     expect(queue()).not.toContain(stale);
   });
 
-  it("lets a waiter whose key somebody has deleted ask again", async () => {
+  it("requeues a waiter whose key was deleted", async () => {
     const { holder } = holding(a);
     await bed.clock.advance(20);
     const waiting = holding(b);
@@ -207,7 +207,7 @@ describe("withLock", () => {
     expect(queue()).not.toContain(removed);
   });
 
-  it("goes through a transaction under the lock, and what it tests", async () => {
+  it("runs a conditional transaction under the lock", async () => {
     const { holder } = holding(a);
     await bed.clock.advance(20);
     const txn = holder
@@ -225,7 +225,7 @@ describe("withLock", () => {
     expect(() => holder.lock!.txn().then({ kind: "odd" } as never)).toThrow("is none of");
   });
 
-  it("ends the signal of the work with that of the caller, and lets the work end", async () => {
+  it("forwards the caller's abort to the work and waits for the work to finish", async () => {
     const caller = new AbortController();
     const { holder, outcome } = holding(a, { signal: caller.signal });
     await bed.clock.advance(20);
@@ -237,7 +237,7 @@ describe("withLock", () => {
     expect([outcome.value, queue()]).toEqual(["done", []]);
   });
 
-  it("is over when it is released, for whatever was begun in it", async () => {
+  it("aborts the signal and rejects writes after an early release", async () => {
     const { holder, outcome } = holding(a);
     await bed.clock.advance(20);
     const lock = holder.lock!;
@@ -256,13 +256,13 @@ describe("withLock", () => {
     { options: { timeoutMs: 0 }, what: "timeoutMs must lie above 0" },
     { options: { ttlMs: 999 }, what: "ttlMs must be an integer from 1000 to 86400000" },
     { options: { ttlMs: 1_000.5 }, what: "ttlMs must be an integer" },
-  ])("refuses what is no option: $what", async ({ options, what }) => {
+  ])("rejects an invalid option: $what", async ({ options, what }) => {
     await expect(withLock(a, "x", () => 1, options)).rejects.toThrow(what);
   });
 });
 
-describe("an acquisition that fails", () => {
-  it("leaves nothing in the queue when it times out", async () => {
+describe("a failed acquisition", () => {
+  it("leaves nothing in the queue after a timeout", async () => {
     holding(a);
     await bed.clock.advance(20);
     const { outcome } = holding(b, { timeoutMs: 300 });
@@ -273,7 +273,7 @@ describe("an acquisition that fails", () => {
     expect([queue().length, b.watches]).toEqual([1, 0]);
   });
 
-  it("leaves nothing in the queue when it is aborted", async () => {
+  it("leaves nothing in the queue after an abort", async () => {
     holding(a);
     await bed.clock.advance(20);
     const caller = new AbortController();
@@ -285,7 +285,7 @@ describe("an acquisition that fails", () => {
     expect([queue().length, b.watches]).toEqual([1, 0]);
   });
 
-  it("leaves nothing when its one request arrives after everything is over", async () => {
+  it("leaves nothing in the queue when its join arrives after the timeout", async () => {
     let isFirst = true;
     b.fate = (kind) => {
       const isLate = kind === "txn" && isFirst;
@@ -297,14 +297,14 @@ describe("an acquisition that fails", () => {
     expect(codeOf(outcome.error)).toBe("WAIT_TIMEOUT");
     await bed.clock.advance(3_000);
     expect(queue().filter((key) => key.includes("/queue/"))).toEqual([]);
-    // What was left to keep it out ends with the lease.
+    // The withdrawal marker expires with the lease.
     await bed.clock.advance(30_000);
     expect(bed.keys()).toEqual([]);
   });
 });
 
-describe("an answer that is lost", () => {
-  it("does not cost the place: the same key is found again", async () => {
+describe("lost responses", () => {
+  it("keeps its queue position when the response to a join is lost", async () => {
     let lost = 0;
     a.fate = (kind) => {
       const isLost = kind === "txn" && lost < 1;
@@ -316,13 +316,13 @@ describe("an answer that is lost", () => {
     expect(a.calls.filter((kind) => kind === "txn")).toHaveLength(2);
     expect(holder.lock!.isHeld).toBe(true);
     expect(queue()).toHaveLength(1);
-    // The first request may have been under way still: so the release leaves a mark.
+    // The first request could still be in flight, so the release writes a withdrawal marker.
     holder.done();
     await bed.clock.advance(20);
     expect(queue().filter((key) => key.includes("/queue/"))).toEqual([]);
   });
 
-  it("of a release has it repeated until it is known", async () => {
+  it("retries a release until its outcome is known", async () => {
     const { holder, outcome } = holding(a);
     await bed.clock.advance(20);
     let lost = 0;
@@ -337,7 +337,7 @@ describe("an answer that is lost", () => {
     expect(a.calls.filter((kind) => kind === "delete")).toHaveLength(2);
   });
 
-  it("of a release is waited for no longer than the lease lives", async () => {
+  it("waits for a release no longer than the lease's TTL", async () => {
     const { holder, outcome } = holding(a);
     await bed.clock.advance(20);
     a.cut();
@@ -348,7 +348,7 @@ describe("an answer that is lost", () => {
     expect(queue()).toEqual([]);
   });
 
-  it("of a release is asked for as long as another of the same client may wait for it", async () => {
+  it("keeps retrying a release while another waiter shares the lease", async () => {
     const { holder, outcome } = holding(a);
     await bed.clock.advance(20);
     const second = holding(a);
@@ -361,13 +361,13 @@ describe("an answer that is lost", () => {
     };
     holder.done();
     await bed.clock.advance(12_000);
-    // The first waits no longer; the lease lives on, as the second needs it.
+    // The first caller has stopped waiting, but the second keeps the lease alive.
     expect([outcome.value, second.holder.lock]).toEqual(["done", undefined]);
     await bed.clock.advance(5_000);
     expect(second.holder.lock?.isHeld).toBe(true);
   });
 
-  it("of a release that cannot be ends the lease for all who have it", async () => {
+  it("ends the lease for all of its holders when a release is rejected", async () => {
     const [first, other] = [follow(tryLock(a, "x")), follow(tryLock(a, "y"))];
     await bed.clock.advance(20);
     vi.spyOn(a, "delete").mockRejectedValue(new EngineError("INVALID_REQUEST", "not by you"));
@@ -378,7 +378,7 @@ describe("an answer that is lost", () => {
     expect(bed.keys()).toEqual([]);
   });
 
-  it("of a release that is refused for ever lets the lease end", async () => {
+  it("lets the lease expire when a release never gets through", async () => {
     const { holder, outcome } = holding(a);
     await bed.clock.advance(20);
     a.fate = (kind) => ({ thereMs: kind === "delete" ? undefined : 1, backMs: 1 });
@@ -391,7 +391,7 @@ describe("an answer that is lost", () => {
 });
 
 describe("acquireLock", () => {
-  it("waits for its turn, and holds until it is released", async () => {
+  it("waits for the lock and holds it until released", async () => {
     const { holder } = holding(a);
     await bed.clock.advance(20);
     const asked = follow(acquireLock(b, "x"));
@@ -408,7 +408,7 @@ describe("acquireLock", () => {
     expect([lock.signal.aborted, queue()]).toEqual([true, []]);
   });
 
-  it("gives up when its time is over, and leaves nothing behind", async () => {
+  it("times out and leaves nothing behind", async () => {
     const { holder } = holding(a);
     await bed.clock.advance(20);
     const asked = follow(acquireLock(b, "x", { timeoutMs: 500 }));
@@ -419,7 +419,7 @@ describe("acquireLock", () => {
     expect(queue()).toEqual([]);
   });
 
-  it("tells by its signal alone that it was lost", async () => {
+  it("reports a lost lock through its signal", async () => {
     const asked = follow(acquireLock(a, "x", { ttlMs: 2_000 }));
     await bed.clock.advance(20);
     a.cut();
@@ -429,7 +429,7 @@ describe("acquireLock", () => {
 });
 
 describe("tryLock", () => {
-  it("takes a lock that nobody has, for as long as it is used", async () => {
+  it("acquires a free lock and holds it until disposed", async () => {
     const first = follow(tryLock(a, "x"));
     await bed.clock.advance(20);
     expect(first.value).toMatchObject({ name: "x", isHeld: true });
@@ -440,7 +440,7 @@ describe("tryLock", () => {
     expect(queue()).toEqual([]);
   });
 
-  it("answers with nothing, in one round trip, when somebody has it", async () => {
+  it("returns undefined in one round trip when the lock is held", async () => {
     holding(a);
     await bed.clock.advance(20);
     const first = follow(tryLock(b, "x"));
@@ -450,7 +450,7 @@ describe("tryLock", () => {
     expect(queue()).toHaveLength(1);
   });
 
-  it("finds what it got when the answer was lost, though others wait by then", async () => {
+  it("finds its own lock after a lost response, even with other waiters queued", async () => {
     let lost = 0;
     a.fate = (kind) => {
       const isLost = kind === "txn" && lost < 1;
@@ -466,15 +466,15 @@ describe("tryLock", () => {
   });
 });
 
-describe("the lease behind locks", () => {
-  it("is one for all locks of a client, renewed for all at once", async () => {
+describe("the shared lease", () => {
+  it("backs all of a client's locks and renews them together", async () => {
     for (const name of ["p", "q", "r"]) void tryLock(a, name);
     await bed.clock.advance(10_000);
     expect(a.calls.filter((kind) => kind === "leaseGrant")).toHaveLength(1);
     expect(a.calls.filter((kind) => kind === "leaseKeepAlive")).toHaveLength(2);
   });
 
-  it("is revoked when nothing has needed it for its time to live", async () => {
+  it("is revoked after being idle for its TTL", async () => {
     const outcome = follow(withLock(a, "x", () => 1));
     await bed.clock.advance(20);
     expect(outcome.value).toBe(1);
@@ -484,7 +484,7 @@ describe("the lease behind locks", () => {
     expect(a.calls.at(-1)).toBe("leaseRevoke");
   });
 
-  it("makes room for another when it has too many locks", async () => {
+  it("is supplemented by a second lease when it backs too many locks", async () => {
     const locks = Array.from({ length: 401 }, (_, at) => follow(tryLock(a, `lock ${at}`)));
     await bed.clock.advance(100);
     expect(locks.every(({ value }) => value?.isHeld)).toBe(true);

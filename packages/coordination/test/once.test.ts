@@ -14,7 +14,7 @@ const after = (client: BedClient, ms: number) =>
   new Promise<void>((resolve) => void client.clock.setTimer(ms, resolve));
 
 describe("once", () => {
-  it("runs the work of one, and gives its result to all, now and later", async () => {
+  it("runs the work once and returns its result to all current and later callers", async () => {
     let runs = 0;
     const clients = [a, b, bed.client()];
     const asked = clients.map((client, at) =>
@@ -35,7 +35,7 @@ describe("once", () => {
     expect(clients.map(({ watches }) => watches)).toEqual([0, 0, 0]);
   });
 
-  it("is run by the next when the work rejects", async () => {
+  it("lets the next caller run the work after a rejection", async () => {
     const failing = follow(
       once(a, "x", () => {
         throw new Error("no");
@@ -48,7 +48,7 @@ describe("once", () => {
     expect(next.value).toBe("yes");
   });
 
-  it("is run by another when a process dies, and the first one's result does not count", async () => {
+  it("reruns the work when a process dies and discards that process's result", async () => {
     const runs: string[] = [];
     const dying = follow(
       once(a, "x", async () => {
@@ -64,7 +64,7 @@ describe("once", () => {
     expect([runs, next.value]).toEqual([["a", "b"], "b"]);
     a.heal();
     await bed.clock.advance(60_000);
-    // Its lock was lost, and the result that counts is there.
+    // The first process lost its lock, and the second process's result is stored.
     expect(dying.value ?? dying.error).toSatisfy(
       (ended) => ended === "b" || (ended as { code?: string }).code === "LOCK_LOST",
     );
@@ -73,7 +73,7 @@ describe("once", () => {
     expect(late.value).toBe("b");
   });
 
-  it("keeps its result although the answer was lost", async () => {
+  it("stores the result once despite a lost response", async () => {
     let losses = 0;
     const asked = follow(
       once(a, "x", () => {
@@ -91,7 +91,7 @@ describe("once", () => {
     expect(stored.value?.entries[0]).toMatchObject({ version: 1 });
   });
 
-  it("looks again when it holds the lock: the result may have come before the watch", async () => {
+  it("checks again after acquiring the lock, in case the watch missed the result", async () => {
     const first = follow(once(a, "x", () => "a"));
     b.fate = (kind) => ({ thereMs: 1, backMs: kind === "range" ? 500 : 1 });
     let runs = 0;
@@ -100,7 +100,7 @@ describe("once", () => {
     expect([first.value, second.value, runs]).toEqual(["a", "a", 0]);
   });
 
-  it("ends its wait by its signal and its timeout", async () => {
+  it("stops waiting on abort or timeout", async () => {
     const working = follow(once(a, "x", () => after(a, 5_000).then(() => 1)));
     await bed.clock.advance(50);
     const stop = new AbortController();
@@ -115,16 +115,16 @@ describe("once", () => {
     expect(working.value).toBe(1);
   });
 
-  it("checks what is stored, and takes other codecs", async () => {
+  it("validates the stored result", async () => {
     const first = follow(once(a, "x", () => "text"));
     await bed.clock.advance(50);
     const check = (value: unknown): number => {
-      if (typeof value !== "number") throw new TypeError("no number");
+      if (typeof value !== "number") throw new TypeError("not a number");
       return value;
     };
     const second = follow(once(b, "x", () => 1, { check }));
     await bed.clock.advance(50);
     expect(first.value).toBe("text");
-    expect(second.error).toMatchObject({ message: "no number" });
+    expect(second.error).toMatchObject({ message: "not a number" });
   });
 });

@@ -12,7 +12,7 @@ beforeEach(() => {
 });
 afterEach(() => vi.restoreAllMocks());
 
-/** What each process is to run, by who has run it. */
+/** Creates the same job in three processes and records which of them runs it. */
 function jobs(withinMs = 30_000) {
   const runs: string[] = [];
   const errors: unknown[] = [];
@@ -24,10 +24,10 @@ function jobs(withinMs = 30_000) {
 }
 
 describe("onlyOne", () => {
-  it("runs each time once, by whose clock is first", async () => {
+  it("runs each occurrence once, in the process whose clock is ahead", async () => {
     const { runs, runA, runB, runC } = jobs();
     for (let minute = 0; minute < 3; minute += 1) {
-      // The clock of b is ahead of the others.
+      // Process b's clock is ahead of the others.
       void runB();
       await bed.clock.advance(14_000);
       void runA();
@@ -37,7 +37,7 @@ describe("onlyOne", () => {
     expect(runs).toEqual(["b", "b", "b"]);
   });
 
-  it("leaves the time of a process that died, and runs the next one in another", async () => {
+  it("does not repeat a dead process's run, and runs the next one elsewhere", async () => {
     const { runs, runA, runB } = jobs();
     void runA();
     await bed.clock.advance(100);
@@ -49,7 +49,7 @@ describe("onlyOne", () => {
     expect(runs).toEqual(["a", "b"]);
   });
 
-  it("passes on arguments, results and errors, and does not repeat what failed", async () => {
+  it("forwards arguments, results and errors, and does not repeat a failed run", async () => {
     const sum = onlyOne(a, "x", (one: number, two: number) => one + two);
     const failing = onlyOne(a, "y", () => Promise.reject(new Error("no")));
     const next = onlyOne(b, "y", () => "run");
@@ -61,7 +61,7 @@ describe("onlyOne", () => {
     expect(left).toMatchObject({ isSettled: true, value: undefined, error: undefined });
   });
 
-  it("runs nothing in a process that finds the cluster when the claim of the first is over", async () => {
+  it("does not run in a process that reconnects after the first claim has expired", async () => {
     const { runs, errors, runA, runB } = jobs(10_000);
     b.cut();
     void runB();
@@ -73,7 +73,7 @@ describe("onlyOne", () => {
     expect(errors).toEqual([expect.objectContaining({ code: "OUTCOME_UNKNOWN" })]);
   });
 
-  it("runs nothing in a process that stood still until then", async () => {
+  it("does not run in a process that was frozen until the first claim expired", async () => {
     const { runs, runA, runB } = jobs(10_000);
     b.fate = () => ({ thereMs: 20_000, backMs: 1 });
     void runB();
@@ -85,7 +85,7 @@ describe("onlyOne", () => {
     expect(runs).toEqual(["a"]);
   });
 
-  it("counts from the call, so that one that had to wait does not use up the next time", async () => {
+  it("measures the window from the call, so a delayed claim does not swallow the next run", async () => {
     const { runs, runA, runB } = jobs();
     bed.goDown();
     void runA();
@@ -97,7 +97,7 @@ describe("onlyOne", () => {
     expect(runs).toEqual(["a", "b"]);
   });
 
-  it("warns when the cluster does not answer, and when runs follow too fast by default", async () => {
+  it("warns when the cluster does not respond, and when calls are too frequent for the default window", async () => {
     const warnings: string[] = [];
     vi.spyOn(process, "emitWarning").mockImplementation((text) => void warnings.push(String(text)));
     const job = onlyOne(a, "x", () => 1);
@@ -110,11 +110,13 @@ describe("onlyOne", () => {
     await bed.clock.advance(40_000);
     expect(warnings).toEqual([
       expect.stringMatching(/^onlyOne "x" was called again after 10000 ms\. Calls within 30000 ms/),
-      expect.stringMatching(/^onlyOne "x": finding out who is first failed: EngineError: /),
+      expect.stringMatching(/^onlyOne "x": claiming the run failed: EngineError: /),
     ]);
   });
 
-  it.each([0, 1.5, -1])("refuses to count calls within %d ms", (withinMs) => {
-    expect(() => onlyOne(a, "x", () => 1, { withinMs })).toThrow("withinMs must be an integer");
+  it.each([0, 1.5, -1])("rejects a withinMs of %d", (withinMs) => {
+    expect(() => onlyOne(a, "x", () => 1, { withinMs })).toThrow(
+      "withinMs must be a positive integer",
+    );
   });
 });

@@ -5,7 +5,7 @@ import { repeats } from "../../../tools/thorough.js";
 import { elect, type Held, semaphore, tryLock, withLock } from "../src/index.js";
 import { type BedClient, type Fate, type Followed, follow, StoreBed } from "./bed/index.js";
 
-/** Who asks for the one thing of a run, when, and what for. */
+/** One client's request for the contended resource. */
 interface Ask {
   readonly client: number;
   readonly atMs: number;
@@ -14,7 +14,7 @@ interface Ask {
   readonly giveUpMs: number | undefined;
 }
 
-/** What befalls a client, or all. */
+/** A fault that affects one client or the whole cluster. */
 interface Fault {
   readonly kind: "cut" | "stop" | "crash" | "watches" | "down" | "compact" | "version";
   readonly client: number;
@@ -28,13 +28,13 @@ interface Plan {
   readonly ttlMs: number;
   readonly asks: readonly Ask[];
   readonly faults: readonly Fault[];
-  /** Draws the delays and losses of calls. */
+  /** Seed for the delays and losses of calls. */
   readonly chance: number;
   readonly lossRate: number;
 }
 
 const clientCount = 4;
-/** Faults begin, and questions are asked, before this; then everything is well again. */
+/** All faults and requests start before this time. After it, all faults are healed. */
 const troubleMs = 8_000;
 
 const plans: fc.Arbitrary<Plan> = fc.record({
@@ -64,7 +64,7 @@ const plans: fc.Arbitrary<Plan> = fc.record({
   lossRate: fc.constantFrom(0, 0.02, 0.15),
 });
 
-/** Two processes stand still until all is well, and have asked for nothing before. */
+/** Two processes are frozen until the faults heal, and make their first request only then. */
 const askedAfterAStop: Plan = {
   what: "lock",
   limit: 1,
@@ -81,7 +81,7 @@ const askedAfterAStop: Plan = {
   lossRate: 0,
 };
 
-/** What a run has come to, over all runs: a test in which nothing happens proves nothing. */
+/** Totals across all runs, to check that the test exercises the interesting cases. */
 const totals = { held: 0, lost: 0, overtaken: 0 };
 
 class Run {
@@ -92,8 +92,8 @@ class Run {
   readonly #asked: { readonly ask: Ask; readonly end: Followed<unknown> }[] = [];
   readonly #holders = new Set<Held>();
   readonly #writtenBy: number[] = [];
-  /** What went wrong, as said where it was seen. */
-  readonly wrong: string[] = [];
+  /** Descriptions of the violations found. */
+  readonly violations: string[] = [];
   #random: number;
 
   constructor(plan: Plan) {
@@ -116,18 +116,18 @@ class Run {
     const { bed } = this;
     await bed.clock.advance(troubleMs + 1);
     this.#calm();
-    // Who stood still asks now for what it was to ask meanwhile.
+    // Let resumed processes send the requests that came due while they were frozen.
     await bed.clock.turn();
     const isQuiet = () => this.#awaited().every(({ end }) => end.isSettled);
     if (!(await bed.clock.advanceUntil(isQuiet, 120_000)))
-      this.wrong.push("somebody waits for ever");
+      this.violations.push("a caller never finished waiting");
     for (const { end } of this.#awaited()) this.#judge(end.error);
-    // Leases that nobody uses are revoked after as long as they live; the dead ones have ended.
+    // Idle leases are revoked after one TTL, and those of crashed processes expire.
     await bed.clock.advance(3 * this.#plan.ttlMs + 100);
-    for (const key of bed.keys("_coordination/")) this.wrong.push(`${key} was left behind`);
+    for (const key of bed.keys("_coordination/")) this.violations.push(`${key} was left behind`);
     const sorted = [...this.#writtenBy].sort((one, other) => one - other);
     if (this.#limit === 1 && sorted.join() !== this.#writtenBy.join()) {
-      this.wrong.push(`written in the order of tokens ${this.#writtenBy}`);
+      this.violations.push(`writes were applied out of token order: ${this.#writtenBy}`);
     }
   }
 
@@ -135,7 +135,7 @@ class Run {
     return this.#plan.what === "semaphore" ? this.#plan.limit : 1;
   }
 
-  /** Every call of those processes that still are there. */
+  /** Returns the calls of all processes that have not crashed. */
   #awaited() {
     return this.#asked.filter(({ ask }) => !this.#crashed.has(ask.client));
   }
@@ -143,7 +143,7 @@ class Run {
   #ask(ask: Ask): void {
     const client = this.clients[ask.client];
     if (client === undefined || this.#crashed.has(ask.client)) return;
-    // A process asks in a turn of its own.
+    // Use the process's own timer, so that a frozen process sends nothing.
     client.clock.setTimer(0, () => {
       this.#asked.push({ ask, end: follow(this.#use(client, ask)) });
     });
@@ -179,21 +179,25 @@ class Run {
     await write();
   }
 
-  /** Looked at whenever one more has it: each may say by its own clock that it is held. */
+  /**
+   * Checks, at each new acquisition, how many holders believe by their own clock that they hold.
+   */
   #checkHolders(): void {
     const now = [...this.#holders].filter(({ isHeld }) => isHeld);
     if (now.length > this.#limit) {
-      this.wrong.push(`${now.map(({ token }) => token)} hold at ${this.bed.clock.nowMs()}`);
+      this.violations.push(
+        `tokens ${now.map(({ token }) => token)} are all held at ${this.bed.clock.nowMs()}`,
+      );
     }
   }
 
-  /** What a caller may be told after what has happened. */
+  /** Checks that an error is one of those allowed under faults. */
   #judge(error: unknown): void {
     const allowed = ["LOCK_LOST", "WAIT_TIMEOUT", "OUTCOME_UNKNOWN", "CLUSTER_UNAVAILABLE"];
     if (error === undefined) return;
     if (error instanceof EngineError && error.code === "LOCK_LOST") totals.overtaken += 1;
     if (error instanceof EngineError && allowed.includes(error.code)) return;
-    this.wrong.push(`rejected with ${error}`);
+    this.violations.push(`rejected with ${error}`);
   }
 
   #strike({ kind, client: at, forMs }: Fault): void {
@@ -209,17 +213,17 @@ class Run {
         client.stop();
         return later(() => this.#wake(at));
       case "crash":
-        // What it has sent is on its way.
+        // Requests that it already sent stay in flight.
         client.stop();
         this.#crashed.add(at);
         return;
       case "watches":
-        return client.breakWatches(new EngineError("COMPACTED", "the history was given up"));
+        return client.breakWatches(new EngineError("COMPACTED", "the history was compacted"));
       case "down":
         bed.goDown();
         return later(() => bed.comeUp());
       case "version":
-        // The cluster is led by a node of an older version for a while, or of a newer one.
+        // Simulates a leader of a different version for a while.
         bed.isOld = !bed.isOld;
         return later(() => {
           bed.isOld = !bed.isOld;
@@ -246,7 +250,7 @@ class Run {
 
   #fate(): Fate {
     const isLost = () => this.#draw() < this.#plan.lossRate;
-    // Most are quick, and a few take long enough to arrive after their sender has given up.
+    // Most messages are fast, but a few arrive after their sender has timed out.
     const delayMs = () => 1 + (this.#draw() < 0.05 ? 6_000 : 200) * this.#draw() ** 3;
     return {
       thereMs: isLost() ? undefined : delayMs(),
@@ -254,13 +258,13 @@ class Run {
     };
   }
 
-  /** A number in [0, 1). */
+  /** Returns a pseudorandom number in [0, 1). */
   #draw(): number {
     this.#random = (Math.imul(this.#random ^ (this.#random >>> 15), 0x2c1b3c6d) + 0x9e3779b9) | 0;
     return ((this.#random ^ (this.#random >>> 13)) >>> 0) / 2 ** 32;
   }
 
-  /** Notes whose write is in the store now, after each command. */
+  /** Records the token of the latest stored write. Called after each command. */
   #noteWriter(): void {
     const value = this.bed.machine.get(Buffer.from("guarded"));
     if (value === undefined) return;
@@ -269,15 +273,15 @@ class Run {
   }
 }
 
-describe("what is held", () => {
-  it("has never too many holders, and loses no waiter, whatever happens", async () => {
+describe("locks, elections and semaphores under faults", () => {
+  it("never exceeds the holder limit or strands a waiter", async () => {
     await fc.assert(
       fc.asyncProperty(plans, async (plan) => {
         const run = new Run(plan);
         await run.play();
-        expect(run.wrong).toEqual([]);
+        expect(run.violations).toEqual([]);
       }),
-      // Shrinking takes longer than a test may, and the failing plan would be lost.
+      // Shrinking would exceed the test timeout, and the failing plan would be lost.
       { numRuns: repeats(300), endOnFailure: true, examples: [[askedAfterAStop]] },
     );
     expect(totals.held).toBeGreaterThan(repeats(400));

@@ -7,7 +7,7 @@ const waiters = 40;
 
 let bed: StoreBed;
 let clients: BedClient[];
-/** Keys that the store was asked for in queries, all together. */
+/** Total number of keys returned by queries. */
 let keysRead: number;
 
 beforeEach(() => {
@@ -22,7 +22,7 @@ beforeEach(() => {
   };
 });
 
-/** Lets all have it in turn, each for a while; returns the tokens in the order of having it. */
+/** Has every waiter hold briefly, and returns the tokens in acquisition order. */
 async function takeTurns(limit: number): Promise<readonly number[]> {
   const tokens: number[] = [];
   const ends = Array.from({ length: waiters }, (_, at) => {
@@ -40,21 +40,21 @@ async function takeTurns(limit: number): Promise<readonly number[]> {
   return tokens;
 }
 
-describe("a queue in which many wait", () => {
-  it("costs each waiter of a lock two keys for a look, and two looks", async () => {
+describe("a queue with many waiters", () => {
+  it("costs each lock waiter at most two reads of two keys", async () => {
     const tokens = await takeTurns(1);
     expect(tokens).toEqual([...tokens].sort((one, other) => one - other));
     expect(new Set(tokens).size).toBe(waiters);
     expect(keysRead).toBeLessThanOrEqual(4 * waiters);
   });
 
-  it("costs the waiters of a semaphore no look at all", async () => {
+  it("costs semaphore waiters no reads", async () => {
     const tokens = await takeTurns(3);
     expect(new Set(tokens).size).toBe(waiters);
     expect(keysRead).toBe(0);
   });
 
-  it("is read whole where nodes know no better", async () => {
+  it("falls back to reading the whole queue on older nodes", async () => {
     bed.isOld = true;
     const tokens = await takeTurns(1);
     expect(tokens).toEqual([...tokens].sort((one, other) => one - other));

@@ -23,7 +23,7 @@ async function registered(client: BedClient, id: string, at: number, options = {
 const seen = () => Object.fromEntries(services.entries());
 
 describe("register and discover", () => {
-  it("show who is there, with the newest values, until they say goodbye", async () => {
+  it("lists instances with their latest values until they close", async () => {
     const first = await registered(a, "one", 1);
     const second = await registered(b, "two", 2);
     expect(seen()).toEqual({ one: { at: 1 }, two: { at: 2 } });
@@ -37,7 +37,7 @@ describe("register and discover", () => {
     await expect(first.update({ at: 4 })).rejects.toMatchObject({ code: "CLOSED" });
   });
 
-  it("lose an instance that died when its lease ends, and not before", async () => {
+  it("drops a dead instance when its lease expires, and no sooner", async () => {
     await registered(a, "one", 1, { ttlMs: 2_000 });
     a.cut();
     await bed.clock.advance(1_000);
@@ -46,7 +46,7 @@ describe("register and discover", () => {
     expect(seen()).toEqual({});
   });
 
-  it("bring an instance back that was away for longer, with the value that it has now", async () => {
+  it("re-registers an instance with its current value after a long disconnect", async () => {
     const me = await registered(a, "one", 1, { ttlMs: 2_000 });
     a.cut();
     await bed.clock.advance(10_000);
@@ -59,21 +59,21 @@ describe("register and discover", () => {
     expect([seen(), me.state, updated.isSettled]).toEqual([{ one: { at: 5 } }, "registered", true]);
   });
 
-  it("bring it back when somebody deletes its key", async () => {
+  it("re-registers an instance whose key is deleted", async () => {
     const me = await registered(a, "one", 1);
     const deleted = follow(b.deleteRange({ prefix: "_coordination/service/api/" }));
     await bed.clock.advance(200);
     expect([deleted.value, seen(), me.state]).toEqual([1, { one: { at: 1 } }, "registered"]);
   });
 
-  it("write nothing while watches break, however often", async () => {
+  it("does not rewrite the key when watches keep breaking", async () => {
     const me = await registered(a, "one", 1);
     a.calls.length = 0;
     for (let n = 0; n < 20; n++) {
       a.breakWatches(new EngineError("CLUSTER_UNAVAILABLE", "no node for long"));
       await bed.clock.advance(100);
     }
-    // It looks each time it has waited for its turn, longer and longer, and finds its key as it was.
+    // It rereads the key with increasing backoff and finds it unchanged.
     expect(a.calls.filter((kind) => kind === "txn")).toEqual([]);
     expect(a.calls.filter((kind) => kind === "range").length).toBeLessThan(10);
     const deleted = follow(b.deleteRange({ prefix: "_coordination/service/api/" }));
@@ -81,7 +81,7 @@ describe("register and discover", () => {
     expect([deleted.value, seen(), me.state]).toEqual([1, { one: { at: 1 } }, "registered"]);
   });
 
-  it("give an id to who asked last, for good, and tell who had it", async () => {
+  it("gives an ID to the latest registrant permanently and notifies the previous one", async () => {
     const old = await registered(a, "one", 1);
     const young = await registered(b, "one", 2);
     expect([seen(), old.state, young.state]).toEqual([
@@ -94,12 +94,12 @@ describe("register and discover", () => {
     await bed.clock.advance(30_000);
     const stored = follow(b.range({ prefix: "_coordination/service/api/" }));
     await bed.clock.advance(20);
-    // Taken over, and never taken away in between.
+    // The key was overwritten, never deleted.
     expect(stored.value?.entries[0]).toMatchObject({ version: 2 });
     expect([seen(), young.state]).toEqual([{ one: { at: 2 } }, "registered"]);
   });
 
-  it("give way to a later one also after a long time away", async () => {
+  it("yields to a newer instance even after a long disconnect", async () => {
     const old = await registered(a, "one", 1, { ttlMs: 2_000 });
     a.cut();
     await bed.clock.advance(10_000);
@@ -109,7 +109,7 @@ describe("register and discover", () => {
     expect([seen(), old.state]).toEqual([{ one: { at: 2 } }, "replaced"]);
   });
 
-  it("announce it although answers are lost", async () => {
+  it("registers an instance despite lost responses", async () => {
     for (let lost = 0; lost < 5; lost++) {
       const client = bed.client();
       let at = 0;
@@ -121,7 +121,7 @@ describe("register and discover", () => {
     expect(services.size).toBe(5);
   });
 
-  it("end the wait for the first time by signal and timeout, and leave nothing", async () => {
+  it("times out the initial registration and leaves nothing behind", async () => {
     a.cut();
     const late = follow(register(a, "api", "one", { at: 1 }, { timeoutMs: 500 }));
     await bed.clock.advance(600);
@@ -131,7 +131,7 @@ describe("register and discover", () => {
     expect([seen(), bed.keys()]).toEqual([{}, []]);
   });
 
-  it("refuse ids and services that are none", async () => {
+  it("rejects invalid IDs and service names", async () => {
     await expect(register(a, "api", "", 1)).rejects.toMatchObject({ code: "INVALID_REQUEST" });
     await expect(register(a, "", "x", 1)).rejects.toMatchObject({ code: "INVALID_REQUEST" });
     await expect(register(a, "api", "x".repeat(201), 1)).rejects.toThrow("1 to 200 characters");

@@ -6,7 +6,7 @@ import { type BedClient, follow, StoreBed } from "./bed/index.js";
 
 let bed: StoreBed;
 let clients: BedClient[];
-/** What was begun and ended, by whom, for which minute of the test. */
+/** Runs started and finished, by client and by minute of the test. */
 let begun: { client: number; slot: number; token: number; late: boolean }[];
 let ended: number[];
 let startMs: number;
@@ -23,7 +23,7 @@ function fresh(): void {
 const minute = 60_000;
 const day = 24 * 60 * minute;
 
-/** Every minute; each run takes `workMs` on the clock of its process. */
+/** Schedules a job every minute. Each run takes `workMs` on its process's clock. */
 function start(client: BedClient, options = {}, workMs = 1_000) {
   const work = async ({ at, token, isLate, signal }: ScheduledRun) => {
     const slot = Math.round((at.getTime() - startMs) / minute);
@@ -45,12 +45,12 @@ function start(client: BedClient, options = {}, workMs = 1_000) {
   });
 }
 
-/** Lets time pass until `ms` after a minute of the test. */
+/** Advances the clock to `ms` past the given minute of the test. */
 const until = (slot: number, ms: number) =>
   bed.clock.advance(startMs + slot * minute + ms - bed.clock.wallMs());
 
 describe("schedule", () => {
-  it("runs each time once in the cluster, with growing tokens", async () => {
+  it("runs each scheduled time once across the cluster, with increasing tokens", async () => {
     for (const client of clients) start(client);
     await bed.clock.advance(5 * minute + 30_000);
     expect(begun.map(({ slot, late }) => [slot, late])).toEqual(
@@ -61,7 +61,7 @@ describe("schedule", () => {
     expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => a - b));
   });
 
-  it("goes on where one process dies while it runs: with skip at the next time", async () => {
+  it("continues at the next time after a process dies mid-run, when missed is skip", async () => {
     for (const client of clients) start(client, {}, 20_000);
     await until(2, 5_000);
     const runner = clients.find(({ id }) => id === begun.at(-1)!.client)!;
@@ -72,7 +72,7 @@ describe("schedule", () => {
     expect(ended).toEqual([1, 3, 4]);
   });
 
-  it("with run a time that was not ended is begun again, until it is", async () => {
+  it("restarts an unfinished run until it finishes, when missed is run", async () => {
     for (const client of clients) start(client, { missed: "run" }, 20_000);
     await until(2, 5_000);
     const runner = clients.find(({ id }) => id === begun.at(-1)!.client)!;
@@ -85,7 +85,7 @@ describe("schedule", () => {
     expect(ended.filter((one) => one === slot)).toHaveLength(1);
   });
 
-  it("aborts the work before another may begin it, and its end does not count", async () => {
+  it("aborts a lost run before another process can start it, and ignores its completion", async () => {
     start(clients[0]!, { missed: "run" }, 40_000);
     await until(1, 5_000);
     start(clients[1]!, { missed: "run" }, 1_000);
@@ -101,7 +101,7 @@ describe("schedule", () => {
     expect([begun.length, ended]).toEqual([2, [1]]);
   });
 
-  it("takes no claim that comes when another has run it already", async () => {
+  it("rejects a claim that arrives after another process has done the run", async () => {
     start(clients[0]!);
     start(clients[1]!);
     await until(0, 59_000);
@@ -110,7 +110,7 @@ describe("schedule", () => {
     expect(begun.map(({ client }) => client)).toEqual([1]);
   });
 
-  it("begins nothing with a claim whose answer outlasted its lease (R18)", async () => {
+  it("does not start a run whose claim was confirmed after the lease expired", async () => {
     start(clients[0]!);
     await until(0, 59_000);
     clients[0]!.fate = (kind) => {
@@ -121,7 +121,7 @@ describe("schedule", () => {
     expect(begun).toEqual([]);
   });
 
-  it("lets no late end of a lost run end the run of another", async () => {
+  it("does not let a lost run's late completion end another process's run", async () => {
     start(clients[0]!, { missed: "run" }, 2_000);
     await until(1, 1_000);
     clients[0]!.fate = (kind) => ({ thereMs: kind === "txn" ? 6_000 : undefined, backMs: 1 });
@@ -131,14 +131,14 @@ describe("schedule", () => {
     expect(bed.keys()).toContain("_coordination/schedule/job/run");
   });
 
-  it("costs two transactions a run", async () => {
+  it("uses two transactions per run", async () => {
     start(clients[0]!);
     await until(3, 30_000);
     const txns = clients[0]!.calls.filter((kind) => kind === "txn");
     expect([begun.length, txns.length]).toEqual([3, 1 + 2 * 3]);
   });
 
-  it("runs the latest of those that were missed once, or leaves them out", async () => {
+  it("runs only the latest missed time, or skips them all", async () => {
     for (const missed of ["run", "skip"] as const) {
       fresh();
       const before = start(clients[0]!, { missed });
@@ -153,7 +153,7 @@ describe("schedule", () => {
     }
   });
 
-  it("tells what the work rejects with, and goes on", async () => {
+  it("reports errors from the work and continues", async () => {
     const errors: unknown[] = [];
     const work = () => {
       throw new Error("no");
@@ -163,7 +163,7 @@ describe("schedule", () => {
     expect(errors.map(String)).toEqual(["Error: no", "Error: no", "Error: no"]);
   });
 
-  it("runs each time once where the clock of one machine is a day ahead for a while", async () => {
+  it("runs each time once while one machine's clock is temporarily a day fast", async () => {
     for (const client of clients) start(client);
     await until(2, 30_000);
     clients[0]!.clock.aheadMs = day;
@@ -176,29 +176,32 @@ describe("schedule", () => {
     expect(new Set(slots).size).toBe(slots.length);
   });
 
-  it.each(["run", "skip"])("with %s goes on when the only clock was ahead", async (missed) => {
-    clients[0]!.clock.aheadMs = day;
-    const first = start(clients[0]!, { missed });
-    await until(2, 30_000);
-    void first.close();
-    await bed.clock.advance(1_000);
-    begun = [];
-    start(clients[1]!, { missed });
-    await until(7, 30_000);
-    // Who comes new waits for a while, as his own clock may be behind.
-    expect(begun.map(({ slot }) => slot)).toEqual(
-      missed === "run" ? [3, 4, 5, 6, 7] : [4, 5, 6, 7],
-    );
-  });
+  it.each(["run", "skip"])(
+    "continues after the only process had a fast clock, when missed is %s",
+    async (missed) => {
+      clients[0]!.clock.aheadMs = day;
+      const first = start(clients[0]!, { missed });
+      await until(2, 30_000);
+      void first.close();
+      await bed.clock.advance(1_000);
+      begun = [];
+      start(clients[1]!, { missed });
+      await until(7, 30_000);
+      // The new process waits for a while, because its own clock could be the slow one.
+      expect(begun.map(({ slot }) => slot)).toEqual(
+        missed === "run" ? [3, 4, 5, 6, 7] : [4, 5, 6, 7],
+      );
+    },
+  );
 
-  it("leaves the times to others where a clock is far behind", async () => {
+  it("leaves the runs to other processes when its clock is far behind", async () => {
     for (const client of clients) start(client);
     clients[2]!.clock.aheadMs = -day;
     await until(6, 30_000);
     expect(begun.map(({ slot }) => slot)).toEqual([1, 2, 3, 4, 5, 6]);
   });
 
-  it("runs no time of a new expression from before it was there", async () => {
+  it("does not run times from before a new expression was introduced", async () => {
     const slots: number[] = [];
     const work = ({ at }: ScheduledRun) => void slots.push((at.getTime() - startMs) / minute);
     const options = { missed: "run", ttlMs: 2_000 } as const;
@@ -212,7 +215,7 @@ describe("schedule", () => {
     expect(slots).toEqual([12, 13]);
   });
 
-  it("runs what was missed of a new expression once it was there", async () => {
+  it("runs a time that was missed after a new expression was introduced", async () => {
     const before = schedule(clients[0]!, "job", "0 0 1 1 *", () => undefined);
     await until(1, 0);
     void before.close();
@@ -225,7 +228,7 @@ describe("schedule", () => {
     expect(begun.map(({ slot, late }) => [slot, late])).toEqual([[5, true]]);
   });
 
-  it("goes on after a run that never ends, and tells of it", async () => {
+  it("reports a run that never finishes, and continues", async () => {
     const told: string[] = [];
     const options = {
       timeoutMs: 90_000,
@@ -241,11 +244,11 @@ describe("schedule", () => {
     await until(4, 30_000);
     expect(slots).toEqual([1, 3, 4]);
     expect(
-      told.map((line) => /still running|took longer|did not stop|left out/.exec(line)?.[0]),
-    ).toEqual(["still running", "took longer", "did not stop", "left out"]);
+      told.map((line) => /still running|took longer|did not stop|skipped/.exec(line)?.[0]),
+    ).toEqual(["still running", "took longer", "did not stop", "skipped"]);
   });
 
-  it("tells once in the cluster of a time that was left out", async () => {
+  it("reports a skipped time once across the cluster", async () => {
     const missed: [number, Date][] = [];
     const before = start(clients[0]!);
     await until(0, 30_000);
@@ -258,7 +261,7 @@ describe("schedule", () => {
     expect(missed.map(([, at]) => (at.getTime() - startMs) / minute)).toEqual([3]);
   });
 
-  it("warns with its name where nobody listens, once a minute", async () => {
+  it("emits a named warning at most once a minute when there is no onError", async () => {
     const warnings: string[] = [];
     const onWarning = ({ message }: Error): void => void warnings.push(message);
     process.on("warning", onWarning);
@@ -289,7 +292,7 @@ describe("schedule", () => {
     expect([begun.length, job.ended.aborted]).toEqual([3, false]);
   });
 
-  it("ends within two seconds when no node answers", async () => {
+  it("closes within two seconds when no node responds", async () => {
     const job = start(clients[0]!, { ttlMs: 10_000 }, 30_000);
     const lock = follow(tryLock(clients[0]!, "x"));
     await until(1, 1_000);
@@ -297,14 +300,14 @@ describe("schedule", () => {
     const closed = follow(job.close());
     await bed.clock.advance(1_600);
     expect([begun.length, closed.isSettled]).toEqual([1, true]);
-    // A lock that lives by the same lease does not keep the run alive.
+    // A lock that shares the lease must not keep the run key alive.
     clients[0]!.heal();
     await bed.clock.advance(5_000);
     expect(bed.keys("_coordination/schedule/job/run")).toEqual([]);
     expect(lock.value?.isHeld).toBe(true);
   });
 
-  it("ends when it is closed, aborts what runs, and leaves nothing but its record", async () => {
+  it("aborts the current run on close and leaves only its record", async () => {
     const job = start(clients[0]!, {}, 30_000);
     await bed.clock.advance(minute);
     expect(begun).toHaveLength(1);
@@ -318,7 +321,7 @@ describe("schedule", () => {
     expect(begun).toHaveLength(1);
   });
 
-  it("refuses what is no schedule", () => {
+  it("rejects invalid arguments", () => {
     const none = () => undefined;
     expect(() => schedule(clients[0]!, "job", "every day", none)).toThrow("cron expression");
     expect(() => schedule(clients[0]!, "", "* * * * *", none)).toThrow("must be a string");
@@ -328,7 +331,7 @@ describe("schedule", () => {
     );
   });
 
-  it("with run misses no time, in their order, each run with a token of its own, whatever happens", async () => {
+  it("runs every time in order with a unique token despite faults, when missed is run", async () => {
     const fault = fc.record({
       client: fc.nat({ max: 2 }),
       kind: fc.constantFrom("cut", "stop", "lose"),
@@ -354,7 +357,8 @@ describe("schedule", () => {
         }
         await bed.clock.advance(8 * minute);
         const slots = [...new Set(begun.map(({ slot }) => slot))];
-        // A record of the end may be lost with its process, so two may come to the end of their work.
+        // A process may fail to record that it finished, so two processes may both finish the same
+        // run.
         expect(slots).toEqual([...slots].sort((a, b) => a - b));
         expect(slots.at(-1)! - slots[0]! + 1).toBe(slots.length);
         for (const slot of slots) expect(ended).toContain(slot);

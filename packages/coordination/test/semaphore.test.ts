@@ -10,7 +10,7 @@ beforeEach(() => {
   clients = Array.from({ length: 6 }, () => bed.client());
 });
 
-/** A holder of one of `limit` permits of `x`, until `done` is called. */
+/** Holds one of the `limit` permits of `x` until `done` is called. */
 function holding(client: BedClient, limit: number, options = {}) {
   const holder = { permit: undefined as Permit | undefined, done: (): void => undefined };
   const work = (permit: Permit) =>
@@ -24,7 +24,7 @@ function holding(client: BedClient, limit: number, options = {}) {
 
 type Holding = ReturnType<typeof holding>;
 
-/** All ask for one of `limit` permits, one after the other. */
+/** Has each client request a permit, one after another. */
 async function queueUp(limit: number, options = {}): Promise<Holding[]> {
   const all: Holding[] = [];
   for (const client of clients) {
@@ -36,12 +36,12 @@ async function queueUp(limit: number, options = {}): Promise<Holding[]> {
 
 const queue = () => bed.keys("_coordination/semaphore/x/queue/");
 const codeOf = (error: unknown) => (error as EngineError).code;
-/** Who of them surely holds a permit. */
+/** Returns the indexes of the clients that hold a permit. */
 const held = (all: readonly Holding[]) =>
   all.flatMap(({ holder }, at) => (holder.permit?.isHeld ? [at] : []));
 
 describe("semaphore", () => {
-  it("costs two round trips uncontended, and one more for the first lease", async () => {
+  it("takes two round trips when uncontended, plus one for the first lease", async () => {
     const [client] = clients as [BedClient];
     const uses = semaphore(client, "x", 2);
     const first = follow(uses.withPermit(({ name }) => name));
@@ -53,7 +53,7 @@ describe("semaphore", () => {
     expect([second.value, client.calls, client.watches]).toEqual([8, ["txn", "delete"], 0]);
   });
 
-  it("lets as many hold as the limit says, and the others in the order of asking", async () => {
+  it("admits holders up to the limit and the rest in FIFO order", async () => {
     const all = await queueUp(2);
     expect(held(all)).toEqual([0, 1]);
     all[1]!.holder.done();
@@ -73,7 +73,7 @@ describe("semaphore", () => {
     expect(queue()).toEqual([]);
   });
 
-  it("passes over who gives up waiting", async () => {
+  it("skips waiters that cancel or time out", async () => {
     const caller = new AbortController();
     const [a, b, c, d] = clients as [BedClient, BedClient, BedClient, BedClient];
     const all = [holding(a, 2), holding(b, 2)];
@@ -95,7 +95,7 @@ describe("semaphore", () => {
     expect(held(all)).toEqual([1, 2]);
   });
 
-  it("gives the permit of a holder that died to the next, and not before (R18)", async () => {
+  it("passes a dead holder's permit to the next waiter only after its signal aborts", async () => {
     const all = await queueUp(2, { ttlMs: 2_000 });
     const [dead, next] = [all[0]!.holder.permit!, all[2]!.holder];
     clients[0]!.cut();
@@ -106,7 +106,7 @@ describe("semaphore", () => {
     await expect(dead.put("k", "v")).rejects.toMatchObject({ code: "LOCK_LOST" });
   });
 
-  it("lets no waiter win whose lease has ended, and no other wait for it", async () => {
+  it("skips a waiter whose lease has expired without blocking the others", async () => {
     const all = await queueUp(2, { ttlMs: 2_000 });
     clients[2]!.stop();
     await bed.clock.advance(4_000);
@@ -115,7 +115,7 @@ describe("semaphore", () => {
     expect(held(all)).toEqual([1, 3]);
     clients[2]!.resume();
     await bed.clock.advance(500);
-    // It has asked again, behind the others.
+    // The resumed waiter has rejoined at the back of the queue.
     expect([held(all), queue().length]).toEqual([[1, 3], 5]);
     all[1]!.holder.done();
     all[3]!.holder.done();
@@ -126,7 +126,7 @@ describe("semaphore", () => {
     expect(held(all)).toEqual([2, 5]);
   });
 
-  it("lets a waiter whose key somebody has deleted ask again", async () => {
+  it("requeues a waiter whose key was deleted", async () => {
     const all = await queueUp(2);
     const [, , removed] = queue();
     void clients[5]!.delete(removed!);
@@ -136,7 +136,7 @@ describe("semaphore", () => {
     expect([held(all), queue().length]).toEqual([[1, 3], 5]);
   });
 
-  it("refuses another limit as long as somebody holds or waits by one, and names both", async () => {
+  it("rejects a different limit while the semaphore is in use, and names both limits", async () => {
     const [a, b] = clients as [BedClient, BedClient];
     const first = holding(a, 12);
     await bed.clock.advance(20);
@@ -159,7 +159,7 @@ describe("semaphore", () => {
     expect(other.holder.permit!.isHeld).toBe(true);
   });
 
-  it("is none of the semaphores and locks whose names begin alike", async () => {
+  it("keeps semaphores with a common name prefix separate", async () => {
     const [a, b] = clients as [BedClient, BedClient];
     const names = ["x", "x/1", "x/queue/1", "xx"];
     const permits = names.map((name, at) => follow(semaphore(a, name, at + 1).tryAcquire()));
@@ -168,7 +168,7 @@ describe("semaphore", () => {
     expect(permits.map(({ value }) => value?.isHeld)).toEqual([true, true, true, true, undefined]);
   });
 
-  it("tries without waiting, and leaves nothing when there is no permit", async () => {
+  it("returns from tryAcquire without waiting, and leaves no key when no permit is free", async () => {
     const [a, b, c] = clients as [BedClient, BedClient, BedClient];
     const tries = [a, b, c].map((client) => follow(semaphore(client, "x", 2).tryAcquire()));
     await bed.clock.advance(20);
@@ -181,7 +181,7 @@ describe("semaphore", () => {
     expect(again.value!.isHeld).toBe(true);
   });
 
-  it("finds the permit that it tried for when the answer was lost", async () => {
+  it("finds its own permit after a lost tryAcquire response", async () => {
     const [a, b, c] = clients as [BedClient, BedClient, BedClient];
     let lost = 0;
     a.fate = (kind) => {
@@ -197,7 +197,7 @@ describe("semaphore", () => {
   });
 
   it.each([0, -1, 1.5, Number.NaN, 1_000_001, "3" as unknown as number])(
-    "refuses a limit that is none: %s",
+    "rejects an invalid limit: %s",
     (limit) => {
       expect(() => semaphore(clients[0]!, "x", limit)).toThrow(
         `the limit of semaphore "x" must be an integer from 1 to 1000000, got ${limit}`,

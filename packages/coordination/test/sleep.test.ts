@@ -3,7 +3,10 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { type Lock, tryLock } from "../src/index.js";
 import { type BedClient, follow, StoreBed } from "./bed/index.js";
 
-/** A suspended machine: its monotonic clock and its timers stand still, the cluster's time goes on. */
+/**
+ * While a machine is suspended, its monotonic clock and timers stop, but cluster time keeps
+ * running.
+ */
 
 let bed: StoreBed;
 let sleeper: BedClient;
@@ -19,8 +22,8 @@ async function locked(client: BedClient): Promise<Lock | undefined> {
   return taken.value;
 }
 
-describe("after its machine has slept,", () => {
-  it("a holder knows at once that the lock may be another's, before any of its timers", async () => {
+describe("after the machine wakes from sleep", () => {
+  it("reports the lock as not held before any timer fires", async () => {
     const lock = (await locked(sleeper))!;
     await bed.clock.advance(1_000);
     sleeper.clock.sleep();
@@ -32,7 +35,7 @@ describe("after its machine has slept,", () => {
     expect(lock.signal.aborted).toBe(true);
   });
 
-  it("a holder that asks for nothing is told within a moment", async () => {
+  it("aborts an idle holder's signal promptly", async () => {
     const lock = (await locked(sleeper))!;
     sleeper.clock.sleep();
     await bed.clock.advance(9_500);
@@ -41,7 +44,7 @@ describe("after its machine has slept,", () => {
     expect(lock.signal.aborted).toBe(true);
   });
 
-  it("a lease that still lives is renewed at once, and a session too", async () => {
+  it("immediately renews leases and sessions that are still alive", async () => {
     const granted = follow(sleeper.grantLease(9_000));
     const opened = follow(sleeper.openSession({ ttlMs: 9_000 }));
     await bed.clock.advance(1_000);
@@ -53,7 +56,7 @@ describe("after its machine has slept,", () => {
     expect([opened.value?.expired.aborted, bed.machine.leaseCount]).toEqual([false, 2]);
   });
 
-  it("a lease is not held by a grant that it has slept through", async () => {
+  it("does not trust a lease grant that it slept through", async () => {
     const granted = follow<Lease>(sleeper.grantLease(9_000));
     await bed.clock.advance(1.5);
     sleeper.clock.sleep();
@@ -64,7 +67,7 @@ describe("after its machine has slept,", () => {
   });
 });
 
-it("a clock that is set back neither ends a lock nor lengthens it", async () => {
+it("neither ends nor extends a lock when the wall clock is set back", async () => {
   const lock = (await locked(sleeper))!;
   bed.clock.setWall(-86_400_000);
   await bed.clock.advance(20_000);

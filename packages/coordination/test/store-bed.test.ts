@@ -8,7 +8,7 @@ beforeEach(() => {
 });
 
 describe("the test bed", () => {
-  it("applies what several clients write, and tells watches of it", async () => {
+  it("applies writes and delivers them to other clients' watches", async () => {
     const [a, b] = [bed.client(), bed.client()];
     const watch = b.watch({ prefix: "k" });
     await bed.clock.advance(5);
@@ -20,7 +20,7 @@ describe("the test bed", () => {
     expect(bed.keys()).toEqual(["k1"]);
   });
 
-  it("ends leases by the time of the cluster, which stands still while it is down", async () => {
+  it("expires leases by cluster time, which stops while the cluster is down", async () => {
     const a = bed.client();
     const granted = follow(a.grantLease(1_000, { keepAlive: false }));
     await bed.clock.advance(5);
@@ -36,7 +36,7 @@ describe("the test bed", () => {
     expect(bed.keys()).toEqual([]);
   });
 
-  it("lets a write without an answer arrive, even after the client has given it up", async () => {
+  it("applies a delayed write even after the client has timed out", async () => {
     const a = bed.client();
     a.fate = () => ({ thereMs: 300, backMs: 1 });
     const put = follow(a.put("k", "v", { timeoutMs: 100 }));
@@ -47,7 +47,7 @@ describe("the test bed", () => {
     expect(bed.keys()).toEqual(["k"]);
   });
 
-  it("brings a watch nothing while its client is cut off, and everything afterwards", async () => {
+  it("holds back watch events while a client is cut off and delivers them afterward", async () => {
     const [a, b] = [bed.client(), bed.client()];
     const watch = b.watch("k");
     await bed.clock.advance(5);
@@ -62,7 +62,7 @@ describe("the test bed", () => {
     expect(first.value?.value?.revision).toBe(1);
   });
 
-  it("runs nothing in a client that is stopped", async () => {
+  it("runs no callbacks in a stopped client", async () => {
     const a = bed.client();
     const put = follow(a.put("k", "v"));
     a.stop();

@@ -11,16 +11,16 @@ import type { CoordinationClient } from "../coordination-client.js";
 import { isPassing } from "../internal/passing-errors.js";
 import { RetryPace } from "../internal/retry-pace.js";
 import { pause, WaitBounds } from "../internal/waiting.js";
-import type { Ownership } from "../ownership/ownership.js";
-import { ownershipsOf } from "../ownership/ownerships.js";
+import type { SharedLease } from "../ownership/ownership.js";
+import { leasePoolOf } from "../ownership/ownerships.js";
 import { recipeChecks } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
 import { followParties } from "./parties.js";
 
-/** Options of `Barrier.wait`. */
+/** Options for `Barrier.wait`. */
 export interface BarrierWaitOptions extends CallOptions {
   /**
-   * How many milliseconds after its death a process is no longer counted, from 1,000 to 86,400,000.
+   * How long a dead process still counts as waiting, in milliseconds (1,000 to 86,400,000).
    * @defaultValue 10000
    */
   readonly ttlMs?: number;
@@ -29,17 +29,18 @@ export interface BarrierWaitOptions extends CallOptions {
 const checkBarrier = declareCall("barrier", recipeChecks);
 const checkWait = declareOptions<BarrierWaitOptions>("wait", { ...CALL_CHECKS, ttlMs: isNumber });
 
-/** Each party is told of each other one. */
+/** Kept low because every party watches every other party. */
 const partiesMax = 100;
 
 /**
- * Returns the barrier `name`, which opens as soon as `parties` processes (1 to 100) wait for it at
- * the same time. It stays open, so later callers pass at once, until `reset` closes it.
+ * Returns the barrier `name`, which opens as soon as `parties` processes (1 to 100) are waiting on
+ * it at the same time. It then stays open, and later callers pass immediately, until `reset` closes
+ * it.
  *
  * @example
  * const start = barrier(client, "load-test", 3);
  * await start.wait({ timeoutMs: 60_000 });
- * @throws EngineError `INVALID_REQUEST` if the name or the number of parties is not valid
+ * @throws EngineError `INVALID_REQUEST` if the name or the number of parties is invalid
  */
 export function barrier(client: CoordinationClient, name: string, parties: number): Barrier {
   return new Barrier(client, name, parties);
@@ -52,7 +53,7 @@ export class Barrier {
   readonly #client: CoordinationClient;
   readonly #prefix: string;
 
-  /** Use `barrier`. */
+  /** Use `barrier` instead of calling the constructor. */
   constructor(client: CoordinationClient, name: string, parties: number) {
     checkBarrier({ client, name });
     this.#prefix = recipePrefix("barrier", name);
@@ -66,24 +67,24 @@ export class Barrier {
   }
 
   /**
-   * Waits until enough processes wait, then resolves for all of them. A process that calls it twice
-   * counts twice. A caller that gives up, by `signal` or `timeoutMs`, no longer counts unless the
-   * barrier was already open.
+   * Waits until the barrier opens, which releases all waiters. Each call counts as one party, even
+   * from the same process. A call that is canceled by `signal` or `timeoutMs` stops counting,
+   * unless the barrier has already opened.
    *
-   * @throws EngineError `WAIT_TIMEOUT`, or `INVALID_REQUEST` if others expect another number of
-   *   parties
+   * @throws EngineError `WAIT_TIMEOUT`, or `INVALID_REQUEST` if other waiters expect a different
+   *   number of parties
    */
   async wait(options: BarrierWaitOptions = {}): Promise<void> {
     checkWait(options);
     const clock = AbstractKvClient.clockOf(this.#client);
-    const ownerships = ownershipsOf(this.#client, options.ttlMs);
+    const ownerships = leasePoolOf(this.#client, options.ttlMs);
     const bounds = new WaitBounds(clock, options, `${this.#what} did not open`);
     const pace = new RetryPace(clock);
     try {
       for (;;) {
         try {
           const ownership = await ownerships.enter(bounds.signal);
-          const outcome = await this.#stand(ownership, bounds.signal).finally(() => {
+          const outcome = await this.#join(ownership, bounds.signal).finally(() => {
             ownership.leave();
           });
           if (outcome === "open") return;
@@ -98,21 +99,23 @@ export class Barrier {
     }
   }
 
-  /** Closes the barrier again for later callers. */
+  /** Closes the barrier, so that later callers wait again. */
   async reset(options?: CallOptions): Promise<void> {
-    await this.#client.delete(this.#door, options);
+    await this.#client.delete(this.#openKey, options);
   }
 
   get #what(): string {
     return `barrier ${JSON.stringify(this.name)}`;
   }
 
-  get #door(): string {
+  get #openKey(): string {
     return `${this.#prefix}open`;
   }
 
-  /** `gone`: its lease or its key is lost; it has to stand anew. */
-  async #stand(ownership: Ownership, signal: AbortSignal): Promise<"open" | "gone"> {
+  /**
+   * Joins the waiters. Returns `gone` if the lease or key was lost and the caller must join again.
+   */
+  async #join(ownership: SharedLease, signal: AbortSignal): Promise<"open" | "gone"> {
     const client = this.#client;
     const key = `${this.#prefix}waiting/${ownership.newId()}`;
     const lease = ownership.lease.id;
@@ -125,7 +128,7 @@ export class Barrier {
       isSure = false;
       const { succeeded } = await client
         .txn()
-        .if({ key: this.#door, exists: false })
+        .if({ key: this.#openKey, exists: false })
         .then({ kind: "put", key, value: String(this.parties), lease })
         .commit({ signal: asked });
       isSure = true;
@@ -136,7 +139,7 @@ export class Barrier {
       outcome = await followParties({
         client,
         prefix: this.#prefix,
-        door: this.#door,
+        openKey: this.#openKey,
         own: key,
         what: this.#what,
         parties: this.parties,
@@ -149,13 +152,14 @@ export class Barrier {
       throw error;
     } finally {
       forget();
-      // Whoever does not wait any more must not be counted; what cannot be removed ends with the lease.
+      // A caller that stopped waiting must not be counted. If its key cannot be deleted, it expires
+      // with the lease.
       if (!isSure) ownership.retire();
       else if (outcome !== "gone") void this.#leave(key, ownership);
     }
   }
 
-  async #leave(key: string, ownership: Ownership): Promise<void> {
+  async #leave(key: string, ownership: SharedLease): Promise<void> {
     ownership.enter();
     await this.#client.delete(key).catch(() => ownership.retire());
     ownership.leave();

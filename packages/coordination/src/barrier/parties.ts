@@ -8,38 +8,39 @@ import { portsOf } from "../recipe-ports.js";
 export interface PartiesSetup {
   readonly client: CoordinationClient;
   readonly prefix: string;
-  /** The key that says that the barrier is open. */
-  readonly door: string;
-  /** The key of who waits here. */
+  /** The key whose existence marks the barrier as open. */
+  readonly openKey: string;
+  /** This waiter's key. */
   readonly own: string;
   readonly what: string;
   readonly parties: number;
   readonly signal: AbortSignal;
 }
 
-/** Far above the parties that there can be: who waits anew has two keys for a moment. */
+/** Well above the party limit, because a waiter that rejoins briefly has two keys. */
 const entriesMax = 10_000;
 const bytesMax = 16 * 1024 * 1024;
 
 /**
- * Watches all who wait, and opens the barrier when enough do. Each of them tries that with the keys
- * that it has seen, so it opens only if these wait at that very moment; one of them succeeds, and the
- * others see it open.
+ * Watches the waiters and opens the barrier once there are enough. Every waiter attempts a
+ * transaction conditional on the keys it has seen, so the barrier opens only if all of them are
+ * still waiting. One attempt succeeds, and the other waiters see the result.
  */
 export async function followParties(setup: PartiesSetup): Promise<"open" | "gone"> {
   const { client, prefix, signal } = setup;
   let follower: PrefixFollower | undefined;
   const ended = new Promise<"open" | "gone">((resolve, reject) => {
-    const look = (records: ReadonlyMap<string, KeyRecord>): void => {
+    const check = (records: ReadonlyMap<string, KeyRecord>): void => {
       const own = records.get(setup.own);
-      if (records.has(setup.door)) return resolve("open");
+      if (records.has(setup.openKey)) return resolve("open");
       if (own === undefined) return resolve("gone");
       const alike: KeyRecord[] = [];
       for (const record of records.values()) {
         const parties = text.decode(record.value);
         if (parties === String(setup.parties)) alike.push(record);
-        // Who came first has set the number.
-        else if (record.createRevision < own.createRevision) reject(otherNumber(setup, parties));
+        // The earliest waiter determines the number of parties.
+        else if (record.createRevision < own.createRevision)
+          reject(partiesMismatch(setup, parties));
       }
       if (alike.length >= setup.parties) open(setup, alike, reject);
     };
@@ -48,8 +49,8 @@ export async function followParties(setup: PartiesSetup): Promise<"open" | "gone
       prefix,
       entriesMax,
       bytesMax,
-      onChanges: () => look(follower?.records ?? noRecords),
-      onStanding: () => undefined,
+      onChanges: () => check(follower?.records ?? noRecords),
+      onLiveChange: () => undefined,
       onFailure: reject,
     });
   });
@@ -60,9 +61,12 @@ export async function followParties(setup: PartiesSetup): Promise<"open" | "gone
   }
 }
 
-/** What comes of it the follower sees; when it was in vain, because one of them has gone. */
+/**
+ * Tries to open the barrier. The follower sees the result: either the barrier opens or a waiter has
+ * left.
+ */
 function open(
-  { client, door, signal, parties }: PartiesSetup,
+  { client, openKey: door, signal, parties }: PartiesSetup,
   waiting: readonly KeyRecord[],
   failed: (error: unknown) => void,
 ): void {
@@ -71,11 +75,11 @@ function open(
     .if({ key: door, exists: false }, ...waiting.map(({ key }) => ({ key, exists: true })))
     .then({ kind: "put", key: door, value: String(parties) })
     .commit({ signal })
-    // Who stands anew tries again, if nobody else has done it.
+    // On failure, the caller rejoins and retries unless another waiter has opened the barrier.
     .catch(failed);
 }
 
-function otherNumber({ what, parties }: PartiesSetup, other: string): EngineError {
+function partiesMismatch({ what, parties }: PartiesSetup, other: string): EngineError {
   return new EngineError(
     "INVALID_REQUEST",
     `${what} expects ${other} parties elsewhere and ${parties} here; use the same number everywhere`,

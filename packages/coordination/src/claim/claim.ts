@@ -6,39 +6,40 @@ import { RetryPace } from "../internal/retry-pace.js";
 import { pause } from "../internal/waiting.js";
 import { newClaimant } from "./claimant.js";
 
-/** For how long a claim is repeated while the cluster cannot answer. */
-const patienceMsDefault = 30_000;
-/** How long one attempt may take: an answer that was lost would otherwise use up all patience. */
+/** How long to retry a claim while the cluster is unavailable. */
+const timeoutMsDefault = 30_000;
+/** Timeout per attempt, so that one lost response does not use up the whole timeout. */
 const attemptMsMax = 5_000;
 
 export interface ClaimOptions {
-  /** How long the key stays claimed: counted from the call, by the time of the cluster. */
+  /** How long the key stays claimed, measured from the call in cluster time. */
   readonly ttlMs: number;
   /**
-   * How long to try while the cluster cannot answer. A claim that is answered later does not count.
+   * How long to retry while the cluster is unavailable. A claim that is confirmed later than this
+   * does not count.
    * @defaultValue 30000
    */
   readonly timeoutMs?: number | undefined;
 }
 
 /**
- * Whether this call is the first to claim `key`. The key then stays claimed for `ttlMs`, whatever
- * becomes of the claimer. An attempt whose answer is lost is repeated: the value says whose claim it
- * was, so no caller takes its own claim for that of another.
+ * Returns whether this call is the first to claim `key`. The key stays claimed for `ttlMs`, even if
+ * the claimant dies. Attempts whose response is lost are retried. The value identifies the
+ * claimant, so a retry recognizes its own claim.
  *
- * Rejects with what stood in the way, and with an unknown outcome if an attempt may still arrive:
- * then nobody may ever be told that the claim is theirs.
+ * Rejects with the error that prevented the claim. If an attempt may still be applied, the outcome
+ * is unknown, and the key may end up claimed without any caller getting `true`.
  */
 export async function claim(
   client: CoordinationClient,
   key: Bytes,
-  { ttlMs, timeoutMs = patienceMsDefault }: ClaimOptions,
+  { ttlMs, timeoutMs = timeoutMsDefault }: ClaimOptions,
 ): Promise<boolean> {
   const clock = AbstractKvClient.clockOf(client);
   const pace = new RetryPace(clock);
   const calledMs = clock.nowMs();
   let id: string | undefined;
-  /** Of an attempt that may still arrive. */
+  /** The error from an earlier attempt that may still be applied. */
   let unknown: EngineError | undefined;
   for (;;) {
     try {
@@ -53,7 +54,10 @@ export async function claim(
         .commit({ timeoutMs: Math.min(attemptMsMax, Math.max(1, timeoutMs - sinceMs)) });
       if (!result.succeeded && claimantOf(result) !== id) return false;
       if (clock.nowMs() - calledMs <= timeoutMs) return true;
-      throw new EngineError("OUTCOME_UNKNOWN", `a claim was answered after ${timeoutMs} ms`);
+      throw new EngineError(
+        "OUTCOME_UNKNOWN",
+        `the claim was not confirmed within ${timeoutMs} ms`,
+      );
     } catch (error) {
       if (id !== undefined && isEngineError(error) && error.outcome === "unknown")
         unknown ??= error;

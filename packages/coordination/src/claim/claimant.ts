@@ -1,6 +1,6 @@
 import type { CoordinationClient } from "../coordination-client.js";
 
-/** Of a lease that is not kept: it is for its id alone. */
+/** The lease is never renewed; only its ID is needed. */
 const leaseMs = 1_000;
 
 interface Claimant {
@@ -11,8 +11,8 @@ interface Claimant {
 const ofClient = new WeakMap<CoordinationClient, Claimant>();
 
 /**
- * A name that nobody else has, now or later: lease ids are given once. Chance would do as well, but then
- * no simulation could be repeated. Asks the cluster once for each client.
+ * Returns a cluster-wide unique ID, based on a lease ID because those are never reused. A random ID
+ * would work too, but would make simulations nondeterministic. Costs one request per client.
  */
 export async function newClaimant(client: CoordinationClient): Promise<string> {
   let claimant = ofClient.get(client);

@@ -1,23 +1,29 @@
 import type { KeyRecord } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
 
-/** One addition that waits. */
+/** A queued addition. */
 export interface Pending {
   readonly by: number;
   readonly resolve: (value: number) => void;
   readonly reject: (error: unknown) => void;
 }
 
-/** A value, and the revision that made it; 0 for a counter that nobody has added to. */
-export interface Known {
+/**
+ * A counter's value and the revision that wrote it. The revision is 0 if the counter was never
+ * written.
+ */
+export interface CounterState {
   readonly value: number;
   readonly modRevision: number;
 }
 
-/** The value after all of `batch`, in its order, and what tells each of them its own. */
-export function settledBy(what: string, { value }: Known, batch: readonly Pending[]) {
+/**
+ * Applies `batch` in order. Returns the final value and a function that settles each addition with
+ * its own result.
+ */
+export function applyAdditions(what: string, { value }: CounterState, batch: readonly Pending[]) {
   let total = value;
-  const told = batch.map(({ by, resolve, reject }) => {
+  const settlers = batch.map(({ by, resolve, reject }) => {
     if (!Number.isSafeInteger(total + by)) {
       const message = `${what} would exceed the range of safe integers: ${total} plus ${by}; nothing was added`;
       return () => reject(new EngineError("INVALID_REQUEST", message));
@@ -27,18 +33,18 @@ export function settledBy(what: string, { value }: Known, batch: readonly Pendin
     return () => resolve(own);
   });
   const settle = (): void => {
-    for (const tell of told) tell();
+    for (const settleOne of settlers) settleOne();
   };
   return { value: total, settle };
 }
 
 export function decimalOf(value: number): string {
-  // There is one zero only.
+  // Normalize -0 to 0.
   return String(value === 0 ? 0 : value);
 }
 
-/** @throws EngineError `INVALID_REQUEST` when something else than a counter wrote the key */
-export function knownOf(what: string, entries: readonly KeyRecord[]): Known {
+/** @throws EngineError `INVALID_REQUEST` if the key does not hold a counter value */
+export function parseCounter(what: string, entries: readonly KeyRecord[]): CounterState {
   const [record] = entries;
   if (record === undefined) return { value: 0, modRevision: 0 };
   const text = new TextDecoder().decode(record.value);

@@ -11,36 +11,42 @@ import { EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { recipeChecks } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
-import { decimalOf, type Known, knownOf, type Pending, settledBy } from "./additions.js";
+import {
+  applyAdditions,
+  type CounterState,
+  decimalOf,
+  type Pending,
+  parseCounter,
+} from "./additions.js";
 
 const checkCounter = declareCall("counter", recipeChecks);
 const checkGet = declareOptions<CallOptions>("get", CALL_CHECKS);
 
-/** Transactions in a row that others may be quicker than. */
+/** Maximum number of consecutive compare-and-swap conflicts. */
 const attemptsMax = 64;
-/** Additions of one counter that wait. */
+/** Maximum number of queued additions per counter. */
 const pendingMax = 10_000;
-/** Of the session behind it, whose writes are applied once. */
+/** TTL of the counter's exactly-once session. */
 const sessionTtlMs = 30_000;
 
 /**
- * Returns the counter `name`, an integer that all processes can add to. It starts at 0. Additions
- * that one process makes at the same time share a transaction.
+ * Returns the counter `name`, an integer that all processes can add to. It starts at 0. Concurrent
+ * additions from one process are batched into a single transaction.
  *
  * @example
  * await using visits = counter(client, "visits");
  * const visitor = await visits.add(1);
- * @throws EngineError `INVALID_REQUEST` if the name is not valid
+ * @throws EngineError `INVALID_REQUEST` if the name is invalid
  */
 export function counter(client: CoordinationClient, name: string): Counter {
   return new Counter(client, name);
 }
 
 /**
- * An integer in the store, from -(2^53 - 1) to 2^53 - 1. Each addition is applied once, however often
- * it had to be sent (rule R17), and each has a result of its own: no two processes get the same from
- * additions of 1. An addition rejects with `outcome` `unknown` only when its cluster could not be
- * asked for longer than its session lives; it may then have been made.
+ * A shared integer from -(2^53 - 1) to 2^53 - 1. Each addition is applied exactly once, even if it
+ * is retried, and gets its own result, so two processes that add 1 never receive the same value. An
+ * addition rejects with `outcome` `unknown` only if the cluster is unreachable for longer than the
+ * counter's session TTL. In that case it may have been applied.
  */
 export class Counter implements AsyncDisposable {
   readonly name: string;
@@ -48,15 +54,15 @@ export class Counter implements AsyncDisposable {
   readonly #key: string;
   #pending: Pending[] = [];
   #isBusy = false;
-  #known: Known | undefined;
+  #known: CounterState | undefined;
   #session: Promise<ClientSession> | undefined;
   #closed: Promise<void> | undefined;
-  /** Aborts when nobody can answer any more, and it is to close. */
-  readonly #givenUp = new AbortController();
-  /** Who closes waits for it. */
+  /** Aborts when the counter is closing and no node responds. */
+  readonly #abandoned = new AbortController();
+  /** Set by `close` to wait for pending additions. */
   #onIdle: (() => void) | undefined;
 
-  /** Use `counter`. */
+  /** Use `counter` instead of calling the constructor. */
   constructor(client: CoordinationClient, name: string) {
     checkCounter({ client, name });
     this.#key = `${recipePrefix("counter", name)}value`;
@@ -64,20 +70,20 @@ export class Counter implements AsyncDisposable {
     this.name = name;
   }
 
-  /** Reads the present value. */
+  /** Reads the current value. */
   async get(options: CallOptions = {}): Promise<number> {
     checkGet(options);
     const read = { ...options, consistency: "linearizable" } as const;
     const { entries } = await this.#client.range(this.#key, read);
-    return knownOf(this.#what, entries).value;
+    return parseCounter(this.#what, entries).value;
   }
 
   /**
    * Adds `by`, which may be negative, and resolves to the new value once it is durable.
    *
-   * @throws EngineError `INVALID_REQUEST` if `by` is not an integer or the result would be too
-   *   large (nothing is added then); `RATE_LIMITED` if 10,000 additions are waiting, or if other
-   *   processes were faster 64 times in a row
+   * @throws EngineError `INVALID_REQUEST` if `by` is not an integer or the result would be out of
+   *   range (nothing is added); `RATE_LIMITED` if 10,000 additions are already queued, or after 64
+   *   consecutive conflicts with other processes
    */
   async add(by = 1): Promise<number> {
     if (!Number.isSafeInteger(by)) {
@@ -85,7 +91,7 @@ export class Counter implements AsyncDisposable {
     }
     if (this.#closed !== undefined) throw new EngineError("CLOSED", `${this.#what} is closed`);
     if (this.#pending.length >= pendingMax) {
-      const message = `${pendingMax} additions to ${this.#what} are waiting already`;
+      const message = `${pendingMax} additions to ${this.#what} are already queued`;
       throw new EngineError("RATE_LIMITED", message, { retryAfterMs: 100 });
     }
     return await new Promise<number>((resolve, reject) => {
@@ -95,16 +101,16 @@ export class Counter implements AsyncDisposable {
   }
 
   /**
-   * Waits for the additions in progress and closes the session behind the counter. If no node
-   * answers, this takes a second or two, and the additions reject with `OUTCOME_UNKNOWN`. You can
-   * call it again. Never rejects.
+   * Waits for pending additions and closes the counter's session. If no node responds, this takes a
+   * second or two and the additions reject with `OUTCOME_UNKNOWN`. Safe to call more than once.
+   * Never rejects.
    */
   close(): Promise<void> {
     this.#closed ??= this.#end();
     return this.#closed;
   }
 
-  /** The same as `close`. */
+  /** Calls `close` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
@@ -115,7 +121,7 @@ export class Counter implements AsyncDisposable {
 
   async #work(): Promise<void> {
     this.#isBusy = true;
-    // Whatever else is added in this turn goes with it.
+    // Yield, so that other additions made in the same tick join this batch.
     await Promise.resolve();
     while (this.#pending.length > 0) {
       const batch = this.#pending;
@@ -132,10 +138,10 @@ export class Counter implements AsyncDisposable {
   }
 
   async #add(batch: readonly Pending[]): Promise<void> {
-    const session = await this.#held();
+    const session = await this.#currentSession();
     let known = this.#known ?? absent;
     for (let attempt = 1; attempt <= attemptsMax; attempt++) {
-      const { value, settle } = settledBy(this.#what, known, batch);
+      const { value, settle } = applyAdditions(this.#what, known, batch);
       const { succeeded, results, revision } = await session
         .txn()
         .if({ key: this.#key, modRevision: known.modRevision })
@@ -148,17 +154,17 @@ export class Counter implements AsyncDisposable {
         return;
       }
       const [found] = results;
-      known = knownOf(this.#what, found?.kind === "range" ? found.entries : []);
+      known = parseCounter(this.#what, found?.kind === "range" ? found.entries : []);
     }
-    const message = `${attemptsMax} times somebody else was faster to change ${this.#what}`;
+    const message = `${attemptsMax} consecutive attempts to update ${this.#what} conflicted with other writers`;
     throw new EngineError("RATE_LIMITED", message, { retryAfterMs: 100 });
   }
 
-  /** The session, opened again when the one before is over. */
-  async #held(): Promise<ClientSession> {
+  /** Returns the session, opening a new one if the previous one has expired. */
+  async #currentSession(): Promise<ClientSession> {
     const before = await this.#session?.catch(() => undefined);
     if (before !== undefined && !before.expired.aborted) return before;
-    const { signal } = this.#givenUp;
+    const { signal } = this.#abandoned;
     signal.throwIfAborted();
     this.#session = this.#client.openSession({ ttlMs: sessionTtlMs, signal });
     return await this.#session;
@@ -174,8 +180,8 @@ export class Counter implements AsyncDisposable {
     });
     const clock = AbstractKvClient.clockOf(this.#client);
     if (await endsWhileAnswered(this.#client, clock, idle.signal)) return;
-    const message = `${this.#what} was closed before it was answered`;
-    this.#givenUp.abort(new EngineError("CLUSTER_UNAVAILABLE", message));
+    const message = `${this.#what} was closed before the cluster responded`;
+    this.#abandoned.abort(new EngineError("CLUSTER_UNAVAILABLE", message));
     void this.#session?.then((session) => session.giveUp()).catch(() => undefined);
     await ended;
   }
@@ -187,4 +193,4 @@ export class Counter implements AsyncDisposable {
   }
 }
 
-const absent: Known = { value: 0, modRevision: 0 };
+const absent: CounterState = { value: 0, modRevision: 0 };

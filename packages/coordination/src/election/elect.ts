@@ -5,11 +5,11 @@ import { QueueKeys } from "../queue/queue-keys.js";
 import { recipeChecks } from "../recipe-checks.js";
 import { HeldLeadership, type Leadership } from "./leadership.js";
 
-/** Options of `elect`. */
+/** Options for `elect`. */
 export interface ElectOptions extends AcquireOptions {
   /**
-   * What `observe` reports about this candidate when it leads, for example its address. `proclaim`
-   * changes it.
+   * The value that `observe` reports while this candidate leads, such as its address. Change it
+   * with `proclaim`.
    * @defaultValue an empty value
    */
   readonly value?: Bytes;
@@ -22,14 +22,14 @@ const checkElect = declareCall("elect", {
 });
 
 /**
- * Becomes a candidate in the election `name` and resolves when this process leads. Candidates lead
- * in the order in which they came. Resign with `await using` or `resign`. See `Held` for what
- * happens when this process is frozen.
+ * Joins the election `name` and resolves when this process becomes the leader. Candidates lead in
+ * the order they joined. Resign with `await using` or `resign`. See `Held` for what happens if this
+ * process freezes.
  *
  * @example
  * await using leadership = await elect(client, "reports", { value: "10.0.0.7:8080" });
  * await writeReports({ signal: leadership.signal, fencingToken: leadership.token });
- * @throws EngineError `WAIT_TIMEOUT`, or whatever the cluster refuses
+ * @throws EngineError `WAIT_TIMEOUT`, or the error with which the cluster rejects the request
  */
 export async function elect(
   client: CoordinationClient,
@@ -40,7 +40,7 @@ export async function elect(
   return await campaign(client, name, options);
 }
 
-/** As `elect`, for the recipes beside. */
+/** Like `elect`, without argument checks. Used by other recipes. */
 export async function campaign(
   client: CoordinationClient,
   name: string,
@@ -51,7 +51,7 @@ export async function campaign(
   return new HeldLeadership(await acquire({ client, name, keys, value, mode: "wait", options }));
 }
 
-/** The queue of the candidates; the first one leads. */
+/** Returns the keys of the candidate queue. The first candidate leads. */
 export function electionKeys(name: string): QueueKeys {
   return new QueueKeys("election", name, 1);
 }

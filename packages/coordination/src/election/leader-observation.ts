@@ -5,33 +5,42 @@ import type { RecipePorts } from "../recipe-ports.js";
 
 /** The leader of an election. */
 export interface Leader {
-  /** The value that the leader was elected with, or has proclaimed since. */
+  /** The value that the leader was elected with, or last proclaimed. */
   readonly value: Uint8Array;
-  /** The fencing token of the leader, which is higher than that of the leader before. */
+  /** The leader's fencing token, which is higher than any previous leader's. */
   readonly token: number;
   /** The revision at which the value was written. */
   readonly revision: number;
 }
 
-/** Options of `observe`. */
+/** Options for `observe`. */
 export interface ObserveOptions {
-  /** Ends the observation: the iteration rejects with the reason of the signal. */
+  /** Stops observing. The iteration rejects with the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
-/** Candidates and the bytes that these stand with, beyond which it ends with `RATE_LIMITED`. */
+/**
+ * Limits on the number and total size of candidates. Exceeding them fails the observation with
+ * `RATE_LIMITED`.
+ */
 const candidatesMax = 1_000_000;
 const bytesMax = 256 * 1024 * 1024;
 
 type Result = IteratorResult<Leader | undefined, undefined>;
 
-/** Follows the candidates of an election, and holds the latest change of the first until it is taken. */
+/**
+ * Watches an election's candidates and buffers the latest leader change until the consumer reads
+ * it.
+ */
 export class LeaderObservation implements AsyncIterableIterator<Leader | undefined, undefined> {
   readonly #follower: PrefixFollower;
   readonly #signal: AbortSignal | undefined;
   #first: KeyRecord | undefined;
-  /** The first has changed since it was taken; so it has when it is known for the first time. */
-  #isNews = false;
+  /**
+   * Whether the leader has changed since the consumer last read it. The initial state counts as a
+   * change.
+   */
+  #hasChanged = false;
   #isKnown = false;
   #end: { readonly error: unknown } | undefined;
   #isIterated = false;
@@ -45,8 +54,8 @@ export class LeaderObservation implements AsyncIterableIterator<Leader | undefin
       prefix,
       entriesMax: candidatesMax,
       bytesMax,
-      onChanges: () => this.#look(),
-      onStanding: () => undefined,
+      onChanges: () => this.#updateLeader(),
+      onLiveChange: () => undefined,
       onFailure: (error) => this.#finish(error),
     });
     signal?.addEventListener("abort", this.#onAbort, { once: true });
@@ -60,7 +69,7 @@ export class LeaderObservation implements AsyncIterableIterator<Leader | undefin
 
   async next(): Promise<Result> {
     if (this.#wake !== undefined) throw secondConsumer();
-    while (!this.#isNews && this.#end === undefined) {
+    while (!this.#hasChanged && this.#end === undefined) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
@@ -68,12 +77,12 @@ export class LeaderObservation implements AsyncIterableIterator<Leader | undefin
     }
     const end = this.#end;
     if (end !== undefined) {
-      // Told once; after that it is over.
+      // Throw the error only once; later calls report the end of the iteration.
       this.#end = { error: undefined };
       if (end.error !== undefined) throw end.error;
       return over;
     }
-    this.#isNews = false;
+    this.#hasChanged = false;
     return { done: false, value: this.#first && leaderOf(this.#first) };
   }
 
@@ -84,16 +93,19 @@ export class LeaderObservation implements AsyncIterableIterator<Leader | undefin
 
   readonly #onAbort = (): void => this.#finish(this.#signal?.reason);
 
-  #look(): void {
+  #updateLeader(): void {
     const first = this.#stillFirst() ?? earliest(this.#follower.records.values());
     if (this.#isKnown && first?.modRevision === this.#first?.modRevision) return;
     this.#first = first;
     this.#isKnown = true;
-    this.#isNews = true;
+    this.#hasChanged = true;
     this.#wake?.();
   }
 
-  /** New candidates stand behind all others, by keys of their own: the first is so until it goes. */
+  /**
+   * New candidates always join at the back with a new key, so the leader stays first until its key
+   * is deleted.
+   */
   #stillFirst(): KeyRecord | undefined {
     return this.#first && this.#follower.records.get(keyString(this.#first.key));
   }
@@ -124,6 +136,6 @@ const over: Result = { done: true, value: undefined };
 function secondConsumer(): EngineError {
   return new EngineError(
     "INVALID_REQUEST",
-    "an observation has one consumer; call observe again for another one",
+    "an observation can have only one consumer; call observe again for each consumer",
   );
 }

@@ -3,21 +3,21 @@ import type { Held } from "../lock/held.js";
 import type { HeldTxn } from "../lock/held-txn.js";
 import type { Hold } from "../lock/hold.js";
 
-/** Leadership in an election. Its `token` is higher than that of every earlier leader. */
+/** Leadership of an election. Its `token` is higher than any previous leader's. */
 export interface Leadership extends Held, AsyncDisposable {
   /**
-   * Changes the value that `observe` reports about this leader. Resolves when the change is
-   * durable. Rejects with `LOCK_LOST` if this process no longer leads; nothing is changed then.
+   * Changes the value that `observe` reports for this leader. Resolves when the change is durable.
+   * Rejects with `LOCK_LOST`, and changes nothing, if this process is no longer the leader.
    */
   proclaim(value: Bytes, options?: CallOptions): Promise<void>;
   /**
-   * Gives up leadership and resolves when the next candidate can lead. If the answer gets lost,
-   * this is repeated until the lease behind the leadership has ended. Never rejects.
+   * Gives up leadership and resolves when the next candidate can lead. If the response is lost,
+   * retries until the underlying lease expires. Never rejects.
    */
   resign(): Promise<void>;
 }
 
-/** A place at the head of an election's queue, by the names that elections use. */
+/** Exposes a `Hold` on an election's queue as a `Leadership`. */
 export class HeldLeadership implements Leadership {
   readonly #hold: Hold;
 
@@ -41,7 +41,7 @@ export class HeldLeadership implements Leadership {
     return this.#hold.isHeld;
   }
 
-  /** Whether it was released by its holder, and not lost. */
+  /** Whether the holder resigned, as opposed to losing leadership. */
   get isResigned(): boolean {
     return this.#hold.isReleased;
   }
@@ -63,7 +63,7 @@ export class HeldLeadership implements Leadership {
   }
 
   proclaim(value: Bytes, options?: CallOptions): Promise<void> {
-    return this.#hold.revalue(value, options);
+    return this.#hold.setValue(value, options);
   }
 
   resign(): Promise<void> {

@@ -11,16 +11,16 @@ const checkObserve = declareCall("observe", {
 });
 
 /**
- * Reports who leads the election `name`, now and after each change. The first result describes the
- * present moment; it is `undefined` while nobody leads. If several changes happen before you ask
- * for the next result, you get the latest one. Lost connections are waited out, and an older state
- * never follows a newer one. It costs the cluster one watch.
+ * Yields the current leader of the election `name`, and then each new leader or value. Yields
+ * `undefined` while there is no leader. If several changes happen before you request the next
+ * result, you get only the latest. It survives lost connections and never yields an older state
+ * after a newer one. Uses one watch.
  *
  * @example
  * for await (const leader of observe(client, "reports", { signal })) {
  *   if (leader !== undefined) connectTo(new TextDecoder().decode(leader.value));
  * }
- * @throws EngineError `INVALID_REQUEST` if the name is not valid
+ * @throws EngineError `INVALID_REQUEST` if the name is invalid
  */
 export function observe(
   client: CoordinationClient,

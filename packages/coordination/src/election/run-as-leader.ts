@@ -11,15 +11,15 @@ import type { HeldLeadership, Leadership } from "./leadership.js";
 export interface LeadershipLoss {
   readonly name: string;
   readonly token: number;
-  /** The reason with which the signal of the work was aborted. */
+  /** The reason with which the work's signal was aborted. */
   readonly reason: unknown;
-  /** What the work rejected with afterwards, or `undefined` if it did not reject. */
+  /** The error that the work then rejected with, or `undefined` if it did not reject. */
   readonly failure: unknown;
 }
 
-/** Options of `runAsLeader`. */
+/** Options for `runAsLeader`. */
 export interface RunAsLeaderOptions extends Omit<ElectOptions, "timeoutMs"> {
-  /** Called when a leadership was lost while the work was running, after the work has ended. */
+  /** Called if leadership was lost while the work was running, once the work has finished. */
   readonly onLost?: (loss: LeadershipLoss) => void;
 }
 
@@ -31,16 +31,16 @@ const checkRunAsLeader = declareCall("runAsLeader", {
 });
 
 /**
- * Runs `work` while this process leads the election `name`. Call it in every process that can do
- * the work: one of them does it, and the others wait for their turn.
+ * Runs `work` while this process is the leader of the election `name`. Call it in every process
+ * that can do the work: one runs it while the others stand by.
  *
- * If this process loses the lead while `work` is running, the signal of `work` aborts before
- * another process can lead (see `Held` for the exceptions). Once `work` has ended, the process
- * becomes a candidate again. It also keeps trying while no node can be reached.
+ * If this process loses leadership while `work` is running, the signal passed to `work` aborts
+ * before another process can lead (see `Held` for the exceptions). Once `work` has finished, the
+ * process becomes a candidate again. It also keeps retrying while no node is reachable.
  *
- * Resolves or rejects with the outcome of `work`, unless the lead was lost. If `options.signal`
- * aborts while the process waits, it rejects with the reason of that signal. While `work` is
- * running, the abort is passed on to it, and its outcome counts.
+ * Resolves or rejects with the outcome of `work`, unless leadership was lost. If `options.signal`
+ * aborts while the process is waiting, the call rejects with the signal's reason. If it aborts
+ * while `work` is running, the abort is forwarded to `work`, whose outcome is returned.
  *
  * @example
  * await runAsLeader(
@@ -51,7 +51,7 @@ const checkRunAsLeader = declareCall("runAsLeader", {
  *   },
  *   { value: "10.0.0.7:8080", signal: shutdown.signal },
  * );
- * @throws EngineError if the cluster refuses for good, for example for lack of permission
+ * @throws EngineError on errors that a retry cannot fix, such as missing permissions
  */
 export async function runAsLeader<T>(
   client: CoordinationClient,
@@ -90,7 +90,10 @@ async function lead<T>(
   return { kind: "lost", failure };
 }
 
-/** After a stall the signal may not have been aborted yet: then it is now. */
+/**
+ * After a stall, the signal may not have aborted yet. `assertHeld` aborts it if the lease has
+ * expired.
+ */
 function isLost(leadership: HeldLeadership): boolean {
   if (leadership.isResigned) return false;
   try {
@@ -101,7 +104,7 @@ function isLost(leadership: HeldLeadership): boolean {
   }
 }
 
-/** Stands until it leads, through all that may pass. */
+/** Campaigns until elected, retrying on transient errors. */
 async function campaignAgain(
   client: CoordinationClient,
   name: string,

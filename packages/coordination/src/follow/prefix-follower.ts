@@ -5,7 +5,7 @@ import { RetryPace } from "../internal/retry-pace.js";
 import { rest } from "../internal/waiting.js";
 import type { RecipePorts } from "../recipe-ports.js";
 
-/** What became of one key between two states that were shown. */
+/** The change to one key between two reported states. */
 export interface RecordChange {
   /** The key, one character per byte. */
   readonly key: string;
@@ -13,30 +13,34 @@ export interface RecordChange {
   readonly after: KeyRecord | undefined;
 }
 
-/** Whose records are followed, and who is told. */
+/** The prefix to follow and the callbacks to notify. */
 export interface FollowerSetup {
   readonly ports: RecipePorts;
   readonly prefix: string;
-  /** Keys and bytes of keys and values, beyond which the follower ends with `RATE_LIMITED`. */
+  /**
+   * Limits on the key count and on the total bytes of keys and values. Exceeding them fails with
+   * `RATE_LIMITED`.
+   */
   readonly entriesMax: number;
   readonly bytesMax: number;
-  /** The records are those of `revision` now; called in one turn with that, also for the first. */
+  /**
+   * Called synchronously whenever the records advance to `revision`, including the initial load.
+   */
   readonly onChanges: (changes: readonly RecordChange[], revision: number) => void;
-  /** It follows again, or does not any more for the time being. */
-  readonly onStanding: (isLive: boolean) => void;
-  /** It has ended by itself. */
+  /** Called when the watch is established or temporarily lost. */
+  readonly onLiveChange: (isLive: boolean) => void;
+  /** Called when the follower stops because of an error. */
   readonly onFailure: (error: unknown) => void;
 }
 
-/** Keys read at a time. */
+/** Keys per page. */
 const pageLimit = 1_000;
 
 /**
- * The records under a prefix, as the store had them at one revision after the other: read once, then
- * kept by a watch. All changes of a revision are taken in one turn. Where the watch is lost it goes
- * on behind what was taken; where the history does not reach back that far, everything is read again,
- * at one revision, and exchanged in one turn, while the earlier state stays. Nothing in between is
- * ever shown (W1-W9).
+ * Mirrors the records under a prefix: reads them once, then keeps them up to date with a watch.
+ * Each revision is applied atomically. A lost watch resumes after the last applied revision. If
+ * that revision has been compacted, the follower rereads everything at one revision and swaps it in
+ * atomically, keeping the old state until then. It never exposes a partial state.
  */
 export class PrefixFollower {
   readonly #setup: FollowerSetup;
@@ -44,7 +48,7 @@ export class PrefixFollower {
   readonly #pace: RetryPace;
   #records = new Map<string, KeyRecord>();
   #bytes = 0;
-  /** The state is that of this revision; `undefined`: nothing was read yet. */
+  /** Revision of the current records, or `undefined` before the first read. */
   #revision: number | undefined;
   #mustRead = true;
 
@@ -62,7 +66,7 @@ export class PrefixFollower {
     return this.#revision;
   }
 
-  /** Nothing is told after this. Idempotent. */
+  /** Stops following. No callbacks run afterward. Idempotent. */
   close(): void {
     this.#closing.abort();
   }
@@ -78,7 +82,7 @@ export class PrefixFollower {
         if (!this.#isClosed) await this.#watch();
       } catch (error) {
         if (this.#isClosed) return;
-        this.#setup.onStanding(false);
+        this.#setup.onLiveChange(false);
         if (isEngineError(error, "COMPACTED")) this.#mustRead = true;
         else if (!isPassing(error)) return this.#fail(error);
         await this.#pause();
@@ -86,7 +90,9 @@ export class PrefixFollower {
     }
   }
 
-  /** All records of one revision, never an older one than was shown: the read is linearizable. */
+  /**
+   * Reads all records at one revision. The read is linearizable, so the state never moves backward.
+   */
   async #read(): Promise<void> {
     const { ports, prefix, entriesMax } = this.#setup;
     const records = new Map<string, KeyRecord>();
@@ -95,7 +101,7 @@ export class PrefixFollower {
     const { signal } = this.#closing;
     for await (const page of ports.client.pages({ prefix }, { ...options, signal })) {
       if (this.#isClosed) return;
-      if (page.count > entriesMax) throw this.#tooMuch(`${page.count} keys`);
+      if (page.count > entriesMax) throw this.#limitExceeded(`${page.count} keys`);
       revision = page.revision;
       for (const record of page.entries) records.set(keyString(record.key), record);
     }
@@ -116,14 +122,14 @@ export class PrefixFollower {
     const options = { fromRevision: revision + 1, signal, timeoutMs: unservedMs };
     const watch = ports.client.watch({ prefix }, options);
     watch.ready().then(
-      () => this.#standing(true),
-      () => undefined, // told by what is awaited below
+      () => this.#setLive(true),
+      () => undefined, // the loop below throws the same error
     );
     try {
       for await (const batch of watch) {
         if (this.#isClosed) return;
         this.#pace.reset();
-        this.#take(batch.events, batch.revision);
+        this.#applyEvents(batch.events, batch.revision);
       }
     } finally {
       this.#skipTo(watch);
@@ -132,12 +138,15 @@ export class PrefixFollower {
     throw new EngineError("CLOSED", `the client was closed, so ${prefix} is no longer followed`);
   }
 
-  /** What the watch has been told to be quiet need not be in the history for the next one. */
+  /**
+   * Skips revisions that the watch reported as having no events, so the next watch does not need
+   * them in the history.
+   */
   #skipTo(watch: Watch): void {
     this.#revision = Math.max(this.#revision ?? 0, watch.revision);
   }
 
-  #take(events: readonly WatchEvent[], revision: number): void {
+  #applyEvents(events: readonly WatchEvent[], revision: number): void {
     const changes = new Map<string, RecordChange>();
     for (const event of events) {
       const after = event.kind === "put" ? event.record : undefined;
@@ -156,42 +165,42 @@ export class PrefixFollower {
 
   #checkSize(): void {
     const { entriesMax, bytesMax } = this.#setup;
-    if (this.#records.size > entriesMax) throw this.#tooMuch(`${this.#records.size} keys`);
-    if (this.#bytes > bytesMax) throw this.#tooMuch(`${this.#bytes} bytes`);
+    if (this.#records.size > entriesMax) throw this.#limitExceeded(`${this.#records.size} keys`);
+    if (this.#bytes > bytesMax) throw this.#limitExceeded(`${this.#bytes} bytes`);
   }
 
-  #tooMuch(what: string): TooMuchError {
+  #limitExceeded(what: string): LimitExceededError {
     const { prefix, entriesMax, bytesMax } = this.#setup;
-    return new TooMuchError(
-      `${what} are under ${prefix}, but at most entriesMax = ${entriesMax} keys and ` +
-        `bytesMax = ${bytesMax} bytes can be followed; raise these limits or use a longer prefix`,
+    return new LimitExceededError(
+      `found ${what} under ${prefix}, but the limits are entriesMax = ${entriesMax} and ` +
+        `bytesMax = ${bytesMax}; raise them or use a longer prefix`,
     );
   }
 
-  #standing(isLive: boolean): void {
-    if (!this.#isClosed) this.#setup.onStanding(isLive);
+  #setLive(isLive: boolean): void {
+    if (!this.#isClosed) this.#setup.onLiveChange(isLive);
   }
 
   async #pause(): Promise<void> {
     const { signal } = this.#closing;
-    // Ends early when it is closed, which the loop sees.
+    // Closing cuts the delay short, and the loop then exits.
     await rest(this.#setup.ports.clock, this.#pace.nextMs(), signal).catch(() => undefined);
   }
 
   #fail(error: unknown): void {
     this.close();
-    const isOwn = error instanceof TooMuchError;
+    const isOwn = error instanceof LimitExceededError;
     this.#setup.onFailure(isOwn ? new EngineError("RATE_LIMITED", error.message) : error);
   }
 }
 
-/** Without a node for so long, what is shown is said to be old. */
+/** The state is reported as stale after this long without a reachable node. */
 const unservedMs = 5_000;
 
-/** Told apart from what a node is short of: waiting does not help. */
-class TooMuchError extends Error {}
+/** Distinct from a node's `RATE_LIMITED`, because retrying does not help. */
+class LimitExceededError extends Error {}
 
-/** One character per byte, so that strings are ordered as keys are. */
+/** Maps each byte to one character, so that the strings sort like the keys. */
 export function keyString(key: Uint8Array): string {
   return String.fromCharCode(...key);
 }

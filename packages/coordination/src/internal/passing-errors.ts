@@ -1,7 +1,7 @@
 import { type EngineErrorCode, isEngineError } from "@d-engine/core";
 
-/** What another attempt, a little later, may not meet any more. */
-const passing: ReadonlySet<EngineErrorCode> = new Set<EngineErrorCode>([
+/** Transient errors, which a later attempt may not hit. */
+const transientCodes: ReadonlySet<EngineErrorCode> = new Set<EngineErrorCode>([
   "NOT_LEADER",
   "LEADER_CHANGED",
   "CLUSTER_UNAVAILABLE",
@@ -14,10 +14,10 @@ const passing: ReadonlySet<EngineErrorCode> = new Set<EngineErrorCode>([
   "WATCH_BUFFER_OVERFLOW",
 ]);
 
-/** Whether what failed says nothing about the request itself, so that it is worth repeating. */
+/** Whether the error is unrelated to the request itself, so that a retry may succeed. */
 export function isPassing(error: unknown): boolean {
-  return isEngineError(error) && passing.has(error.code);
+  return isEngineError(error) && transientCodes.has(error.code);
 }
 
-/** Milliseconds between two attempts; the client's own retries lie within each. */
+/** Delay between attempts. Each attempt includes the client's own retries. */
 export const REPEAT_PAUSE_MS = 100;

@@ -1,10 +1,10 @@
 import type { Clock } from "@d-engine/core";
 
-/** Pauses between attempts double from the first to the last; each is taken from its upper half. */
+/** The delay doubles from the first value up to the maximum, with jitter between 50% and 100%. */
 const pauseFirstMs = 50;
 const pauseMaxMs = 5_000;
 
-/** How long to wait before each further attempt. */
+/** Exponential backoff with jitter. */
 export class RetryPace {
   readonly #clock: Clock;
   #failures = 0;
@@ -13,7 +13,7 @@ export class RetryPace {
     this.#clock = clock;
   }
 
-  /** An attempt went well: the next pause is a short one again. */
+  /** Resets the delay after a successful attempt. */
   reset(): void {
     this.#failures = 0;
   }
@@ -26,8 +26,8 @@ export class RetryPace {
 }
 
 /**
- * A number in [0, 1) that differs between processes, whose clocks differ by fractions of a
- * millisecond, and is the same each time on a clock of a test.
+ * Returns a pseudorandom number in [0, 1). It differs between processes, whose clocks differ by
+ * fractions of a millisecond, but is deterministic with a test clock.
  */
 function spread(seed: number): number {
   const scattered = Math.sin(seed * 12.9898) * 43_758.5453;

@@ -2,7 +2,7 @@ import type { Clock } from "@d-engine/core";
 import { expect, it } from "vitest";
 import { pause, rest, WaitBounds } from "./waiting.js";
 
-/** A clock whose timers go off when they are told to, and that counts who keeps the process. */
+/** A clock with manually fired timers that counts the handles keeping the process alive. */
 function countingClock() {
   const due: (() => void)[] = [];
   let kept = 0;
@@ -27,7 +27,7 @@ function countingClock() {
 
 const { signal } = new AbortController();
 
-it("what a caller awaits keeps the process, and what goes on in the background does not", async () => {
+it("keeps the process alive for awaited delays but not for background delays", async () => {
   const { clock, kept, fire } = countingClock();
   const awaited = pause(clock, 10, signal);
   expect(kept()).toBe(1);
@@ -40,7 +40,7 @@ it("what a caller awaits keeps the process, and what goes on in the background d
   await background;
 });
 
-it("a wait keeps the process until it is released", () => {
+it("keeps the process alive until a wait is released", () => {
   const { clock, kept } = countingClock();
   const bounds = new WaitBounds(clock, {}, "it did not come");
   expect(kept()).toBe(1);

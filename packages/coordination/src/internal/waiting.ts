@@ -11,8 +11,8 @@ export function abortable<T>(promise: Promise<T>, signal: AbortSignal): Promise<
 }
 
 /**
- * Resolves after `delayMs`; rejects with `signal.reason` when the signal aborts before. For what a caller
- * awaits: the process does not end meanwhile.
+ * Resolves after `delayMs`, or rejects with `signal.reason` if the signal aborts first. Keeps the
+ * process alive, so use it for delays that a caller awaits.
  */
 export async function pause(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
   const kept = clock.keepProcess?.();
@@ -23,7 +23,7 @@ export async function pause(clock: Clock, delayMs: number, signal: AbortSignal):
   }
 }
 
-/** As `pause`, between the steps of what goes on in the background, and must keep no process. */
+/** Like `pause`, but does not keep the process alive. Use it for background work. */
 export function rest(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     const end = (settle: () => void): void => {
@@ -38,7 +38,7 @@ export function rest(clock: Clock, delayMs: number, signal: AbortSignal): Promis
   });
 }
 
-/** Whether `promise`, which never rejects, settles within `delayMs`. */
+/** Returns whether `promise` settles within `delayMs`. The promise must never reject. */
 export async function settlesWithin(
   clock: Clock,
   promise: Promise<void>,
@@ -59,14 +59,14 @@ export interface WaitOptions {
 }
 
 /**
- * The end of a wait: the caller's signal, the caller's patience, or what else `end` is called for.
- * To be released when the wait is over; until then the process does not end.
+ * Aborts a wait on the caller's signal, on timeout, or when `end` is called. Keeps the process
+ * alive until `release` is called.
  */
 export class WaitBounds {
   readonly #controller = new AbortController();
   readonly #release: () => void;
 
-  /** @throws EngineError `INVALID_REQUEST` for a `timeoutMs` that is no time */
+  /** @throws EngineError `INVALID_REQUEST` if `timeoutMs` is not a valid duration */
   constructor(clock: Clock, { signal, timeoutMs }: WaitOptions, what: string) {
     const onAbort = (): void => this.end(signal?.reason);
     const timer =

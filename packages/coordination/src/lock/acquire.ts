@@ -9,31 +9,32 @@ import {
 import type { Clock } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { settlesWithin, WaitBounds } from "../internal/waiting.js";
-import { ownershipsOf } from "../ownership/ownerships.js";
+import { leasePoolOf } from "../ownership/ownerships.js";
 import type { QueueKeys } from "../queue/queue-keys.js";
-import { QueuePlace } from "../queue/queue-place.js";
+import { QueueEntry } from "../queue/queue-place.js";
 import { Hold } from "./hold.js";
 
-/** How long who gives up waiting waits for its place to be free. */
+/** How long a canceled waiter waits for its queue entry to be removed. */
 const leaveMsMax = 1_000;
 
-/** Options of everything that is acquired. */
+/** Options for acquiring a lock, permit or leadership. */
 export interface AcquireOptions extends CallOptions {
   /**
-   * Cancels the wait. If it aborts later, the signal of the holder aborts as well, but nothing is
-   * released by that alone.
+   * Cancels the wait. Aborting after acquisition also aborts the holder's signal, but does not
+   * release anything.
    */
   readonly signal?: AbortSignal;
   /**
-   * How many milliseconds to wait before giving up with `WAIT_TIMEOUT`. The call may take up to a
-   * second longer, until its place in the queue is free again.
+   * How many milliseconds to wait before failing with `WAIT_TIMEOUT`. The call may take up to a
+   * second longer while it leaves the queue.
    * @defaultValue no limit
    */
   readonly timeoutMs?: number;
   /**
-   * How many milliseconds after the death of its holder the next process gets it, from 1,000 to
-   * 86,400,000. A holder that is frozen or cut off for nine tenths of this time loses it. All that
-   * one client holds with the same `ttlMs` is renewed by a single call in a third of that time.
+   * How long after the holder dies the next process takes over, in milliseconds (1,000 to
+   * 86,400,000). A holder that is frozen or disconnected for 90% of this time loses its hold.
+   * Everything that a client holds with the same `ttlMs` is renewed by a single request every third
+   * of this time.
    * @defaultValue 10000
    */
   readonly ttlMs?: number;
@@ -51,22 +52,21 @@ export interface Acquisition {
 }
 
 /**
- * Takes a place in a queue and waits for its turn; `undefined` when that would have meant to wait and
- * was not wanted. Who loses the place while it waits takes another one. Nothing is left in the queue
- * when it fails.
+ * Joins a queue and waits to reach the front. In `try` mode, returns `undefined` instead of
+ * waiting. A waiter that loses its entry joins again. Leaves no entry behind on failure.
  */
 export function acquire(acquisition: Acquisition & { readonly mode: "wait" }): Promise<Hold>;
 export function acquire(acquisition: Acquisition): Promise<Hold | undefined>;
 export async function acquire(acquisition: Acquisition): Promise<Hold | undefined> {
   const { client, name, keys, value, mode, options } = acquisition;
   const clock = AbstractKvClient.clockOf(client);
-  const ownerships = ownershipsOf(client, options.ttlMs);
-  const bounds = new WaitBounds(clock, options, `${keys.what} could not be acquired in time`);
+  const ownerships = leasePoolOf(client, options.ttlMs);
+  const bounds = new WaitBounds(clock, options, `${keys.what} could not be acquired`);
   try {
     for (;;) {
       bounds.signal.throwIfAborted();
       const ownership = await ownerships.enter(bounds.signal);
-      const place = new QueuePlace({ client, keys, ownership, value, mode });
+      const place = new QueueEntry({ client, keys, ownership, value, mode });
       const turn = await takeOrLeave(clock, place, bounds.signal);
       const { signal } = options;
       if (turn === "held") return new Hold({ client, name, keys, place, signal });
@@ -81,17 +81,20 @@ export async function acquire(acquisition: Acquisition): Promise<Hold | undefine
   }
 }
 
-async function takeOrLeave(clock: Clock, place: QueuePlace, signal: AbortSignal) {
+async function takeOrLeave(clock: Clock, place: QueueEntry, signal: AbortSignal) {
   try {
     return await place.take(signal);
   } catch (error) {
-    // As a rule one round trip; the caller need not wait for more, but may end its process then.
+    // Leaving usually takes one round trip. Wait briefly for it, because the caller may exit the
+    // process next.
     await settlesWithin(clock, place.leave(), leaveMsMax);
     throw error;
   }
 }
 
-/** As long as `work` takes, and no longer. What it resolves to counts only if it was held throughout. */
+/**
+ * Runs `work` and then releases the hold. The result is returned only if the hold was never lost.
+ */
 export async function whileHeld<T>(hold: Hold, work: (hold: Hold) => Promise<T> | T): Promise<T> {
   try {
     const result = await work(hold);

@@ -7,17 +7,17 @@ import type {
   TxnStep,
 } from "@d-engine/client";
 
-/** What carries a transaction out for who holds something. */
+/** Commits transactions on behalf of a holder. */
 export interface TxnGuard {
-  /** An empty transaction of the client. */
+  /** Returns an empty client transaction. */
   begin(): Txn;
   /** @throws EngineError `LOCK_LOST` */
   commit(parts: TxnParts, options: CallOptions | undefined): Promise<TxnResult>;
 }
 
 /**
- * A transaction in the making, as `Txn` is, which nothing comes of once the lock is lost. It is a
- * value: each method gives another one, nothing is sent before `commit`.
+ * A transaction builder like `Txn` whose commit has no effect once the lock is lost. It is
+ * immutable: each method returns a new builder, and nothing is sent until `commit`.
  *
  * @example
  * const { succeeded } = await lock
@@ -35,24 +35,24 @@ export class HeldTxn {
     this.#parts = parts;
   }
 
-  /** More conditions: with the earlier ones, all must hold. */
+  /** Adds conditions. All conditions must hold for the `then` steps to run. */
   if(...conditions: readonly TxnCondition[]): HeldTxn {
     this.#guard.begin().if(...conditions);
     const { if: before = [] } = this.#parts;
     return new HeldTxn(this.#guard, { ...this.#parts, if: [...before, ...conditions] });
   }
 
-  /** More steps for when all conditions hold. */
-  // biome-ignore lint/suspicious/noThenProperty: the name that transactions have everywhere
+  /** Adds steps to run if all conditions hold. */
+  // biome-ignore lint/suspicious/noThenProperty: `then` is the transaction's success branch
   then(...steps: readonly TxnStep[]): HeldTxn {
-    // Checked here too, so that `await` on a builder says what is missing.
+    // Validate here too, so that awaiting a builder reports the missing `commit`.
     this.#guard.begin().then(...steps);
     const { then: before = [] } = this.#parts;
-    // biome-ignore lint/suspicious/noThenProperty: as above
+    // biome-ignore lint/suspicious/noThenProperty: `then` is the transaction's success branch
     return new HeldTxn(this.#guard, { ...this.#parts, then: [...before, ...steps] });
   }
 
-  /** More steps for when a condition does not hold. */
+  /** Adds steps to run if any condition fails. */
   else(...steps: readonly TxnStep[]): HeldTxn {
     this.#guard.begin().else(...steps);
     const { else: before = [] } = this.#parts;
@@ -60,8 +60,8 @@ export class HeldTxn {
   }
 
   /**
-   * Carries it out in one round trip. Rejects as writes do, and with `LOCK_LOST` when the lock is
-   * lost: then nothing was done.
+   * Commits the transaction in one round trip. Rejects like any other write, or with `LOCK_LOST` if
+   * the lock is lost, in which case nothing was changed.
    */
   commit(options?: CallOptions): Promise<TxnResult> {
     return this.#guard.commit(this.#parts, options);

@@ -2,31 +2,29 @@ import type { Bytes, CallOptions, PutOptions, PutResult } from "@d-engine/client
 import type { HeldTxn } from "./held-txn.js";
 
 /**
- * Something that this process holds, such as a lock, and that it can lose: because it releases it,
- * because the process was frozen for too long, or because the network let no renewal through.
+ * Something that this process holds, such as a lock. The hold ends when the process releases it, is
+ * frozen for too long, or cannot reach the cluster to renew it.
  *
- * A holder loses it after nine tenths of its time to live by its own clock, and the cluster gives
- * it to somebody else only after all of it (rule R18). So while this process runs normally,
- * `signal` aborts in time. A process that was frozen finds out as soon as it runs again: `signal`
- * aborts, `assertHeld` throws, and every call below fails without being sent.
+ * The holder considers it lost after 90% of the TTL on its own clock, and the cluster hands it to
+ * another process only after the full TTL. So as long as this process runs normally, `signal`
+ * aborts in time. A frozen process finds out as soon as it resumes: `signal` aborts, `assertHeld`
+ * throws, and writes through this object fail without being sent.
  *
- * A clock cannot call back requests that were already sent to other systems. Send `token` with each
- * of them, and let the other side refuse a token that is lower than the highest one it has seen.
- * `put`, `delete` and `txn` do this for the store.
+ * Timeouts cannot recall requests that were already sent to other systems. Send `token` with each
+ * request, and have the receiver reject any token lower than the highest it has seen. `put`,
+ * `delete` and `txn` do this for you when writing to the store.
  */
 export interface Held {
   readonly name: string;
-  /** The fencing token, which is higher than that of everybody who held this name before. */
+  /** The fencing token, which is higher than that of any previous holder of this name. */
   readonly token: number;
-  /**
-   * Aborts when it is no longer held, with `LOCK_LOST` or with the reason of the caller's signal.
-   */
+  /** Aborts when the hold ends, with `LOCK_LOST` or with the reason of the caller's signal. */
   readonly signal: AbortSignal;
-  /** Whether it is certainly held at this moment. */
+  /** Whether this is guaranteed to be held right now. */
   readonly isHeld: boolean;
   /**
-   * Throws `LOCK_LOST` unless it is certainly held at this moment. This works even before `signal`
-   * had a chance to abort.
+   * Throws `LOCK_LOST` unless this is guaranteed to be held right now. Works even before `signal`
+   * has had a chance to abort.
    */
   assertHeld(): void;
   /**
@@ -34,10 +32,13 @@ export interface Held {
    * otherwise.
    */
   put(key: Bytes, value: Bytes, options?: PutOptions): Promise<PutResult>;
-  /** Deletes a key under the same condition. Resolves to whether the key existed. */
+  /**
+   * Deletes a key if this is still held, and resolves to whether the key existed. Rejects with
+   * `LOCK_LOST` otherwise.
+   */
   delete(key: Bytes, options?: CallOptions): Promise<boolean>;
   /**
-   * Starts a transaction that takes effect only if this is still held at that moment.
+   * Starts a transaction that takes effect only if this is still held when it is applied.
    *
    * @example
    * await lock.txn().then({ kind: "put", key: "balance", value: "70" }).commit();
@@ -48,8 +49,8 @@ export interface Held {
 /** A lock that this process holds. */
 export interface Lock extends Held, AsyncDisposable {
   /**
-   * Releases the lock and resolves when the next process can have it. If the answer gets lost, this
-   * is repeated until the lease behind the lock has ended. Never rejects.
+   * Releases the lock and resolves when the next process can acquire it. If the response is lost,
+   * retries until the underlying lease expires. Never rejects.
    */
   release(): Promise<void>;
 }

@@ -11,7 +11,7 @@ import {
 import { EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import type { QueueKeys } from "../queue/queue-keys.js";
-import type { QueuePlace } from "../queue/queue-place.js";
+import type { QueueEntry } from "../queue/queue-place.js";
 import type { Lock } from "./held.js";
 import { HeldTxn, type TxnGuard } from "./held-txn.js";
 
@@ -19,20 +19,20 @@ export interface HoldSetup {
   readonly client: CoordinationClient;
   readonly name: string;
   readonly keys: QueueKeys;
-  /** One of the first. */
-  readonly place: QueuePlace;
-  /** Aborts the signal of the holder too. */
+  /** An entry that has reached the front of the queue. */
+  readonly place: QueueEntry;
+  /** Also aborts the holder's signal. */
   readonly signal: AbortSignal | undefined;
 }
 
-/** A place that is one of the first in its queue: what locks, permits and leaderships are. */
+/** An entry at the front of its queue. Implements locks, permits and leaderships. */
 export class Hold implements Lock, TxnGuard {
   readonly name: string;
   readonly token: number;
   readonly #setup: HoldSetup;
   readonly #controller = new AbortController();
   readonly #forget: () => void;
-  /** Why it is held no more. */
+  /** Why the hold ended. */
   #ended: EngineError | undefined;
   #released: Promise<void> | undefined;
 
@@ -62,14 +62,14 @@ export class Hold implements Lock, TxnGuard {
     return this.#ended === undefined && this.#setup.place.ownership.lease.isHeld;
   }
 
-  /** Whether its holder has given it up. */
+  /** Whether the holder has released it. */
   get isReleased(): boolean {
     return this.#released !== undefined;
   }
 
   assertHeld(): void {
     if (this.isHeld) return;
-    // After a stall the timer of the lease has not run yet: this does what it would do.
+    // After a stall, the lease's timer may not have fired yet, so expire the lease here.
     this.#setup.place.ownership.expireIfDue();
     throw this.#ended;
   }
@@ -117,14 +117,14 @@ export class Hold implements Lock, TxnGuard {
     throw lost;
   }
 
-  /** Sets what the key of the place holds, which its holder is known by. */
-  async revalue(value: Bytes, options?: CallOptions): Promise<void> {
+  /** Updates the value that observers see for this holder. */
+  async setValue(value: Bytes, options?: CallOptions): Promise<void> {
     const { key, ownership } = this.#setup.place;
     const lease = ownership.lease.id;
     await this.txn().then({ kind: "put", key, value, lease }).commit(options);
   }
 
-  /** As `QueuePlace.leave`; the signal aborts before anything is sent. */
+  /** Aborts the signal and then leaves the queue. See `QueueEntry.leave`. */
   release(): Promise<void> {
     if (this.#released === undefined) {
       this.#end(this.#lost("was released by its holder", undefined));

@@ -11,16 +11,16 @@ const checkAcquireLock = declareCall("acquireLock", { ...recipeChecks, options }
 const checkTryLock = declareCall("tryLock", { ...recipeChecks, options });
 
 /**
- * Runs `work` while this process holds the lock `name`, which no other process can hold at the same
- * time. Whoever asks first is next. A free lock takes two round trips, and waiting for one costs
- * nothing.
+ * Runs `work` while holding the lock `name`, which only one process can hold at a time. Waiters get
+ * the lock in the order they asked for it. Using a free lock takes two round trips, and waiting
+ * involves no polling.
  *
- * Resolves or rejects with the outcome of `work`. If the lock was lost before `work` ended, it
- * rejects with `LOCK_LOST`, even if `work` succeeded. The lock is not reentrant: if `work` asks for
- * the same lock, it waits for itself.
+ * Resolves or rejects with the outcome of `work`. If the lock was lost before `work` finished,
+ * rejects with `LOCK_LOST` even if `work` succeeded. The lock is not reentrant: `work` deadlocks if
+ * it requests the same lock.
  *
- * Pass `lock.signal` on to whatever `work` calls. It aborts before another process can get the
- * lock, as long as this process is not frozen. See `Held` for how to protect other systems with
+ * Pass `lock.signal` to everything that `work` calls. Unless this process is frozen, the signal
+ * aborts before another process can get the lock. See `Held` for how to protect other systems with
  * `lock.token`.
  *
  * @example
@@ -29,7 +29,8 @@ const checkTryLock = declareCall("tryLock", { ...recipeChecks, options });
  *   await archive.upload(invoices, { fencingToken: lock.token });
  *   await lock.put("invoices/last", "2026-11");
  * });
- * @throws EngineError `WAIT_TIMEOUT`, `LOCK_LOST`, or whatever the cluster refuses
+ * @throws EngineError `WAIT_TIMEOUT`, `LOCK_LOST`, or the error with which the cluster rejects the
+ *   request
  */
 export async function withLock<T>(
   client: CoordinationClient,
@@ -44,14 +45,14 @@ export async function withLock<T>(
 }
 
 /**
- * Waits for the lock `name` and returns it. Release it with `await using` or `release`; until then
- * nobody else gets it. Only `lock.signal` tells you that it was lost: where the work is one function,
- * `withLock` is safer. Otherwise like `withLock`.
+ * Waits for the lock `name` and returns it. Release it with `await using` or `release`; no other
+ * process can get it until then. Only `lock.signal` reports a lost lock, so prefer `withLock` when
+ * the work fits in one function. The guarantees are the same as for `withLock`.
  *
  * @example
  * await using lock = await acquireLock(client, "invoices", { timeoutMs: 5_000 });
  * await render({ signal: lock.signal });
- * @throws EngineError `WAIT_TIMEOUT`, and what the cluster refuses
+ * @throws EngineError `WAIT_TIMEOUT`, or the error with which the cluster rejects the request
  */
 export async function acquireLock(
   client: CoordinationClient,
@@ -64,13 +65,14 @@ export async function acquireLock(
 }
 
 /**
- * Returns the lock `name` if it is free and nobody waits for it, and `undefined` otherwise. Release
- * it with `await using` or `release`. Otherwise like `withLock`.
+ * Acquires the lock `name` if it is free and has no waiters, and returns `undefined` otherwise.
+ * Release it with `await using` or `release`. The guarantees are the same as for `withLock`.
  *
  * @example
  * await using lock = await tryLock(client, "invoices");
  * if (lock !== undefined) await render({ signal: lock.signal });
- * @throws EngineError `WAIT_TIMEOUT` if the cluster does not answer in time, or whatever it refuses
+ * @throws EngineError `WAIT_TIMEOUT` if the cluster does not respond in time, or the error with
+ *   which it rejects the request
  */
 export async function tryLock(
   client: CoordinationClient,

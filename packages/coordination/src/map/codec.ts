@@ -1,29 +1,32 @@
 import { type Bytes, EngineError } from "@d-engine/client";
 
-/** How values become bytes and back. */
+/** Converts values to and from bytes. */
 export interface Codec {
-  /** Throws for what has no such form. */
+  /** Encodes a value. Throws if the value cannot be represented. */
   encode(value: unknown): Bytes;
-  /** Throws for bytes that are none of its own. What comes out is looked at by the check. */
+  /**
+   * Decodes bytes, and throws if they are malformed. The result is then passed to the `check`
+   * option.
+   */
   decode(bytes: Uint8Array): unknown;
 }
 
 /**
- * Makes of a decoded value what it must be, or throws: `schema.parse` of zod, `v.parser(schema)` of
- * valibot, or a function of your own. An object is asked by its method `parse`.
+ * Validates a decoded value and returns it as a `T`, or throws. Pass zod's `schema.parse`,
+ * valibot's `v.parser(schema)`, your own function, or an object with a `parse` method.
  */
 export type Check<T> = ((value: unknown) => T) | Parser<T>;
 
-/** A schema of zod and its like. */
+/** A schema from zod or a similar library. */
 export interface Parser<T> {
-  /** The value as it must be; throws for what cannot be made so. */
+  /** Returns the validated value, or throws if it is invalid. */
   parse(value: unknown): T;
 }
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** Values as JSON text. Nothing, as opposed to `null`, is no bytes at all. */
+/** Stores values as JSON. `undefined`, unlike `null`, is stored as zero bytes. */
 export const jsonCodec: Codec = Object.freeze({
   encode(value: unknown): Uint8Array {
     if (value === undefined) return new Uint8Array(0);
@@ -36,7 +39,7 @@ export const jsonCodec: Codec = Object.freeze({
   },
 });
 
-/** What `check` makes of `value`; without a check, the value as it is. */
+/** Returns the result of `check`, or the unchanged value if there is no check. */
 export function checked<T>(check: Check<T> | undefined, value: unknown): T {
   if (check === undefined) return value as T;
   return typeof check === "function" ? check(value) : check.parse(value);

@@ -34,17 +34,17 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 4, arbitrary: fc.record({ kind: fc.constant("wait"), ms: fc.nat(400) }) },
 ) as fc.Arbitrary<Step>;
 
-/** A store, a writer that always gets through, and a map whose process does not. */
+/** A store, a writer that is always connected, and a map reader that suffers faults. */
 class Run {
   readonly bed = new StoreBed();
   readonly #writer = this.bed.client();
   readonly reader: BedClient = this.bed.client();
-  /** What the store held under the prefix, by revision. */
+  /** The store's contents under the prefix, by revision. */
   readonly states = new Map<number, string>([[0, "[]"]]);
   readonly #values = new Map<string, number>();
 
   constructor() {
-    // A reader that does not ask for a fresh state is given an older one, from now on.
+    // From here on, non-linearizable reads return stale data.
     this.bed.staleBy = 2;
   }
 
@@ -75,7 +75,7 @@ class Run {
     }
   }
 
-  /** Two keys at one revision: whoever shows one of them without the other is found out. */
+  /** Changes two keys in one revision, to catch a map that shows only one of the changes. */
   async #move(from: string, to: string, by: number): Promise<void> {
     if (from === to || !this.#values.has(from) || !this.#values.has(to)) return;
     const rest = (this.#values.get(from) ?? 0) - by;
@@ -105,14 +105,14 @@ class Run {
   }
 }
 
-/** Every state that the map shows, taken at each of its changes. */
+/** Records the map's state after each change. */
 async function record(shown: [number, string][], live: LiveMap<number>): Promise<void> {
   for await (const _ of live.changes()) {
     shown.push([live.revision, JSON.stringify(live.entries())]);
   }
 }
 
-it("a map shows states that the store had, in their order, and the last one in the end", async () => {
+it("shows only states that the store had, in order, and converges on the latest", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
       const run = new Run();
@@ -138,7 +138,7 @@ it("a map shows states that the store had, in their order, and the last one in t
   );
 });
 
-/** The state of the last change up to a revision. */
+/** Returns the store's state as of `revision`. */
 function stateAt(states: ReadonlyMap<number, string>, revision: number): string | undefined {
   let found: string | undefined;
   for (const [at, state] of states) if (at <= revision) found = state;

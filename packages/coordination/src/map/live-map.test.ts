@@ -17,7 +17,7 @@ beforeEach(() => {
 
 const isNumber = (value: unknown): number => {
   if (typeof value === "number") return value;
-  throw new TypeError(`${typeof value} is no number`);
+  throw new TypeError(`${typeof value} is not a number`);
 };
 
 async function ready<T>(live: LiveMap<T>): Promise<LiveMap<T>> {
@@ -26,7 +26,7 @@ async function ready<T>(live: LiveMap<T>): Promise<LiveMap<T>> {
   return live;
 }
 
-/** Lets the promise settle. */
+/** Advances the clock until the promise settles. */
 async function done<T>(promise: Promise<T>): Promise<T> {
   const followed = follow(promise);
   await bed.clock.advanceUntil(() => followed.isSettled, 20_000);
@@ -40,7 +40,7 @@ async function failure(promise: Promise<unknown>): Promise<EngineError> {
   return followed.error as EngineError;
 }
 
-/** What the client's watches have missed is no longer kept. */
+/** Compacts away the events that the client's watches have missed. */
 function loseHistory(): void {
   bed.compact(bed.machine.revision);
   client.breakWatches(new EngineError("COMPACTED", "the history does not reach back"));
@@ -48,7 +48,7 @@ function loseHistory(): void {
 }
 
 describe("map", () => {
-  it("shows what is there, and then what everybody writes", async () => {
+  it("loads existing keys and then reflects writes from all clients", async () => {
     await done(other.put("n/b", "2"));
     await done(other.put("n/a", "1"));
     await done(other.put("m/x", "0"));
@@ -68,7 +68,7 @@ describe("map", () => {
     expect(numbers.revision).toBe(5);
   });
 
-  it("reads nothing before it is ready and after its end, and says so", async () => {
+  it("throws on reads before it is ready and after it is closed", async () => {
     const numbers = map<number>(client, "n/");
     expect(() => numbers.get("a")).toThrow(/await ready\(\)/);
     await ready(numbers);
@@ -79,7 +79,7 @@ describe("map", () => {
     expect(client.watches).toBe(0);
   });
 
-  it("shows a write of its own when that resolves", async () => {
+  it("shows its own write by the time the write resolves", async () => {
     const numbers = await ready(map<number>(client, "n/"));
     expect(await done(numbers.set("a", 1))).toBe(1);
     expect(numbers.get("a")).toBe(1);
@@ -88,7 +88,7 @@ describe("map", () => {
     expect(await done(numbers.delete("a"))).toBe(false);
   });
 
-  it("waits no longer for its own write when that is not wanted", async () => {
+  it("does not wait to see its own write when visible is false", async () => {
     const numbers = await ready(map<number>(client, "n/"));
     client.breakWatches(new EngineError("CLUSTER_UNAVAILABLE", "no node for watches"));
     const put = follow(numbers.set("a", 1, { visible: false }));
@@ -97,7 +97,7 @@ describe("map", () => {
     expect(numbers.has("a")).toBe(false);
   });
 
-  it("resolves when somebody else has deleted the key in the meantime", async () => {
+  it("resolves a delete when another client has already deleted the key", async () => {
     await done(other.put("n/a", "1"));
     const numbers = await ready(map<number>(client, "n/"));
     void other.delete("n/a");
@@ -108,7 +108,7 @@ describe("map", () => {
     expect(bed.clock.nowMs()).toBeLessThan(1_100);
   });
 
-  it("says unknown of a write that is done and cannot be seen in time", async () => {
+  it("reports an unknown outcome when a durable write does not become visible in time", async () => {
     const numbers = await ready(map<number>(client, "n/"));
     client.breakWatches(new EngineError("CLUSTER_UNAVAILABLE", "no node for watches"));
     const error = await failure(numbers.set("a", 1, { timeoutMs: 20 }));
@@ -116,7 +116,7 @@ describe("map", () => {
     expect(bed.keys()).toEqual(["n/a"]);
   });
 
-  it("rejects a wait with the reason of its signal and forgets it", async () => {
+  it("rejects a wait with the abort reason", async () => {
     const numbers = await ready(map<number>(client, "n/"));
     const controller = new AbortController();
     const waiting = failure(numbers.at(7, { signal: controller.signal }));
@@ -124,7 +124,7 @@ describe("map", () => {
     expect((await waiting).message).toBe("enough");
   });
 
-  it("ends with its signal", async () => {
+  it("closes when its signal aborts", async () => {
     const controller = new AbortController();
     const numbers = await ready(map<number>(client, "n/", { signal: controller.signal }));
     controller.abort(new Error("shut down"));
@@ -133,7 +133,7 @@ describe("map", () => {
     expect(() => map(client, "n/", { signal: controller.signal })).toThrow("shut down");
   });
 
-  it("keeps the last good value over one that fails the check, and tells of it", async () => {
+  it("keeps the last valid value and reports a value that fails the check", async () => {
     const told: InvalidEntry[] = [];
     const onInvalid = (entry: InvalidEntry) => {
       told.push(entry);
@@ -156,7 +156,7 @@ describe("map", () => {
     expect(numbers.invalid.has("a")).toBe(false);
   });
 
-  it("shows no value of a key that was deleted and came back with a bad one", async () => {
+  it("drops the old value of a key that was deleted and recreated with an invalid value", async () => {
     await done(other.put("n/a", "1"));
     const numbers = await ready(map<number>(client, "n/", { check: isNumber }));
     client.cut();
@@ -168,7 +168,7 @@ describe("map", () => {
     expect(numbers.entries()).toEqual([["z", 1]]);
   });
 
-  it("refuses a value that no reader would take, before it is sent", async () => {
+  it("rejects an invalid value before sending it", async () => {
     const numbers = await ready(map<unknown>(client, "n/", { check: { parse: isNumber } }));
     for (const bad of ["1", undefined, () => 1, 1n]) {
       const error = await failure(numbers.set("a", bad));
@@ -177,7 +177,7 @@ describe("map", () => {
     expect(bed.keys()).toEqual([]);
   });
 
-  it("takes any codec", async () => {
+  it("supports a custom codec", async () => {
     const plain: Codec = {
       encode: (value) => String(value),
       decode: (bytes) => Buffer.from(bytes).toString(),
@@ -188,7 +188,7 @@ describe("map", () => {
     expect(await done(other.getString("t/ä"))).toBe("ö");
   });
 
-  it("tells of a key that is no text, and shows the others", async () => {
+  it("reports a key that is not valid UTF-8 and shows the other keys", async () => {
     const told: string[] = [];
     const onInvalid = ({ key }: InvalidEntry) => told.push(key);
     await done(other.put(Uint8Array.of(0x6e, 0x2f, 0xff), "1"));
@@ -198,7 +198,7 @@ describe("map", () => {
     expect(told).toEqual(["\ufffd"]);
   });
 
-  it("is stale while the store cannot be reached, and live again afterwards", async () => {
+  it("is stale while the store is unreachable and live again afterward", async () => {
     const numbers = await ready(map<number>(client, "n/"));
     await done(numbers.set("a", 1));
     client.cut();
@@ -213,7 +213,7 @@ describe("map", () => {
     expect(numbers.get("a")).toBe(2);
   });
 
-  it("reads everything again in one turn where the history is gone", async () => {
+  it("reloads atomically when the history has been compacted", async () => {
     await done(other.put("n/a", "1"));
     await done(other.put("n/b", "1"));
     const numbers = await ready(map<number>(client, "n/"));
@@ -234,7 +234,7 @@ describe("map", () => {
     });
   });
 
-  it("ends with a clear error where there is more than it may hold", async () => {
+  it("fails with a clear error when its size limits are exceeded", async () => {
     const small = await ready(map<number>(client, "n/", { entriesMax: 2 }));
     await done(small.set("a", 1));
     await done(small.set("b", 1));
@@ -250,7 +250,7 @@ describe("map", () => {
     expect((await failure(narrow.ready())).message).toMatch(/12 bytes .* bytesMax = 11/);
   });
 
-  it("ends when the client does", async () => {
+  it("fails when the client closes", async () => {
     const numbers = await ready(map<number>(client, "n/"));
     const reader = follow(numbers.changes().next());
     await client.close();
@@ -261,17 +261,17 @@ describe("map", () => {
 
   it.each([
     { name: "an empty prefix", make: () => map(client, "") },
-    { name: "a prefix of bytes", make: () => map(client, Uint8Array.of(1) as never) },
-    { name: "no room", make: () => map(client, "n/", { entriesMax: 0 }) },
-    { name: "part of a byte", make: () => map(client, "n/", { bytesMax: 1.5 }) },
-  ])("refuses $name", ({ make }) => {
+    { name: "a prefix that is not a string", make: () => map(client, Uint8Array.of(1) as never) },
+    { name: "an entriesMax of 0", make: () => map(client, "n/", { entriesMax: 0 }) },
+    { name: "a fractional bytesMax", make: () => map(client, "n/", { bytesMax: 1.5 }) },
+  ])("rejects $name", ({ make }) => {
     expect(make).toThrow(expect.objectContaining({ code: "INVALID_REQUEST" }));
     expect(client.watches).toBe(0);
   });
 });
 
-describe("changes of a map", () => {
-  it("give the first state to who asks before it is ready, and each change", async () => {
+describe("LiveMap.changes", () => {
+  it("yields the initial state if called before the map is ready, and then each change", async () => {
     await done(other.put("n/a", "1"));
     const numbers = map<number>(client, "n/");
     const reader = numbers.changes();
@@ -284,7 +284,7 @@ describe("changes of a map", () => {
     expect(second.value?.changes).toEqual([{ kind: "delete", key: "a", previous: 1 }]);
   });
 
-  it("give a slow consumer what is different, once per key", async () => {
+  it("coalesces changes per key for a slow consumer", async () => {
     const numbers = await ready(map<number>(client, "n/"));
     await done(numbers.set("a", 1));
     const reader = numbers.changes();
@@ -298,7 +298,7 @@ describe("changes of a map", () => {
     });
   });
 
-  it("are released by a break, by an abort and by the end of the map", async () => {
+  it("ends on break, on abort and when the map closes", async () => {
     const numbers = await ready(map<number>(client, "n/"));
     const controller = new AbortController();
     const aborted = failure(numbers.changes({ signal: controller.signal }).next());
@@ -315,7 +315,7 @@ describe("changes of a map", () => {
     expect(ended.value).toEqual({ done: true, value: undefined });
   });
 
-  it("have one consumer", async () => {
+  it("allows only one consumer", async () => {
     const numbers = await ready(map<number>(client, "n/"));
     const reader = numbers.changes();
     void follow(reader.next());

@@ -16,16 +16,17 @@ import {
 } from "./map-options.js";
 
 /**
- * How a map stands: nothing was read yet; it follows the store; it shows an earlier state until it
- * reaches the store again, which it tries for ever; it was closed; it ended by itself.
+ * The state of a map: `loading` until the first read completes, `live` while it follows the store,
+ * `stale` while it shows older data and keeps trying to reconnect, `closed` after it was closed, or
+ * `failed` after an unrecoverable error.
  */
 export type MapState = "loading" | "live" | "stale" | "closed" | "failed";
 
-/** Streams of changes and waits for revisions, each, that one map has at the same time. */
+/** Per-map limit on change streams and, separately, on pending waits. */
 const listenersMax = 10_000;
 
 interface Shown<T> extends Held<T> {
-  /** The key is the same as long as this is. */
+  /** Changes when the key is deleted and recreated. */
   readonly createRevision: number;
 }
 
@@ -36,15 +37,14 @@ interface Wait {
 }
 
 /**
- * The keys under a prefix as a map in this process, kept by a watch: reads are synchronous and cost
- * nothing, writes go through the log. It shows one revision of the store after the other, each whole,
- * never going back; it may be behind, also behind a write that was acknowledged elsewhere: ask for
- * `at(revision)` where that matters. While the store cannot be reached it shows what it has and says
- * so by `state`.
+ * A local copy of the keys under a prefix, kept up to date by a watch. Reads are synchronous and
+ * local; writes go to the cluster. The map always shows one complete revision and never moves
+ * backward. It can lag, even behind a write that was acknowledged elsewhere, so use `at(revision)`
+ * when that matters. While the store is unreachable, the map keeps its data and `state` is `stale`.
  *
- * A stored value that cannot be decoded or fails the check does not change what is shown of its key:
- * the last good value stays until a good one is written or the key is deleted. `invalid` names these
- * keys, and `onInvalid` is told. Values belong to the map: do not change them.
+ * A stored value that cannot be decoded or fails the check is ignored: the last valid value remains
+ * until a valid one is written or the key is deleted. Such keys are listed in `invalid` and
+ * reported to `onInvalid`. Do not mutate the values that the map returns.
  *
  * @example
  * await using limits = map<number>(client, "limits/", { check: (value) => Number(value) });
@@ -68,14 +68,11 @@ export class LiveMap<T> implements AsyncDisposable {
   #end: { readonly error: unknown } | undefined;
   #sorted: readonly string[] | undefined;
 
-  /** Use `map`. */
+  /** Use `map` instead of calling the constructor. */
   constructor(ports: RecipePorts, prefix: string, options: MapOptions<T> = {}) {
     const bytes = toBytes(prefix, "prefix");
     if (typeof prefix !== "string" || bytes.length === 0) {
-      throw new EngineError(
-        "INVALID_REQUEST",
-        "the prefix of a map must be a string that is not empty",
-      );
+      throw new EngineError("INVALID_REQUEST", "the prefix of a map must be a non-empty string");
     }
     options.signal?.throwIfAborted();
     this.prefix = prefix;
@@ -88,67 +85,69 @@ export class LiveMap<T> implements AsyncDisposable {
       prefix,
       entriesMax: positive("entriesMax", options.entriesMax, MAP_DEFAULTS.entriesMax),
       bytesMax: positive("bytesMax", options.bytesMax, MAP_DEFAULTS.bytesMax),
-      onChanges: (changes, revision) => this.#take(changes, revision),
-      onStanding: (isLive) => this.#stand(isLive),
+      onChanges: (changes, revision) => this.#applyChanges(changes, revision),
+      onLiveChange: (isLive) => this.#setLive(isLive),
       onFailure: (error) => this.#finish("failed", error),
     });
     options.signal?.addEventListener("abort", this.#onAbort, { once: true });
   }
 
-  /** Whether it is complete and followed. */
+  /** Whether the map is loading, live, stale, closed or failed. */
   get state(): MapState {
     return this.#state;
   }
 
-  /** What is shown is the state of this revision; 0 before it is ready. */
+  /** The revision that the map shows, or 0 before it is ready. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** Keys whose stored value may not be shown, with the reason. */
+  /** Keys whose stored value is invalid, with the reason. */
   get invalid(): ReadonlyMap<string, InvalidEntry> {
     return this.#invalid;
   }
 
-  /** How many keys it has. */
+  /** The number of keys. */
   get size(): number {
     this.#assertReadable();
     return this.#shown.size;
   }
 
   /**
-   * @throws EngineError `INVALID_REQUEST` before the map is ready, `CLOSED` afterwards, and what has
-   *   ended it; so do all reads
+   * Returns the value of a key, or `undefined` if it has none.
+   *
+   * @throws EngineError `INVALID_REQUEST` before the map is ready, `CLOSED` after it is closed, or
+   *   the error that stopped it. All other reads throw the same errors.
    */
   get(key: string): T | undefined {
     this.#assertReadable();
     return this.#shown.get(key)?.value;
   }
 
-  /** Whether it has a valid value for the key. */
+  /** Returns whether the map has a valid value for the key. */
   has(key: string): boolean {
     this.#assertReadable();
     return this.#shown.has(key);
   }
 
-  /** The keys, in the order of strings. An array of its own for each revision. */
+  /** Returns the keys in string order, as a frozen array that later changes do not affect. */
   keys(): readonly string[] {
     this.#assertReadable();
     this.#sorted ??= Object.freeze([...this.#shown.keys()].sort());
     return this.#sorted;
   }
 
-  /** Keys with their values, in the order of the keys. */
+  /** Returns the key-value pairs, sorted by key. */
   entries(): [string, T][] {
     return this.keys().map((key) => [key, this.#shown.get(key)?.value as T]);
   }
 
-  /** As `entries`. */
+  /** Iterates over the key-value pairs, sorted by key. */
   [Symbol.iterator](): IterableIterator<[string, T]> {
     return this.entries().values();
   }
 
-  /** Resolves to the revision shown when there is something to read; rejects with what prevents it. */
+  /** Resolves to the map's revision once the initial load is complete. Rejects if loading fails. */
   async ready(options?: CallOptions): Promise<number> {
     MAP_CALLS.ready(options);
     await this.#wait(() => this.#state !== "loading", options);
@@ -156,8 +155,8 @@ export class LiveMap<T> implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the map shows this revision, or a later one. That may take until something under
-   * the prefix is written: meant for revisions of writes under the prefix.
+   * Resolves when the map shows this revision or a later one. Pass the revision of a write under
+   * the prefix; any other revision may not be reached until the next such write.
    */
   async at(revision: number, options?: CallOptions): Promise<void> {
     MAP_CALLS.at(options);
@@ -165,10 +164,10 @@ export class LiveMap<T> implements AsyncDisposable {
   }
 
   /**
-   * Writes through the log. When it rejects with `outcome` `unknown`, or with the reason of `signal`,
-   * it may be written.
+   * Writes a value to the cluster and resolves to the revision of the write. If it rejects with
+   * `outcome` `unknown` or with the reason of `signal`, the value may still have been written.
    *
-   * @throws EngineError `INVALID_REQUEST` for a value that the check or the codec does not take
+   * @throws EngineError `INVALID_REQUEST` if the check or the codec rejects the value
    */
   async set(key: string, value: T, options: MapSetOptions = {}): Promise<number> {
     MAP_CALLS.set(options);
@@ -176,11 +175,11 @@ export class LiveMap<T> implements AsyncDisposable {
     const { visible = true, ...rest } = options;
     const startMs = this.#ports.clock.nowMs();
     const { revision } = await this.#ports.client.put(this.#full(key), this.#encode(value), rest);
-    if (visible) await this.#shows(() => this.#revision >= revision, options, startMs);
+    if (visible) await this.#awaitVisible(() => this.#revision >= revision, options, startMs);
     return revision;
   }
 
-  /** Deletes through the log; resolves to whether the key was there. Rejects as `set` does. */
+  /** Deletes a key from the cluster and resolves to whether it existed. Rejects like `set`. */
   async delete(key: string, options: MapWriteOptions = {}): Promise<boolean> {
     MAP_CALLS.delete(options);
     this.#assertOpen();
@@ -189,25 +188,26 @@ export class LiveMap<T> implements AsyncDisposable {
     const step = { kind: "delete", keys: this.#full(key) } as const;
     const { revision, results } = await this.#ports.client.txn().then(step).commit(rest);
     if (visible) {
-      // When somebody else has deleted it, no event of this revision comes.
+      // If another client already deleted the key, no event arrives for this revision.
       const isShown = () => this.#revision >= revision || !this.#shown.has(key);
-      await this.#shows(isShown, options, startMs);
+      await this.#awaitVisible(isShown, options, startMs);
     }
     return results[0]?.kind === "delete" && results[0].deleted > 0;
   }
 
   /**
-   * What changes from now on, as one consumer takes it: with what the map shows at this moment,
-   * nothing is missing. A map that is not ready gives its first state as changes.
+   * Returns a single-consumer stream of all changes after the map's current state. If the map is
+   * not ready yet, the initial state arrives as changes.
    *
-   * @throws EngineError `RATE_LIMITED` beyond 10,000 streams; what ends the map is thrown by the loop
+   * @throws EngineError `RATE_LIMITED` if the map already has 10,000 streams. An error that stops
+   *   the map is thrown by the iteration.
    */
   changes({
     signal,
   }: Pick<CallOptions, "signal"> = {}): AsyncIterableIterator<MapChanges<T>, undefined> {
     this.#assertOpen();
     signal?.throwIfAborted();
-    this.#assertRoom(this.#readers);
+    this.#assertCapacity(this.#readers);
     const map = this;
     const source = {
       get revision() {
@@ -223,19 +223,19 @@ export class LiveMap<T> implements AsyncDisposable {
     return reader;
   }
 
-  /** Follows no more. What waits for the map rejects with `CLOSED`. Idempotent. */
+  /** Stops watching. Pending waits reject with `CLOSED`. Safe to call more than once. */
   async close(): Promise<void> {
     this.#finish("closed", undefined);
   }
 
-  /** The same as `close`. */
+  /** Calls `close` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
   readonly #onAbort = (): void => this.#finish("closed", this.#options.signal?.reason);
 
-  #take(changes: readonly RecordChange[], revision: number): void {
+  #applyChanges(changes: readonly RecordChange[], revision: number): void {
     for (const { before, after } of changes) this.#apply(before, after);
     this.#revision = revision;
     if (this.#state === "loading") this.#state = "live";
@@ -267,8 +267,8 @@ export class LiveMap<T> implements AsyncDisposable {
       const value = checked(this.#options.check, this.#codec.decode(record.value));
       return { value, createRevision };
     } catch (error) {
-      this.#tellInvalid({ key, revision: record.modRevision, error }, true);
-      // A good value of a key that was deleted meanwhile is no value of this one.
+      this.#reportInvalid({ key, revision: record.modRevision, error }, true);
+      // Keep the last valid value only if the key has not been deleted and recreated since.
       return earlier?.createRevision === createRevision ? earlier : undefined;
     }
   }
@@ -279,21 +279,21 @@ export class LiveMap<T> implements AsyncDisposable {
       return toText(bytes, "the key");
     } catch (error) {
       const key = new TextDecoder().decode(bytes);
-      this.#tellInvalid({ key, revision: record.modRevision, error }, false);
+      this.#reportInvalid({ key, revision: record.modRevision, error }, false);
       return undefined;
     }
   }
 
-  #tellInvalid(entry: InvalidEntry, isNamed: boolean): void {
+  #reportInvalid(entry: InvalidEntry, isNamed: boolean): void {
     if (isNamed) this.#invalid.set(entry.key, entry);
     try {
       this.#options.onInvalid?.(entry);
     } catch {
-      // Half a revision would be shown if this went further.
+      // Ignore the error, because propagating it would leave the revision half applied.
     }
   }
 
-  #stand(isLive: boolean): void {
+  #setLive(isLive: boolean): void {
     if (this.#state === "live" || this.#state === "stale") this.#state = isLive ? "live" : "stale";
   }
 
@@ -317,8 +317,8 @@ export class LiveMap<T> implements AsyncDisposable {
   async #wait(isOver: () => boolean, options: CallOptions = {}): Promise<void> {
     this.#assertOpen();
     if (isOver()) return;
-    this.#assertRoom(this.#waits);
-    const what = `the map of ${this.prefix} did not reach the awaited state in time`;
+    this.#assertCapacity(this.#waits);
+    const what = `the map of ${this.prefix} did not reach the expected state`;
     const bounds = new WaitBounds(this.#ports.clock, options, what);
     let release: (() => void) | undefined;
     const shown = new Promise<void>((resolve, reject) => {
@@ -334,8 +334,12 @@ export class LiveMap<T> implements AsyncDisposable {
     }
   }
 
-  /** What is left of the caller's time is spent on seeing the write, which is done already. */
-  async #shows(isShown: () => boolean, options: CallOptions, startMs: number): Promise<void> {
+  /** Waits, for the rest of the caller's timeout, until a completed write is visible in the map. */
+  async #awaitVisible(
+    isShown: () => boolean,
+    options: CallOptions,
+    startMs: number,
+  ): Promise<void> {
     const { signal, timeoutMs } = options;
     const bounds: { signal?: AbortSignal; timeoutMs?: number } = {};
     if (signal !== undefined) bounds.signal = signal;
@@ -346,14 +350,14 @@ export class LiveMap<T> implements AsyncDisposable {
       await this.#wait(isShown, bounds);
     } catch (cause) {
       if (!isEngineError(cause, "WAIT_TIMEOUT")) throw cause;
-      const what = `the value is written, but the map of ${this.prefix} did not show it in time`;
+      const what = `the value was written, but the map of ${this.prefix} did not show it in time`;
       throw new EngineError("OUTCOME_UNKNOWN", what, { cause });
     }
   }
 
   #full(key: string): string {
     if (typeof key === "string") return this.prefix + key;
-    throw new EngineError("INVALID_REQUEST", `a key of a map is a string, got ${typeof key}`);
+    throw new EngineError("INVALID_REQUEST", `a map key must be a string, got ${typeof key}`);
   }
 
   #encode(value: T): string | Uint8Array {
@@ -365,14 +369,19 @@ export class LiveMap<T> implements AsyncDisposable {
     }
     try {
       const bytes = this.#codec.encode(value);
-      // As every reader will do: what the check makes of it may be of another form than this.
+      // Validate the value as readers will see it, since a round trip through the codec may change
+      // it.
       checked(this.#options.check, this.#codec.decode(toBytes(bytes, "value")));
       return bytes;
     } catch (cause) {
       const why = cause instanceof Error ? cause.message : String(cause);
-      throw new EngineError("INVALID_REQUEST", `no value of the map of ${this.prefix}: ${why}`, {
-        cause,
-      });
+      throw new EngineError(
+        "INVALID_REQUEST",
+        `invalid value for the map of ${this.prefix}: ${why}`,
+        {
+          cause,
+        },
+      );
     }
   }
 
@@ -391,9 +400,9 @@ export class LiveMap<T> implements AsyncDisposable {
     return this.#end?.error ?? new EngineError("CLOSED", `the map of ${this.prefix} is closed`);
   }
 
-  #assertRoom(listeners: ReadonlySet<unknown>): void {
+  #assertCapacity(listeners: ReadonlySet<unknown>): void {
     if (listeners.size < listenersMax) return;
-    const what = `${listenersMax} are waiting for the map of ${this.prefix} already; cancel some`;
+    const what = `the map of ${this.prefix} already has ${listenersMax} listeners; cancel some of them`;
     throw new EngineError("RATE_LIMITED", what);
   }
 }

@@ -1,48 +1,48 @@
 import { EngineError } from "@d-engine/core";
 
-/** What became of one key. */
+/** A change to one key. */
 export type MapChange<T> =
   | {
       readonly kind: "set";
       readonly key: string;
       readonly value: T;
-      /** What was shown before; `undefined`: nothing. */
+      /** The previous value, or `undefined` if the key is new. */
       readonly previous: T | undefined;
     }
   | { readonly kind: "delete"; readonly key: string; readonly previous: T };
 
-/** What changed since the last time. */
+/** The changes since the previous iteration. */
 export interface MapChanges<T> {
-  /** The map shows this revision, or showed it when this was taken. */
+  /** The map's revision when these changes were collected. */
   readonly revision: number;
   readonly changes: readonly MapChange<T>[];
 }
 
-/** A value as the map holds it: another object for each write. */
+/** Wraps a value, so that each write has its own identity. */
 export interface Held<T> {
   readonly value: T;
 }
 
-/** What a stream of changes reads from. */
+/** The view of the map that a change stream reads. */
 export interface MapSource<T> {
   readonly revision: number;
   held(key: string): Held<T> | undefined;
-  /** How it ended: with an error, or just so; `undefined`: it has not. */
+  /** Set once the map has stopped. `error` is `undefined` after a normal close. */
   readonly end: { readonly error: unknown } | undefined;
 }
 
 type Result<T> = IteratorResult<MapChanges<T>, undefined>;
 
 /**
- * The changes of a map as one consumer takes them: what happened since the last time, once per key.
- * A consumer that is slow gets the first `previous` and the last value of each key, and nothing of a
- * key that is as it was, so no more waits for it than the map holds and has held.
+ * Delivers a map's changes to one consumer, coalesced per key. A slow consumer gets the oldest
+ * `previous` and the latest value of each key, and nothing for a key that was added and deleted
+ * again. The backlog is therefore bounded by the number of keys.
  */
 export class MapChangesReader<T> implements AsyncIterableIterator<MapChanges<T>, undefined> {
   readonly #source: MapSource<T>;
   readonly #signal: AbortSignal | undefined;
   readonly #onRelease: (reader: MapChangesReader<T>) => void;
-  /** Changed keys, with what the consumer knows of each. */
+  /** Changed keys, each with the value that the consumer last saw. */
   #pending = new Map<string, Held<T> | undefined>();
   #isReleased = false;
   #isIterated = false;
@@ -59,12 +59,12 @@ export class MapChangesReader<T> implements AsyncIterableIterator<MapChanges<T>,
     signal?.addEventListener("abort", this.#onAbort, { once: true });
   }
 
-  /** The map shows something else for this key now. */
+  /** Records that a key has changed. */
   note(key: string, previous: Held<T> | undefined): void {
     if (!this.#pending.has(key)) this.#pending.set(key, previous);
   }
 
-  /** All of a revision was noted, or the map has ended. */
+  /** Called after a whole revision has been recorded, or when the map stops. */
   wake(): void {
     this.#wake?.();
   }
@@ -108,7 +108,7 @@ export class MapChangesReader<T> implements AsyncIterableIterator<MapChanges<T>,
     for (const [key, before] of pending) {
       const now = this.#source.held(key);
       const previous = before?.value;
-      if (now === before) continue; // set and deleted again
+      if (now === before) continue; // added and then deleted
       if (now !== undefined) changes.push({ kind: "set", key, value: now.value, previous });
       else changes.push({ kind: "delete", key, previous: previous as T });
     }
@@ -135,6 +135,6 @@ const over: { readonly done: true; readonly value: undefined } = { done: true, v
 function secondConsumer(): EngineError {
   return new EngineError(
     "INVALID_REQUEST",
-    "a stream of changes has one consumer; call changes() on the map again for another one",
+    "a change stream can have only one consumer; call changes() again for each consumer",
   );
 }

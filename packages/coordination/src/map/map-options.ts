@@ -13,32 +13,36 @@ import { EngineError } from "@d-engine/core";
 import { isCheck, isCodec } from "../recipe-checks.js";
 import type { Check, Codec } from "./codec.js";
 
-/** Options of `map`. */
+/** Options for `map`. */
 export interface MapOptions<T> {
   /**
    * How values are stored as bytes.
    * @defaultValue JSON
    */
   readonly codec?: Codec;
-  /** Validates a value: a function that returns it or throws, or a schema with `parse`. */
+  /**
+   * Validates each value. Either a function that returns the value or throws, or a schema with a
+   * `parse` method.
+   */
   readonly check?: Check<T>;
   /**
    * Called for each stored value that cannot be decoded or fails the check, and for each key that
-   * is not text. The map goes on without them. Errors that this function throws are ignored.
+   * is not valid UTF-8. The map skips these entries. Errors thrown by this function are ignored.
    */
   readonly onInvalid?: (entry: InvalidEntry) => void;
   /**
-   * The map ends with `RATE_LIMITED` if there are more keys under the prefix, because a map with
-   * only some of them would be misleading.
+   * Maximum number of keys under the prefix. Above it, the map fails with `RATE_LIMITED` rather
+   * than show a misleading subset.
    * @defaultValue 10000
    */
   readonly entriesMax?: number;
   /**
-   * The same limit for the bytes of all keys and values.
+   * Maximum total size of all keys and values, in bytes. Above it, the map fails with
+   * `RATE_LIMITED`.
    * @defaultValue 67108864 (64 MiB)
    */
   readonly bytesMax?: number;
-  /** Ends the map. Reads then throw the reason of the signal. */
+  /** Closes the map when aborted. Reads then throw the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
@@ -51,21 +55,21 @@ export const isMapOptions = isOptions<MapOptions<unknown>>({
   signal: isSignal,
 });
 
-/** Options of `set` and `delete`. */
+/** Options for `set` and `delete`. */
 export interface MapWriteOptions extends CallOptions {
   /**
-   * Whether the call resolves only when this map shows the write, and not as soon as the write is
-   * durable.
+   * Whether to wait until this map shows the write. If `false`, the call resolves as soon as the
+   * write is durable.
    * @defaultValue true
    */
   readonly visible?: boolean;
 }
 
-/** Options of `set`. */
+/** Options for `set`. */
 export type MapSetOptions = MapWriteOptions & Pick<PutOptions, "ttlMs">;
 
 const writeChecks = { ...CALL_CHECKS, visible: isBoolean };
-/** What the calls of a map take. */
+/** Option validators for the map's methods. */
 export const MAP_CALLS = {
   ready: declareOptions<CallOptions>("ready", CALL_CHECKS),
   at: declareOptions<CallOptions>("at", CALL_CHECKS),
@@ -73,22 +77,22 @@ export const MAP_CALLS = {
   set: declareOptions<MapSetOptions>("set", { ...writeChecks, ttlMs: isNumber }),
 } as const;
 
-/** A stored value that the map cannot show. */
+/** A stored entry that the map could not decode or validate. */
 export interface InvalidEntry {
   /** The key without the prefix. */
   readonly key: string;
   /** The revision of the write. */
   readonly revision: number;
-  /** What the codec or the check has thrown. */
+  /** The error thrown by the codec or the check. */
   readonly error: unknown;
 }
 
-/** The defaults of `MapOptions`. */
+/** Default values for `MapOptions`. */
 export const MAP_DEFAULTS = Object.freeze({ entriesMax: 10_000, bytesMax: 67_108_864 });
 
-/** A bound that was given, or its default; `INVALID_REQUEST` for anything but a positive integer. */
+/** Returns a limit or its default. Throws `INVALID_REQUEST` unless it is a positive integer. */
 export function positive(name: string, given: number | undefined, byDefault: number): number {
   const value = given ?? byDefault;
   if (Number.isSafeInteger(value) && value >= 1) return value;
-  throw new EngineError("INVALID_REQUEST", `${name} must be an integer, 1 or more, got ${given}`);
+  throw new EngineError("INVALID_REQUEST", `${name} must be a positive integer, got ${given}`);
 }

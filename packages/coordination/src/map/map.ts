@@ -10,7 +10,7 @@ const checkMap = declareCall("map", { client: isClient, prefix: isText, options:
 /**
  * Returns the keys under `prefix` as a map with synchronous reads, which a watch keeps up to date.
  *
- * @throws EngineError `INVALID_REQUEST` if the prefix is empty or a limit is not valid
+ * @throws EngineError `INVALID_REQUEST` if the prefix is empty or a limit is invalid
  * @example
  * await using flags = map<{ enabled: boolean }>(client, "flags/", { check: schema });
  * await flags.ready();

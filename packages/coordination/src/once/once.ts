@@ -17,7 +17,7 @@ import { QueueKeys } from "../queue/queue-keys.js";
 import { isCheck, isCodec, recipeChecks } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
 
-/** Options of `once`. */
+/** Options for `once`. */
 export interface OnceOptions<T> extends AcquireOptions {
   /**
    * How the result is stored as bytes.
@@ -25,8 +25,8 @@ export interface OnceOptions<T> extends AcquireOptions {
    */
   readonly codec?: Codec;
   /**
-   * Validates a stored result: a function that returns the value or throws, or a schema with
-   * `parse`.
+   * Validates the stored result. Either a function that returns the value or throws, or a schema
+   * with a `parse` method.
    */
   readonly check?: Check<T>;
 }
@@ -38,21 +38,22 @@ const checkOnce = declareCall("once", {
 });
 
 /**
- * Returns the result of `work`, which is stored for ever under this name. Whoever asks first runs
- * `work` while the others wait, and everybody gets the same result, even after a restart of the
- * whole cluster. If `work` rejects, nothing is stored, and the next caller runs it.
+ * Runs `work` once and stores its result permanently under `name`. The first caller runs `work`
+ * while the others wait, and all callers get the same result, even after the whole cluster
+ * restarts. If `work` rejects, nothing is stored and the next caller runs it.
  *
  * At most one process runs `work` at a time (see `Held` for the exceptions). If that process dies
- * or is frozen, another one runs `work` again. So its effects on other systems can happen more than
- * once; protect them with `lock.token`. The result never changes once somebody has it.
+ * or freezes, another process runs `work` again, so side effects on other systems can happen more
+ * than once. Protect them with `lock.token`. The result never changes once any caller has received
+ * it.
  *
  * @example
  * const schema = await once(client, "migration-42", async (lock) => {
  *   await migrate({ signal: lock.signal, fencingToken: lock.token });
  *   return { version: 42 };
  * });
- * @throws EngineError `WAIT_TIMEOUT`, `LOCK_LOST`, whatever the cluster refuses, and whatever
- *   `work` throws
+ * @throws EngineError `WAIT_TIMEOUT`, `LOCK_LOST`, or the error with which the cluster rejects the
+ *   request. Also rethrows errors from `work`.
  */
 export async function once<T>(
   client: CoordinationClient,
@@ -67,11 +68,12 @@ export async function once<T>(
   const before = await resultOf(client, key, options);
   if (before !== undefined) return decode(before);
 
-  const told = new AbortController();
-  const asked = signal === undefined ? told.signal : AbortSignal.any([signal, told.signal]);
-  const heard = hear(client, key, asked);
-  void heard.then((record) => {
-    if (record !== undefined) told.abort(new ResultIsThere(record));
+  const stopWaiting = new AbortController();
+  const asked =
+    signal === undefined ? stopWaiting.signal : AbortSignal.any([signal, stopWaiting.signal]);
+  const watched = watchResult(client, key, asked);
+  void watched.then((record) => {
+    if (record !== undefined) stopWaiting.abort(new ResultArrived(record));
   });
   try {
     const keys = new QueueKeys("once", name, 1);
@@ -87,22 +89,22 @@ export async function once<T>(
       const found = await resultOf(client, key, options);
       if (found !== undefined) return decode(found);
       const result = await work(hold);
-      return decode(await settle(client, hold, key, codec.encode(result)));
+      return decode(await storeResult(client, hold, key, codec.encode(result)));
     } finally {
       await hold.release();
     }
   } catch (error) {
-    if (told.signal.reason instanceof ResultIsThere && !signal?.aborted) {
-      return decode(told.signal.reason.record);
+    if (stopWaiting.signal.reason instanceof ResultArrived && !signal?.aborted) {
+      return decode(stopWaiting.signal.reason.record);
     }
     throw error;
   } finally {
-    told.abort(new EngineError("CLOSED", "the wait for the result was canceled"));
+    stopWaiting.abort(new EngineError("CLOSED", "the wait for the result was canceled"));
   }
 }
 
-/** Somebody else's result came while this process waited for its turn, or worked. */
-class ResultIsThere {
+/** Abort reason for when another process stores the result while this one is waiting or working. */
+class ResultArrived {
   readonly record: KeyRecord;
 
   constructor(record: KeyRecord) {
@@ -119,8 +121,11 @@ async function resultOf(
   return (await client.range(key, { ...bounds, consistency: "linearizable" })).entries[0];
 }
 
-/** The result as soon as a watch tells of it; `undefined` when nobody waits any more. */
-async function hear(
+/**
+ * Watches for the result. Returns `undefined` if the wait is canceled or the watch fails
+ * permanently.
+ */
+async function watchResult(
   client: CoordinationClient,
   key: string,
   signal: AbortSignal,
@@ -137,16 +142,16 @@ async function hear(
     } catch (error) {
       if (signal.aborted || !isPassing(error)) return undefined;
     }
-    // What was written before the watch is there the lock tells: who gets it looks again.
+    // The watch can miss an earlier write, so the caller checks again after acquiring the lock.
     await pause(clock, pace.nextMs(), signal).catch(() => undefined);
   }
 }
 
 /**
- * Stores the result if nobody has, and returns the stored one. Repeated until it is known, which is
- * safe as the first one that arrives is the only one that does anything.
+ * Stores the result unless one exists, and returns the stored result. Retries until the outcome is
+ * known, which is safe because only the first write has any effect.
  */
-async function settle(
+async function storeResult(
   client: CoordinationClient,
   hold: Lock,
   key: string,
@@ -164,10 +169,10 @@ async function settle(
         .commit();
       const stored = results.flatMap((one) => (one.kind === "range" ? one.entries : []))[0];
       if (stored !== undefined) return stored;
-      throw new EngineError("INVALID_RESPONSE", "a stored result was not answered");
+      throw new EngineError("INVALID_RESPONSE", "the response did not include the stored result");
     } catch (error) {
       if (isEngineError(error, "LOCK_LOST")) {
-        // An attempt without an answer may have stored it before.
+        // An earlier attempt whose response was lost may have stored the result.
         const stored = await resultOf(client, key, {});
         if (stored !== undefined) return stored;
       }

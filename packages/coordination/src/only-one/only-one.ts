@@ -9,17 +9,18 @@ import { RunReports } from "../schedule/run-reports.js";
 
 const withinMsDefault = 30_000;
 
-/** Options of `onlyOne`. */
+/** Options for `onlyOne`. */
 export interface OnlyOneOptions {
   /**
-   * Milliseconds within which calls count as one. More than twice what the clocks of the machines
-   * differ by, and less than what lies between two runs, or the second one is left out.
+   * Calls within this many milliseconds count as one. Choose more than twice the clock skew between
+   * machines, and less than the interval between runs, or runs will be skipped.
    * @defaultValue 30000
    */
   readonly withinMs?: number;
   /**
-   * Told when the cluster does not say who is first within half of `withinMs`. The work is not run then.
-   * @defaultValue a process warning with the name, once a minute at most
+   * Called if the cluster cannot decide which call is first within half of `withinMs`. The work is
+   * then not run.
+   * @defaultValue emits a process warning with the name, at most once a minute
    */
   readonly onError?: (error: unknown) => void;
 }
@@ -31,12 +32,12 @@ const checkOnlyOne = declareCall("onlyOne", {
 });
 
 /**
- * Makes `work` a function that any scheduler can call in every process: of all calls under this name
- * that come within `withinMs`, the first runs the work, and the others resolve to `undefined`. What the
- * work resolves to or rejects with, and the arguments of the scheduler, are passed on.
+ * Wraps `work` in a function that any scheduler can call in every process. Among all calls with
+ * this name within `withinMs`, the first runs the work and the others resolve to `undefined`. The
+ * wrapper forwards its arguments to `work` and returns its result or error.
  *
- * The work of one time is begun at most once, and not again when it fails or its process dies. Nothing
- * holds up the next time while it still runs: take a lock within `work` for that, or use `schedule`.
+ * Each run starts at most once, even if it fails or its process dies. Runs can overlap: to prevent
+ * that, take a lock inside `work` or use `schedule`.
  *
  * @example
  * const cleanUp = onlyOne(client, "cleanup", () => deleteOldFiles(), { withinMs: 30_000 });
@@ -54,33 +55,36 @@ export function onlyOne<Given extends readonly unknown[], Result>(
   const { clock } = portsOf(client);
   const what = `onlyOne "${name}"`;
   const reports = new RunReports({ clock, what, onError: options.onError, onMissed: undefined });
-  const warnOfHaste = options.withinMs === undefined ? hasteWarning(what) : () => undefined;
+  const warnIfTooFrequent =
+    options.withinMs === undefined ? frequentCallWarning(what) : () => undefined;
   return async (...given) => {
-    warnOfHaste(clock.nowMs());
+    warnIfTooFrequent(clock.nowMs());
     let isFirst: boolean;
     try {
-      // One that waits for longer might come when the claim of the first is over, and run it again.
+      // A call that waited longer could arrive after the first claim has expired and run the work
+      // again.
       isFirst = await claim(client, key, { ttlMs: withinMs, timeoutMs: withinMs / 2 });
     } catch (error) {
-      reports.failed("finding out who is first", error);
+      reports.failed("claiming the run", error);
       return undefined;
     }
     return isFirst ? await work(...given) : undefined;
   };
 }
 
-/** Who has not chosen `withinMs` is told once when runs follow each other faster. */
-function hasteWarning(what: string): (nowMs: number) => void {
+/** Warns once if calls arrive faster than the default `withinMs`. */
+function frequentCallWarning(what: string): (nowMs: number) => void {
   let beforeMs = Number.NEGATIVE_INFINITY;
-  let isTold = false;
+  let hasWarned = false;
   return (nowMs) => {
     const sinceMs = nowMs - beforeMs;
     beforeMs = nowMs;
-    if (isTold || sinceMs >= withinMsDefault) return;
-    isTold = true;
+    if (hasWarned || sinceMs >= withinMsDefault) return;
+    hasWarned = true;
     const message =
-      `${what} was called again after ${Math.round(sinceMs)} ms. Calls within ${withinMsDefault} ms ` +
-      "count as one, so runs are left out: set withinMs to less than the time between two runs";
+      `${what} was called again after ${Math.round(sinceMs)} ms. Calls within ` +
+      `${withinMsDefault} ms count as one, so runs will be skipped; set withinMs to less ` +
+      "than the interval between runs";
     process.emitWarning(message, { code: "D_ENGINE_SCHEDULE" });
   };
 }

@@ -1,24 +1,26 @@
 import type { Lease } from "@d-engine/client";
 import type { Clock, EngineError, Timer } from "@d-engine/core";
 
-/** Uses and marks of one lease: well below the keys that a store allows a lease. */
+/**
+ * Limits on uses and withdrawal markers per lease, well below the store's limit on keys per lease.
+ */
 const usesMax = 400;
 const marksMax = 400;
 
-export interface OwnershipSetup {
+export interface SharedLeaseSetup {
   readonly lease: Lease;
   readonly clock: Clock;
-  /** It takes no new uses any more. */
-  readonly onRetired: (ownership: Ownership) => void;
+  /** Called when the lease stops accepting new uses. */
+  readonly onRetired: (ownership: SharedLease) => void;
 }
 
 /**
- * A lease that several locks of one client hold together: it is kept alive for all of them at once,
- * and lost for all of them at once. It is revoked when it has been of no use for as long as it lives.
+ * A lease shared by several of a client's locks, which are therefore renewed together and lost
+ * together. It is revoked after being idle for one TTL.
  */
-export class Ownership {
+export class SharedLease {
   readonly lease: Lease;
-  readonly #setup: OwnershipSetup;
+  readonly #setup: SharedLeaseSetup;
   readonly #lostListeners = new Set<() => void>();
   #uses = 0;
   #marks = 0;
@@ -26,20 +28,20 @@ export class Ownership {
   #isRetired = false;
   #idleTimer: Timer | undefined;
 
-  constructor(setup: OwnershipSetup) {
+  constructor(setup: SharedLeaseSetup) {
     this.#setup = setup;
     this.lease = setup.lease;
-    // One listener for all: of those that hold it there may be hundreds.
+    // Use a single abort listener, because there can be hundreds of holders.
     this.lease.lost.addEventListener("abort", () => this.#onLost(), { once: true });
     this.#awaitUse();
   }
 
-  /** Whether another lock may be held by it. */
+  /** Whether the lease can take another lock. */
   get hasRoom(): boolean {
     return !this.#isRetired && this.lease.isHeld && this.#uses < usesMax && this.#marks < marksMax;
   }
 
-  /** Counts one more use, which `leave` ends. */
+  /** Adds a use. Call `leave` to remove it. */
   enter(): void {
     this.#uses += 1;
     this.#idleTimer?.cancel();
@@ -52,18 +54,18 @@ export class Ownership {
     else this.#awaitUse();
   }
 
-  /** A name that nobody else has, now or later: lease ids are given once. */
+  /** Returns a cluster-wide unique ID. Lease IDs are never reused. */
   newId(): string {
     this.#issued += 1;
     return `${this.lease.id.toString(16).padStart(14, "0")}-${this.#issued.toString(36)}`;
   }
 
-  /** A key of it stays until it ends. */
+  /** Counts a marker key that remains until the lease ends. */
   mark(): void {
     this.#marks += 1;
   }
 
-  /** No new uses: it ends with the last one that it has. */
+  /** Stops accepting new uses. The lease is revoked when the last use ends. */
   retire(): void {
     if (this.#isRetired) return;
     this.#isRetired = true;
@@ -71,21 +73,21 @@ export class Ownership {
     if (this.#uses === 0) this.#revoke();
   }
 
-  /** The cluster says that the lease is over. */
+  /** Ends the lease because the cluster reported that it is gone. */
   end(reason: EngineError): void {
     this.lease.end(reason);
   }
 
-  /** Loses a lease that is not held any more by the clock, whatever its timers have done. */
+  /** Expires the lease if its deadline has passed, even if its timer has not fired yet. */
   expireIfDue(): void {
     try {
       this.lease.assertHeld();
     } catch {
-      // Whoever holds by it has been told the reason.
+      // The holders have already been notified through `onLost`.
     }
   }
 
-  /** Calls `listener` when the lease is lost; the returned function takes that back. */
+  /** Calls `listener` when the lease is lost. Returns a function that unsubscribes. */
   onLost(listener: () => void): () => void {
     if (this.lease.lost.aborted) {
       listener();
@@ -109,7 +111,7 @@ export class Ownership {
   }
 
   #revoke(): void {
-    // Whether that reaches the cluster or not, it is not renewed any more.
+    // Even if the revoke never reaches the cluster, renewals stop and the lease expires.
     this.lease.revoke().catch(() => undefined);
   }
 }

@@ -2,75 +2,78 @@ import { AbstractKvClient } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { abortable } from "../internal/waiting.js";
-import { Ownership } from "./ownership.js";
+import { SharedLease } from "./ownership.js";
 
-/** Milliseconds after which what a process held that is gone goes to the next. */
+/** Default time in milliseconds after which a dead process's holds pass to the next waiter. */
 export const TTL_MS_DEFAULT = 10_000;
 
 const ttlMsMin = 1_000;
 const ttlMsMax = 24 * 3_600_000;
 
-/** The leases of one client of one time to live: as a rule one, which all its locks share. */
-export class Ownerships {
+/** One client's leases for one TTL. Usually there is a single lease that all its locks share. */
+export class SharedLeasePool {
   readonly #client: CoordinationClient;
   readonly #ttlMs: number;
-  #current: Promise<Ownership> | undefined;
+  #current: Promise<SharedLease> | undefined;
 
   constructor(client: CoordinationClient, ttlMs: number) {
     this.#client = client;
     this.#ttlMs = ttlMs;
   }
 
-  /** One that is surely held, entered; granted if there is none. Rejects as a grant does. */
-  async enter(signal: AbortSignal): Promise<Ownership> {
+  /**
+   * Returns a live lease with one use added, granting a new lease if needed. Rejects if the grant
+   * fails.
+   */
+  async enter(signal: AbortSignal): Promise<SharedLease> {
     for (;;) {
       const ownership = await this.#held(signal);
       if (ownership.hasRoom) {
         ownership.enter();
         return ownership;
       }
-      // Full, or its process slept: the next one is another.
+      // The lease is full, or expired while the process slept. Retire it to get a new one.
       ownership.retire();
     }
   }
 
-  #held(signal: AbortSignal): Promise<Ownership> {
+  #held(signal: AbortSignal): Promise<SharedLease> {
     if (this.#current === undefined) {
-      // Not with the caller's signal: others wait for the same grant.
-      const granted: Promise<Ownership> = this.#grant(() => this.#forget(granted));
+      // Do not pass the caller's signal, because other callers share this grant.
+      const granted: Promise<SharedLease> = this.#grant(() => this.#forget(granted));
       this.#current = granted;
       granted.catch(() => this.#forget(granted));
     }
     return abortable(this.#current, signal);
   }
 
-  async #grant(onRetired: () => void): Promise<Ownership> {
+  async #grant(onRetired: () => void): Promise<SharedLease> {
     const lease = await this.#client.grantLease(this.#ttlMs);
-    return new Ownership({ lease, clock: AbstractKvClient.clockOf(this.#client), onRetired });
+    return new SharedLease({ lease, clock: AbstractKvClient.clockOf(this.#client), onRetired });
   }
 
-  #forget(granted: Promise<Ownership>): void {
+  #forget(granted: Promise<SharedLease>): void {
     if (this.#current === granted) this.#current = undefined;
   }
 }
 
-const ofClient = new WeakMap<CoordinationClient, Map<number, Ownerships>>();
+const ofClient = new WeakMap<CoordinationClient, Map<number, SharedLeasePool>>();
 
 /**
- * The leases that `client` holds locks with.
+ * Returns the leases that back the locks of `client`.
  *
- * @throws EngineError `INVALID_REQUEST` for a time to live that is out of bounds
+ * @throws EngineError `INVALID_REQUEST` if the TTL is out of range
  */
-export function ownershipsOf(client: CoordinationClient, ttlMs = TTL_MS_DEFAULT): Ownerships {
+export function leasePoolOf(client: CoordinationClient, ttlMs = TTL_MS_DEFAULT): SharedLeasePool {
   if (!Number.isInteger(ttlMs) || ttlMs < ttlMsMin || ttlMs > ttlMsMax) {
     throw new EngineError(
       "INVALID_REQUEST",
       `ttlMs must be an integer from ${ttlMsMin} to ${ttlMsMax}, got ${ttlMs}`,
     );
   }
-  const byTtl = ofClient.get(client) ?? new Map<number, Ownerships>();
+  const byTtl = ofClient.get(client) ?? new Map<number, SharedLeasePool>();
   ofClient.set(client, byTtl);
-  const ownerships = byTtl.get(ttlMs) ?? new Ownerships(client, ttlMs);
+  const ownerships = byTtl.get(ttlMs) ?? new SharedLeasePool(client, ttlMs);
   byTtl.set(ttlMs, ownerships);
   return ownerships;
 }

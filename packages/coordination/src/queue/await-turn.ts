@@ -9,28 +9,30 @@ import { readPredecessor, readQueue } from "./read-queue.js";
 export interface Waiting {
   readonly client: CoordinationClient;
   readonly keys: QueueKeys;
-  /** The key of the place that waits. */
+  /** Key of the waiting entry. */
   readonly place: string;
-  /** The create revision of that key. */
+  /** Create revision of the entry's key. */
   readonly token: number;
-  /** How many were before it when it was made; `undefined`: that is not known. */
+  /** Number of entries ahead when this one was created, or `undefined` if unknown. */
   readonly ahead: number | undefined;
   readonly signal: AbortSignal;
 }
 
-/** How many stood before a place, and when. */
+/** The number of entries ahead of a waiter at a given revision. */
 interface Ahead {
   count: number;
   revision: number;
 }
 
 /**
- * Waits until a place is one of the first; `lost` when it is gone, whoever left before it (scenario
- * 72). Nobody reads the queue for that, as long as it may be: each would read what all have written.
- * Where one alone can hold, each waits for the one just before it, so that an end wakes one and not
- * all; that one looks again, as who was before it may have given up. Otherwise any of those ahead may
- * be the next to leave: each knows from its joining how many they are, and counts who leaves, which
- * costs the cluster nothing but the telling.
+ * Waits until an entry is among the first `limit` in its queue. Returns `lost` if the entry itself
+ * is gone, even if all entries ahead have left. Waiters avoid reading the whole queue, which would
+ * be quadratic.
+ *
+ * With a limit of one, each waiter watches only its predecessor, so a release wakes a single
+ * waiter. That waiter checks again, because its predecessor may merely have stopped waiting. With a
+ * higher limit, any entry ahead may leave next, so each waiter starts from the count it got when
+ * joining and counts deletions. This costs the cluster only watch events.
  */
 export async function awaitTurn(waiting: Waiting): Promise<"held" | "lost"> {
   const { client, keys, token, signal } = waiting;
@@ -39,12 +41,12 @@ export async function awaitTurn(waiting: Waiting): Promise<"held" | "lost"> {
   if (waiting.ahead !== undefined) ahead = { count: waiting.ahead, revision: token };
   for (;;) {
     try {
-      if (keys.limit === 1) return await noneBefore(waiting);
+      if (keys.limit === 1) return await awaitNoPredecessor(waiting);
       ahead ??= await countAhead(waiting);
-      return ahead === undefined ? "lost" : await enoughLeft(waiting, ahead);
+      return ahead === undefined ? "lost" : await awaitEnoughDeletions(waiting, ahead);
     } catch (error) {
       signal.throwIfAborted();
-      // History that is compacted meanwhile is not needed: the queue is looked at anew.
+      // Compaction is harmless: read the queue again.
       const isCompacted = isEngineError(error, "COMPACTED");
       if (!isPassing(error) && !isCompacted) throw error;
       if (isCompacted) ahead = undefined;
@@ -53,38 +55,38 @@ export async function awaitTurn(waiting: Waiting): Promise<"held" | "lost"> {
   }
 }
 
-async function noneBefore(waiting: Waiting): Promise<"held" | "lost"> {
+async function awaitNoPredecessor(waiting: Waiting): Promise<"held" | "lost"> {
   const { client, keys, place, token, signal } = waiting;
   for (;;) {
     const view = await readPredecessor({ client, keys, place, token, signal });
-    if (!view.isThere) return "lost";
+    if (!view.exists) return "lost";
     const predecessor = view.ahead.at(-1);
     if (predecessor === undefined) return "held";
-    await hasLeft(waiting, predecessor, view.revision);
+    await awaitDeletion(waiting, predecessor, view.revision);
   }
 }
 
-async function hasLeft({ client, keys, signal }: Waiting, key: string, since: number) {
+async function awaitDeletion({ client, keys, signal }: Waiting, key: string, since: number) {
   const options = { fromRevision: since + 1, only: "delete", signal } as const;
   for await (const _ of client.watch(key, options)) return;
   throw watchEnded(keys);
 }
 
-/** `undefined`: the place is gone. */
+/** Returns `undefined` if the entry is gone. */
 async function countAhead({ client, keys, place, signal }: Waiting): Promise<Ahead | undefined> {
-  const { isThere, ahead, revision } = await readQueue(client, keys, place, signal);
+  const { exists: isThere, ahead, revision } = await readQueue(client, keys, place, signal);
   return isThere ? { count: ahead.length, revision } : undefined;
 }
 
-/** Counts down who is ahead; nobody comes in between, as each new place is behind all others. */
-async function enoughLeft(waiting: Waiting, ahead: Ahead): Promise<"held" | "lost"> {
+/** Counts down the entries ahead. The count never grows, because new entries join at the back. */
+async function awaitEnoughDeletions(waiting: Waiting, ahead: Ahead): Promise<"held" | "lost"> {
   const { client, keys, place, token, signal } = waiting;
   if (ahead.count < keys.limit) return "held";
   const from = { fromRevision: ahead.revision + 1, only: "delete", previous: true } as const;
   for await (const batch of client.watch({ prefix: keys.queue }, { ...from, signal })) {
     for (const event of batch.events) {
       if (keyOf(event) === place) return "lost";
-      if (event.previous === undefined) throw unknownPlace(keys);
+      if (event.previous === undefined) throw unknownEntry(keys);
       if (event.previous.createRevision < token) ahead.count -= 1;
     }
     ahead.revision = batch.revision;
@@ -97,14 +99,14 @@ function keyOf(event: WatchEvent): string {
   return text.decode(event.kind === "delete" ? event.key : event.record.key);
 }
 
-/** What a key was before its end is kept for as long as the history is. */
-function unknownPlace({ what }: QueueKeys): EngineError {
-  return new EngineError("COMPACTED", `which place of ${what} has ended is not known any more`);
+/** A deleted key's previous record is available only until the history is compacted. */
+function unknownEntry({ what }: QueueKeys): EngineError {
+  return new EngineError("COMPACTED", `cannot determine which queue entry of ${what} was deleted`);
 }
 
-/** A watch ends by itself only with its client. */
+/** A watch ends without an error only when its client closes. */
 function watchEnded({ what }: QueueKeys): EngineError {
-  return new EngineError("CLOSED", `the client was closed while it waited for ${what}`);
+  return new EngineError("CLOSED", `the client was closed while waiting for ${what}`);
 }
 
 const text = new TextDecoder();

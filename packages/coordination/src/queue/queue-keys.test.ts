@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { QueueKeys, readPlaceKey } from "./queue-keys.js";
 
 describe("readPlaceKey", () => {
-  it.each(["invoices", "a/b", "ä %"])("reads the keys of a queue: %s", (name) => {
+  it.each(["invoices", "a/b", "ä %"])("parses a queue key: %s", (name) => {
     const keys = new QueueKeys("semaphore", name, 3);
     expect(readPlaceKey(keys.place("7-1"))).toEqual({ kind: "semaphore", name, limit: 3 });
     expect(readPlaceKey(keys.withdrawal("7-1"))).toBeUndefined();
@@ -16,5 +16,5 @@ describe("readPlaceKey", () => {
     "_coordination/lock/a/queue/1e3/x",
     "_coordination/lock/%ff/queue/1/x",
     "_coordination/lock/a/queue/1/x/y",
-  ])("takes no other key for one: %s", (key) => expect(readPlaceKey(key)).toBeUndefined());
+  ])("returns undefined for other keys: %s", (key) => expect(readPlaceKey(key)).toBeUndefined());
 });

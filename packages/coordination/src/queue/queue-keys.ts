@@ -5,21 +5,23 @@ import { recipePrefix, recipesRoot } from "../recipe-keys.js";
 const placesMax = 1_000_000;
 
 /**
- * Where one queue lies: below the prefix of its recipe
- * - `queue/LIMIT/ID`, one key for each that holds or waits, in the order of their create revisions,
- * - `withdrawn/ID`, for each that went away without knowing whether its key would still come.
- * The limit is a part of the keys, so that one transaction can see whether anybody goes by another.
+ * The key layout of one queue, under its recipe's prefix:
+ * - `queue/LIMIT/ID`: one key per holder or waiter, ordered by create revision.
+ * - `withdrawn/ID`: a marker for each caller that left while its key might still be created.
+ *
+ * The limit is part of the key, so a single transaction can detect callers that use a different
+ * limit.
  */
 export class QueueKeys {
-  /** As messages call it: `lock "invoices"`. */
+  /** The name used in messages, such as `lock "invoices"`. */
   readonly what: string;
-  /** How many of the queue hold at the same time: the first so many. */
+  /** Number of concurrent holders: the first `limit` entries hold. */
   readonly limit: number;
-  /** The prefix of all keys of the queue. */
+  /** Prefix of all the queue's entries. */
   readonly queue: string;
   readonly #prefix: string;
 
-  /** @throws EngineError `INVALID_REQUEST` for a name or a limit that is none */
+  /** @throws EngineError `INVALID_REQUEST` if the name or limit is invalid */
   constructor(kind: string, name: string, limit: number) {
     this.#prefix = recipePrefix(kind, name);
     this.what = `${kind} ${JSON.stringify(name)}`;
@@ -39,31 +41,31 @@ export class QueueKeys {
     return `${this.#prefix}withdrawn/${id}`;
   }
 
-  /** The keys of all who go by another limit. */
+  /** Key ranges of entries that use a different limit. */
   get others(): readonly KeySelection[] {
     return [
       { start: `${this.#prefix}queue/`, end: this.queue },
-      // A slash is followed by a zero.
+      // "0" is the character after "/".
       { start: `${this.#prefix}queue/${this.limit}0`, end: `${this.#prefix}queue0` },
     ];
   }
 
-  /** The limit that a key of `others` goes by. */
+  /** Extracts the limit from a key in `others`. */
   limitOf(key: string): string {
     return key.slice(`${this.#prefix}queue/`.length).split("/", 1)[0] ?? "";
   }
 }
 
-/** Whose place a key of a queue is. */
+/** The queue that an entry's key belongs to. */
 export interface QueuePlaceKey {
   /** `lock`, `semaphore` or `election`. */
   readonly kind: string;
   readonly name: string;
-  /** How many of the queue hold at the same time: the first so many by their create revisions. */
+  /** Number of concurrent holders: the first `limit` entries by create revision hold. */
   readonly limit: number;
 }
 
-/** Reads a key that `QueueKeys.place` made; `undefined` for every other key. */
+/** Parses a key made by `QueueKeys.place`. Returns `undefined` for any other key. */
 export function readPlaceKey(key: string): QueuePlaceKey | undefined {
   const parts = key.startsWith(recipesRoot) ? key.slice(recipesRoot.length).split("/") : [];
   const [kind, escaped, queue, limit, id, ...more] = parts;
@@ -72,7 +74,7 @@ export function readPlaceKey(key: string): QueuePlaceKey | undefined {
   try {
     return { kind, name: decodeURIComponent(escaped), limit: Number(limit) };
   } catch (error) {
-    // Anybody may write keys that look like ours.
+    // Any client can write keys that look like ours.
     if (error instanceof URIError) return undefined;
     throw error;
   }

@@ -9,49 +9,50 @@ import { type Clock, EngineError, isEngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { isPassing, REPEAT_PAUSE_MS } from "../internal/passing-errors.js";
 import { pause, settlesWithin } from "../internal/waiting.js";
-import type { Ownership } from "../ownership/ownership.js";
+import type { SharedLease } from "../ownership/ownership.js";
 import { awaitTurn } from "./await-turn.js";
 import type { QueueKeys } from "./queue-keys.js";
 import { readQueue } from "./read-queue.js";
 
-export interface QueuePlaceSetup {
+export interface QueueEntrySetup {
   readonly client: CoordinationClient;
   readonly keys: QueueKeys;
-  /** Entered; left with the place. */
-  readonly ownership: Ownership;
-  /** What the key of the place holds. */
+  /** The caller has already called `enter`; the entry calls `leave` when it leaves the queue. */
+  readonly ownership: SharedLease;
+  /** The value stored in the entry's key. */
   readonly value: Bytes;
-  /** Whether it waits for its turn, or wants it at once or not at all. */
+  /** Whether to wait, or to fail unless the entry holds immediately. */
   readonly mode: "wait" | "try";
 }
 
 /**
- * - `held`: it is one of the first, and was when the answer came.
- * - `refused`: it did not want to wait.
- * - `lost`: its lease or its key is gone; another place may have better luck.
+ * - `held`: the entry was at the front, with a live lease, when the response arrived.
+ * - `refused`: the entry would have had to wait.
+ * - `lost`: its lease or key is gone; a new entry may succeed.
  */
 export type Turn = "held" | "refused" | "lost";
 
 /**
- * One place in a queue: a key of its own, never used before, so that whatever is sent for it can be
- * sent again. As long as the outcome of an attempt to take it is unknown, that attempt may still
- * come, also after the key was deleted, and would then hold up the queue for nobody. So whoever
- * leaves without knowing leaves a mark too, with which no attempt succeeds. An exactly-once session
- * would do the same, but cost the first lock of a client another round trip.
+ * One entry in a queue. Its key is never reused, so every request for it is safe to retry.
+ *
+ * A join with an unknown outcome may still be applied, even after the key was deleted, and would
+ * then block the queue with no owner. So a caller that leaves in that state also writes a
+ * withdrawal marker, which makes late joins fail. An exactly-once session would do the same, but
+ * would add a round trip to each client's first lock.
  */
-export class QueuePlace {
+export class QueueEntry {
   readonly key: string;
-  readonly ownership: Ownership;
-  readonly #setup: QueuePlaceSetup;
+  readonly ownership: SharedLease;
+  readonly #setup: QueueEntrySetup;
   readonly #clock: Clock;
   readonly #withdrawal: string;
-  /** The create revision of the key; 0 before it is known. */
+  /** Create revision of the key, or 0 until it is known. */
   #token = 0;
-  /** Attempts to take the place that may still come. */
+  /** Number of join attempts that may still be applied. */
   #inDoubt = 0;
   #left: Promise<void> | undefined;
 
-  constructor(setup: QueuePlaceSetup) {
+  constructor(setup: QueueEntrySetup) {
     this.#setup = setup;
     this.#clock = AbstractKvClient.clockOf(setup.client);
     this.ownership = setup.ownership;
@@ -65,8 +66,8 @@ export class QueuePlace {
   }
 
   /**
-   * Takes the place and waits until it is one of the first. To be left whatever comes of it. Rejects
-   * with `signal.reason`, and with what the client is refused with.
+   * Joins the queue and waits to reach the front. The caller must call `leave` whatever the
+   * outcome. Rejects with `signal.reason` or with the cluster's error.
    */
   async take(signal: AbortSignal): Promise<Turn> {
     const over = new AbortController();
@@ -77,7 +78,8 @@ export class QueuePlace {
     const forget = this.ownership.onLost(() => over.abort(lease.lost.reason));
     try {
       const turn = await this.#take(over.signal);
-      // The answer may have come late: only our own clock knows (R18).
+      // The response may have been delayed, so check the lease against our own clock
+      // (rule: lock-fencing).
       return turn === "held" && !lease.isHeld ? "lost" : turn;
     } catch (error) {
       if (signal.aborted) throw signal.reason;
@@ -91,8 +93,8 @@ export class QueuePlace {
   }
 
   /**
-   * Gives the place up. Resolves when it is surely free, or after a second or two: a removal without an
-   * answer is repeated until then, and what cannot be removed ends with the lease.
+   * Leaves the queue. Resolves once the entry is known to be deleted, or after a second or two.
+   * Unanswered deletes are retried, and an entry that cannot be deleted expires with the lease.
    */
   leave(): Promise<void> {
     this.#left ??= this.#leave();
@@ -116,15 +118,15 @@ export class QueuePlace {
         signal,
       });
     }
-    // The one place of a lock is taken in this mode only when there is no other.
+    // In `try` mode, a lock's entry is created only if the queue is empty.
     if (limit === 1) return "held";
     if (taken.isNew) return "refused";
-    const { isThere, ahead } = await readQueue(client, keys, this.key, signal);
+    const { exists: isThere, ahead } = await readQueue(client, keys, this.key, signal);
     if (!isThere) return "lost";
     return ahead.length < limit ? "held" : "refused";
   }
 
-  /** `undefined`: it was taken by others, and was wanted at once. */
+  /** Returns `undefined` if the mode is `try` and another caller holds the lock. */
   async #join(signal: AbortSignal): Promise<Joined | undefined> {
     for (;;) {
       this.#inDoubt += 1;
@@ -133,7 +135,7 @@ export class QueuePlace {
         this.#inDoubt -= 1;
         return this.#joined(result);
       } catch (error) {
-        // What ended the waiting says nothing of the request that is under way.
+        // After an abort, the request in flight may still be applied, so it stays in doubt.
         if (signal.aborted) throw error;
         if (isEngineError(error) && error.outcome === "rejected") {
           this.#inDoubt -= 1;
@@ -145,7 +147,7 @@ export class QueuePlace {
     }
   }
 
-  /** One round trip: takes the place if that is possible, and tells how many there are. */
+  /** Builds one transaction that creates the entry if possible and returns the queue length. */
   #joining() {
     const { client, keys, mode, value } = this.#setup;
     const wholeQueue = { prefix: keys.queue };
@@ -186,8 +188,9 @@ export class QueuePlace {
     const limit = keys.limitOf(text.decode(other.key));
     throw new EngineError(
       "INVALID_REQUEST",
-      `${keys.what} is in use with a limit of ${limit}, but this caller asked for ${keys.limit}; ` +
-        "use the same limit everywhere, or wait until everybody with the other limit is done",
+      `${keys.what} is in use with a limit of ${limit}, but this caller asked for ` +
+        `${keys.limit}; use the same limit everywhere, or wait until all callers with the ` +
+        "other limit are done",
     );
   }
 
@@ -197,15 +200,15 @@ export class QueuePlace {
     if (isUncertain) ownership.mark();
     if (this.#token > 0 || isUncertain) {
       const removed = this.#remove(isUncertain);
-      const patienceMs = Math.min(ownership.lease.ttlMs, RELEASE_TIMEOUT_MS);
-      if (!(await settlesWithin(this.#clock, removed, patienceMs))) ownership.retire();
+      const waitMs = Math.min(ownership.lease.ttlMs, RELEASE_TIMEOUT_MS);
+      if (!(await settlesWithin(this.#clock, removed, waitMs))) ownership.retire();
     }
     ownership.leave();
   }
 
   /**
-   * Resolves when it is known to be gone, or the lease is. It does not stop before: others who hold
-   * or wait by the same lease keep it alive, and may wait for this very place.
+   * Retries until the entry is known to be deleted or the lease is lost. It cannot stop sooner,
+   * because other users of the lease keep it alive and may be waiting for this very entry.
    */
   async #remove(isUncertain: boolean): Promise<void> {
     const { lease } = this.ownership;
@@ -217,7 +220,7 @@ export class QueuePlace {
         try {
           return await this.#removal(isUncertain, bounds);
         } catch (error) {
-          // What cannot be removed ends with the lease, for all who have it.
+          // If the entry cannot be deleted, end the lease for all of its users.
           if (!over.signal.aborted && !isPassing(error)) this.ownership.end(asEngineError(error));
         }
         await pause(this.#clock, REPEAT_PAUSE_MS, over.signal).catch(() => undefined);
@@ -241,19 +244,19 @@ export class QueuePlace {
 
 function asEngineError(cause: unknown): EngineError {
   if (isEngineError(cause)) return cause;
-  return new EngineError("LOCK_LOST", "a place in a queue could not be given up", { cause });
+  return new EngineError("LOCK_LOST", "failed to remove a queue entry", { cause });
 }
 
 interface Joined {
-  /** Whether the key was made just now. */
+  /** Whether this attempt created the key. */
   readonly isNew: boolean;
-  /** All who hold or wait, this one included. */
+  /** Number of holders and waiters, including this one. */
   readonly count: number;
 }
 
-/** A removal is repeated when it had no answer for this long, then for twice as long, */
+/** Timeout of the first delete attempt. It doubles with each retry. */
 const removalFirstMs = 500;
-/** and for this long at last. */
+/** Maximum timeout of a delete attempt. */
 const removalMsMax = 5_000;
 
 const text = new TextDecoder();

@@ -2,32 +2,32 @@ import { isEngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import type { QueueKeys } from "./queue-keys.js";
 
-/** Who stands before one place, at one revision. */
+/** The entries ahead of a given entry, at one revision. */
 export interface QueueView {
   readonly revision: number;
-  /** Whether the place itself is still there. */
-  readonly isThere: boolean;
-  /** Keys before it, the nearest last. */
+  /** Whether the entry itself still exists. */
+  readonly exists: boolean;
+  /** Keys of the entries ahead, nearest last. */
   readonly ahead: readonly string[];
 }
 
 const pageKeys = 1_000;
 
-export interface Neighbour {
+export interface PredecessorQuery {
   readonly client: CoordinationClient;
   readonly keys: QueueKeys;
   readonly place: string;
-  /** The create revision of the key of the place. */
+  /** Create revision of the entry's key. */
   readonly token: number;
   readonly signal: AbortSignal;
 }
 
 /**
- * Who stands just before a place, as it surely is: two keys, however long the queue. A node of a version
- * that cannot tell them apart from the others is asked for the whole queue.
+ * Finds an entry's predecessor with a linearizable read of two keys, regardless of queue length.
+ * Falls back to reading the whole queue on older nodes that cannot filter by create revision.
  */
-export async function readPredecessor(neighbour: Neighbour): Promise<QueueView> {
-  const { client, keys, place, token, signal } = neighbour;
+export async function readPredecessor(query: PredecessorQuery): Promise<QueueView> {
+  const { client, keys, place, token, signal } = query;
   try {
     const { entries, revision } = await client.range(
       { prefix: keys.queue },
@@ -42,14 +42,14 @@ export async function readPredecessor(neighbour: Neighbour): Promise<QueueView> 
       },
     );
     const [own, ...ahead] = entries.map(({ key }) => text.decode(key));
-    return { revision, isThere: own === place, ahead };
+    return { revision, exists: own === place, ahead };
   } catch (error) {
     if (!isEngineError(error, "UNIMPLEMENTED")) throw error;
     return await readQueue(client, keys, place, signal);
   }
 }
 
-/** Reads the whole queue, as it surely is. */
+/** Reads the whole queue linearizably. */
 export async function readQueue(
   client: CoordinationClient,
   keys: QueueKeys,
@@ -70,7 +70,7 @@ export async function readQueue(
     .filter(({ createRevision }) => own !== undefined && createRevision < own.createRevision)
     .sort((one, other) => one.createRevision - other.createRevision)
     .map(({ key }) => key);
-  return { revision, isThere: own !== undefined, ahead };
+  return { revision, exists: own !== undefined, ahead };
 }
 
 const text = new TextDecoder();

@@ -10,8 +10,8 @@ import { EngineError, isEngineError } from "@d-engine/core";
 import { isPassing } from "../internal/passing-errors.js";
 import { RetryPace } from "../internal/retry-pace.js";
 import { abortable, rest, WaitBounds } from "../internal/waiting.js";
-import type { Ownership } from "../ownership/ownership.js";
-import type { Ownerships } from "../ownership/ownerships.js";
+import type { SharedLease } from "../ownership/ownership.js";
+import type { SharedLeasePool } from "../ownership/ownerships.js";
 import type { RecipePorts } from "../recipe-ports.js";
 
 const checkReady = declareOptions<CallOptions>("ready", CALL_CHECKS);
@@ -22,7 +22,7 @@ export type RegistrationState = "registering" | "registered" | "lost" | "replace
 
 export interface RegistrationSetup {
   readonly ports: RecipePorts;
-  readonly ownerships: Ownerships;
+  readonly ownerships: SharedLeasePool;
   readonly what: string;
   readonly key: string;
   readonly value: Bytes;
@@ -30,9 +30,9 @@ export interface RegistrationSetup {
 }
 
 /**
- * An instance of a service that stays registered for as long as its process lives. If its lease is
- * lost, it registers itself again. If another instance registers with the same id, for example the
- * same process after a restart, this one gives way: `state` becomes `replaced`, and `ended` aborts.
+ * A service instance that stays registered while its process is alive. If its lease is lost, it
+ * registers itself again. If another instance registers with the same ID, such as the same process
+ * after a restart, this one yields: `state` becomes `replaced` and `ended` aborts.
  *
  * @example
  * await using me = await register(client, "api", "api-1", { url: "http://10.0.0.7:8080" });
@@ -41,40 +41,40 @@ export interface RegistrationSetup {
 export class Registration<T> implements AsyncDisposable {
   readonly #setup: RegistrationSetup;
   readonly #ended = new AbortController();
-  /** Every lease that the key was bound to for this registration. */
+  /** Every lease that this registration has attached its key to. */
   readonly #leases = new Set<number>();
   readonly #waits = new Set<{ readonly version: number; readonly resolve: () => void }>();
   readonly #done: Promise<void>;
   #state: RegistrationState = "registering";
   #value: Bytes;
-  /** Which value is to be announced, and which one is. */
+  /** Versions of the latest value and of the last value written. */
   #version = 1;
   #announced = 0;
   #renew = new AbortController();
 
-  /** Use `register`. */
+  /** Use `register` instead of calling the constructor. */
   constructor(setup: RegistrationSetup) {
     this.#setup = setup;
     this.#value = setup.value;
     this.#done = this.#run();
   }
 
-  /** The present state. */
+  /** The current state. */
   get state(): RegistrationState {
     return this.#state;
   }
 
   /**
-   * Aborts when the registration has ended for good: with `LOCK_LOST` if it was replaced, and with
-   * `CLOSED` if it was closed.
+   * Aborts when the registration ends permanently: with `LOCK_LOST` if it was replaced, or `CLOSED`
+   * if it was closed.
    */
   get ended(): AbortSignal {
     return this.#ended.signal;
   }
 
   /**
-   * Resolves when the instance is registered. Rejects with the reason of `ended`, or by `signal`
-   * and `timeoutMs`.
+   * Resolves when the instance is registered. Rejects if `ended` or `signal` aborts, or if
+   * `timeoutMs` elapses.
    */
   async ready(options: CallOptions = {}): Promise<void> {
     checkReady(options);
@@ -82,8 +82,8 @@ export class Registration<T> implements AsyncDisposable {
   }
 
   /**
-   * Replaces the value and resolves when the new one is durable. If it rejects by `signal` or
-   * `timeoutMs`, the new value is still written later.
+   * Replaces the value and resolves when it is durable. If `signal` or `timeoutMs` ends the wait,
+   * the new value is still written later.
    */
   async update(value: T, options: CallOptions = {}): Promise<void> {
     checkUpdate(options);
@@ -96,17 +96,17 @@ export class Registration<T> implements AsyncDisposable {
   }
 
   /**
-   * Ends the registration. Resolves when it is gone, or is certain to go when its lease ends. You
-   * can call it again.
+   * Deregisters the instance. Resolves when its key is deleted, or is certain to expire with its
+   * lease. Safe to call more than once.
    */
   async close(): Promise<void> {
     if (!this.#ended.signal.aborted) {
-      this.#end("closed", new EngineError("CLOSED", `${this.#setup.what} was taken back`));
+      this.#end("closed", new EngineError("CLOSED", `${this.#setup.what} was deregistered`));
     }
     await this.#done;
   }
 
-  /** The same as `close`. */
+  /** Calls `close` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
@@ -128,8 +128,10 @@ export class Registration<T> implements AsyncDisposable {
     }
   }
 
-  /** Announces it, and again whenever its key is lost or its value changes, by one lease. */
-  async #hold(ownership: Ownership, pace: RetryPace): Promise<void> {
+  /**
+   * Writes the key under one lease, and rewrites it whenever it is deleted or the value changes.
+   */
+  async #hold(ownership: SharedLease, pace: RetryPace): Promise<void> {
     const over = new AbortController();
     const forget = ownership.onLost(() => over.abort(ownership.lease.lost.reason));
     const signal = AbortSignal.any([over.signal, this.#ended.signal]);
@@ -140,7 +142,7 @@ export class Registration<T> implements AsyncDisposable {
         if (revision === undefined) return;
         const asked = AbortSignal.any([signal, this.#renew.signal]);
         if ((await this.#guard(revision, asked)) === "changed") pace.reset();
-        // Whatever broke the watch may break the next one, too.
+        // Back off, because whatever broke this watch may break the next one too.
         else await rest(this.#setup.ports.clock, pace.nextMs(), asked).catch(() => undefined);
       }
     } catch (error) {
@@ -151,8 +153,11 @@ export class Registration<T> implements AsyncDisposable {
     }
   }
 
-  /** Resolves to the revision that announced it, or `undefined` when it was replaced. */
-  async #announce(ownership: Ownership, signal: AbortSignal): Promise<number | undefined> {
+  /**
+   * Resolves to a revision at which the key holds the latest value, or `undefined` if the instance
+   * was replaced.
+   */
+  async #announce(ownership: SharedLease, signal: AbortSignal): Promise<number | undefined> {
     const { ports, key } = this.#setup;
     const { client } = ports;
     const lease = ownership.lease.id;
@@ -162,7 +167,7 @@ export class Registration<T> implements AsyncDisposable {
       const [found] = read.entries;
       if (found !== undefined && this.#announced > 0 && this.#isReplacement(found))
         return undefined;
-      // It stands: what was lost is the watch.
+      // The key is up to date; only the watch was lost.
       if (found?.lease === lease && this.#announced === version) return read.revision;
       this.#leases.add(lease);
       const { succeeded, revision } = await client
@@ -178,7 +183,10 @@ export class Registration<T> implements AsyncDisposable {
     }
   }
 
-  /** `changed`: the key is gone, or was replaced, or a new value is to be announced. */
+  /**
+   * Watches the key. Returns `changed` if it was deleted or replaced, or if there is a new value to
+   * write.
+   */
   async #guard(revision: number, signal: AbortSignal): Promise<"changed" | "broken"> {
     const { ports, key } = this.#setup;
     try {
@@ -190,7 +198,7 @@ export class Registration<T> implements AsyncDisposable {
       }
     } catch (error) {
       if (signal.aborted) return "changed";
-      // The key is read anew, whatever has ended the watch.
+      // After a transient error or compaction, the caller reads the key again.
       if (!isPassing(error) && !isEngineError(error, "COMPACTED")) throw error;
     }
     return "broken";
@@ -204,8 +212,8 @@ export class Registration<T> implements AsyncDisposable {
     return true;
   }
 
-  /** The lease has other uses: what is left of this one is taken away. */
-  async #leave(ownership: Ownership): Promise<void> {
+  /** The lease is shared, so delete this registration's key explicitly. */
+  async #leave(ownership: SharedLease): Promise<void> {
     const { ports, key } = this.#setup;
     if (this.#ended.signal.aborted && !ownership.lease.lost.aborted) {
       const lease = ownership.lease.id;
@@ -225,7 +233,7 @@ export class Registration<T> implements AsyncDisposable {
   async #wait(version: number, options: CallOptions): Promise<void> {
     const { ports, what } = this.#setup;
     if (this.#announced >= version) return;
-    const bounds = new WaitBounds(ports.clock, options, `${what} was not announced`);
+    const bounds = new WaitBounds(ports.clock, options, `${what} was not registered`);
     let wait: { readonly version: number; readonly resolve: () => void } | undefined;
     const announced = new Promise<void>((resolve) => {
       wait = { version, resolve };

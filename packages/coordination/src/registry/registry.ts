@@ -11,16 +11,16 @@ import type { CoordinationClient } from "../coordination-client.js";
 import { type Codec, jsonCodec } from "../map/codec.js";
 import { LiveMap } from "../map/live-map.js";
 import { isMapOptions, type MapOptions } from "../map/map-options.js";
-import { ownershipsOf } from "../ownership/ownerships.js";
+import { leasePoolOf } from "../ownership/ownerships.js";
 import { isClient, isCodec } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
 import { portsOf } from "../recipe-ports.js";
 import { Registration } from "./registration.js";
 
-/** Options of `register`. `signal` and `timeoutMs` limit the wait for the first registration. */
+/** Options for `register`. `signal` and `timeoutMs` apply to the initial registration only. */
 export interface RegisterOptions extends CallOptions {
   /**
-   * How many milliseconds after its death an instance disappears, from 1,000 to 86,400,000.
+   * How long a dead instance stays listed, in milliseconds (1,000 to 86,400,000).
    * @defaultValue 10000
    */
   readonly ttlMs?: number;
@@ -42,7 +42,7 @@ const checkDiscover = declareCall("discover", {
   options: isMapOptions,
 });
 
-/** The live instances of a service by id, with the reading methods of `LiveMap`. */
+/** The live instances of a service, keyed by ID. Has the read methods of `LiveMap`. */
 export type Services<T> = Pick<
   LiveMap<T>,
   | "state"
@@ -64,12 +64,13 @@ export type Services<T> = Pick<
 const idCharsMax = 200;
 
 /**
- * Registers an instance of a service for as long as this process lives. Resolves when others can
- * find it. A later instance with the same id replaces the earlier one.
+ * Registers a service instance for as long as this process is alive. Resolves once other processes
+ * can discover it. A later instance with the same ID replaces this one.
  *
  * @example
  * await using me = await register(client, "api", "api-1", { url: "http://10.0.0.7:8080" });
- * @throws EngineError `INVALID_REQUEST` if a name or the value is not valid; `WAIT_TIMEOUT`
+ * @throws EngineError `INVALID_REQUEST` if the service name, ID or value is invalid; `WAIT_TIMEOUT`
+ *   if `timeoutMs` elapses
  */
 export async function register<T>(
   client: CoordinationClient,
@@ -86,7 +87,7 @@ export async function register<T>(
   }
   const registration = new Registration<T>({
     ports: portsOf(client),
-    ownerships: ownershipsOf(client, ttlMs),
+    ownerships: leasePoolOf(client, ttlMs),
     what: `instance ${JSON.stringify(id)} of ${JSON.stringify(service)}`,
     key: `${instancesOf(service)}${id}`,
     value: codec.encode(value),
@@ -102,9 +103,8 @@ export async function register<T>(
 }
 
 /**
- * Returns the live instances of a service as a map by id, with synchronous reads. An instance that
- * closes its registration disappears at once, and one that dies disappears when its lease has
- * ended.
+ * Returns the live instances of a service as a map keyed by ID, with synchronous reads. An instance
+ * disappears immediately when it closes its registration, or when its lease expires if it dies.
  *
  * @example
  * await using services = discover<{ url: string }>(client, "api");

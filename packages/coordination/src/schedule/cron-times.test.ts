@@ -6,7 +6,7 @@ import { cronTimes } from "./cron-times.js";
 const at = (text: string): number => Date.parse(text);
 
 describe("cronTimes", () => {
-  it("names the moment itself as latest, and never as next", () => {
+  it("treats an exact match as the latest time, never the next", () => {
     const times = cronTimes("*/5 * * * *", "UTC");
     const due = at("2026-03-01T10:05:00Z");
     expect(times.latest(due)).toBe(due);
@@ -16,13 +16,13 @@ describe("cronTimes", () => {
     expect(times.next(due - 1)).toBe(due);
   });
 
-  it("goes by the clocks of the zone", () => {
+  it("uses the local time of the zone", () => {
     const times = cronTimes("30 9 * * MON", "America/New_York");
     expect(times.next(at("2026-01-01T00:00:00Z"))).toBe(at("2026-01-05T14:30:00Z"));
     expect(times.next(at("2026-07-01T00:00:00Z"))).toBe(at("2026-07-06T13:30:00Z"));
   });
 
-  it("takes a fixed time that the change of the clocks leaves out or repeats once", () => {
+  it("fires once for a time that daylight saving skips or repeats", () => {
     const times = cronTimes("30 2 * * *", "Europe/Berlin");
     expect(times.next(at("2026-03-28T12:00:00Z"))).toBe(at("2026-03-29T01:00:00Z"));
     expect(times.next(at("2026-03-29T01:00:00Z"))).toBe(at("2026-03-30T00:30:00Z"));
@@ -31,20 +31,20 @@ describe("cronTimes", () => {
   });
 
   it.each([
-    { name: "what is no expression", expression: "soon", timezone: "UTC" },
-    { name: "a number out of range", expression: "61 * * * *", timezone: "UTC" },
+    { name: "an invalid expression", expression: "soon", timezone: "UTC" },
+    { name: "an out-of-range number", expression: "61 * * * *", timezone: "UTC" },
     { name: "years", expression: "0 0 0 1 1 * 2030", timezone: "UTC" },
     { name: "a date that does not exist", expression: "0 0 30 2 *", timezone: "UTC" },
     { name: "a single date", expression: "2026-01-01T00:00:00", timezone: "UTC" },
-    { name: "an unknown zone", expression: "* * * * *", timezone: "Nowhere/There" },
-  ])("refuses $name and says what was given", ({ expression, timezone }) => {
+    { name: "an unknown time zone", expression: "* * * * *", timezone: "Nowhere/There" },
+  ])("rejects $name and quotes the input", ({ expression, timezone }) => {
     const refusal = caught(() => cronTimes(expression, timezone));
     expect(isEngineError(refusal, "INVALID_REQUEST")).toBe(true);
     expect(String(refusal)).toContain(expression);
     expect(String(refusal)).toContain(timezone);
   });
 
-  it("agrees with itself: what is next is later, and then the latest", () => {
+  it("keeps next and latest consistent with each other", () => {
     const expressions = [
       "* * * * *",
       "*/20 * * * * *",

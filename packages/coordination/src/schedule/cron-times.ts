@@ -1,27 +1,30 @@
 import { EngineError } from "@d-engine/client";
 import { Cron } from "croner";
 
-/** The times of a cron expression, as milliseconds since the epoch: whole seconds. */
+/**
+ * The times that match a cron expression, in milliseconds since the epoch. They are always whole
+ * seconds.
+ */
 export interface CronTimes {
-  /** The last one at `atMs` or before; `undefined` when there was none. */
+  /** Returns the last match at or before `atMs`, or `undefined` if there is none. */
   latest(atMs: number): number | undefined;
-  /** The first one after `afterMs`; `undefined` when there is none any more. */
+  /** Returns the first match after `afterMs`, or `undefined` if there is none. */
   next(afterMs: number): number | undefined;
 }
 
 /**
- * Reads a cron expression of five fields, or six with seconds first. Where the clocks of the zone
- * are changed, a fixed time that does not exist is taken right after the gap, and one that exists
- * twice is taken once; what comes every so often goes by what the clocks show.
+ * Parses a cron expression with five fields, or six with seconds first. At daylight saving
+ * transitions, a fixed time that is skipped fires right after the gap, and one that is repeated
+ * fires once. Intervals follow local time.
  *
- * @throws EngineError `INVALID_REQUEST` for what is no cron expression or time zone, and for what
- *   does not come again and again
+ * @throws EngineError `INVALID_REQUEST` if the expression or time zone is invalid, or the
+ *   expression does not recur
  */
 export function cronTimes(expression: string, timezone: string): CronTimes {
   const times = parsed(expression, timezone);
   return {
     latest(atMs) {
-      // The parser's own "previous" leaves out the moment it is asked about.
+      // `previousRuns` excludes the given time, so start from the next second.
       const afterMs = Math.floor(atMs / 1000) * 1000 + 1000;
       return times.previousRuns(1, new Date(afterMs))[0]?.getTime();
     },
@@ -37,7 +40,7 @@ function parsed(expression: string, timezone: string): Cron {
   }
   try {
     const cron = new Cron(expression, { timezone, paused: true, mode: "5-or-6-parts" });
-    // A single date is read as well; it is no schedule.
+    // The parser also accepts a single date, which is not a recurring schedule.
     if (cron.nextRuns(2, new Date(0)).length === 2) return cron;
   } catch (cause) {
     throw refused(expression, timezone, cause instanceof Error ? cause.message : "", cause);

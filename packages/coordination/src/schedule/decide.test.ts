@@ -17,7 +17,9 @@ const done = (slotMs: number, fromMs = slotMs) => {
   return { slotMs, isDone: true, modRevision: 1, runs: [{ fromMs, toMs: slotMs }] };
 };
 const day = 24;
-/** Run by a clock that was a day ahead, at five, after what was run until four. */
+/**
+ * A record with runs up to 4:00, plus a run for tomorrow at 5:00 by a clock that was a day fast.
+ */
 const ahead = {
   ...done(at(day + 5)),
   runs: [...done(at(4), at(1)).runs, ...done(at(day + 5)).runs],
@@ -25,67 +27,67 @@ const ahead = {
 
 it.each<{ name: string; situation: Partial<Situation> & { nowMs: number }; decision: Decision }>([
   {
-    name: "begins with what was due last, which is not run",
+    name: "starts from the last due time without running it",
     situation: { record: undefined, nowMs: at(5, 30) },
     decision: { kind: "begin", slotMs: at(5) },
   },
   {
-    name: "waits for the next time",
+    name: "waits for the next scheduled time",
     situation: { record: done(at(5)), nowMs: at(5, 30) },
     decision: { kind: "wait", untilMs: at(6) },
   },
   {
-    name: "runs what is due",
+    name: "runs when a time is due",
     situation: { record: done(at(5)), nowMs: at(6) },
     decision: { kind: "run", slotMs: at(6), isLate: false },
   },
   {
-    name: "runs what is due for less than the grace",
+    name: "runs a time that is overdue by less than the grace period",
     situation: { record: done(at(5)), nowMs: at(6, 1) },
     decision: { kind: "run", slotMs: at(6), isLate: false },
   },
   {
-    name: "leaves out what was missed",
+    name: "skips a missed time",
     situation: { record: done(at(5)), nowMs: at(6, 2) },
     decision: { kind: "skip", slotMs: at(6) },
   },
   {
-    name: "runs the latest of what was missed, if told to",
+    name: "runs the latest missed time when missed is run",
     situation: { record: done(at(2)), nowMs: at(6, 2), missed: "run" },
     decision: { kind: "run", slotMs: at(6), isLate: true },
   },
   {
-    name: "waits for the end of what runs",
+    name: "waits for the current run to finish",
     situation: { record: { ...done(at(5)), isDone: false }, nowMs: at(6), isRunning: true },
     decision: { kind: "wait", untilMs: undefined },
   },
   {
-    name: "runs again what was not ended, if told to",
+    name: "repeats an unfinished run when missed is run",
     situation: { record: { ...done(at(5)), isDone: false }, nowMs: at(5, 30), missed: "run" },
     decision: { kind: "run", slotMs: at(5), isLate: true },
   },
   {
-    name: "does not run again what was not ended, otherwise",
+    name: "does not repeat an unfinished run when missed is skip",
     situation: { record: { ...done(at(5)), isDone: false }, nowMs: at(5, 30) },
     decision: { kind: "wait", untilMs: at(6) },
   },
   {
-    name: "does nothing for a time that a faster clock has seen",
+    name: "does not repeat a time that a faster clock has already run",
     situation: { record: done(at(6)), nowMs: at(6) - 10 },
     decision: { kind: "wait", untilMs: at(7) },
   },
   {
-    name: "runs in time what lies before times that a wrong clock has run",
+    name: "runs on time even though a fast clock has already run later times",
     situation: { record: ahead, nowMs: at(5) },
     decision: { kind: "run", slotMs: at(5), isLate: false },
   },
   {
-    name: "does not run those again",
+    name: "does not repeat the times that a fast clock ran early",
     situation: { record: ahead, nowMs: at(day + 5) },
     decision: { kind: "wait", untilMs: at(day + 6) },
   },
   {
-    name: "takes no word of a wrong clock for it that a time was left out",
+    name: "ignores a skip recorded by a clock that was ahead",
     situation: {
       record: { ...done(at(4)), leftOut: { slotMs: at(5), atMs: at(day + 4) } },
       nowMs: at(5),
@@ -93,17 +95,17 @@ it.each<{ name: string; situation: Partial<Situation> & { nowMs: number }; decis
     decision: { kind: "run", slotMs: at(5), isLate: false },
   },
   {
-    name: "begins by a clock that is far behind nothing that was due long before the first run",
+    name: "does not let a very slow clock run times from long before the first run",
     situation: { record: done(at(day + 5), at(1)), nowMs: at(0) },
     decision: { kind: "wait", untilMs: at(0) + 3_602_000 },
   },
   {
-    name: "goes on when nobody has run anything for a while, and all that was run is yet to come",
+    name: "resumes after a quiet period when all recorded runs are in the future",
     situation: { record: done(at(day + 5)), nowMs: at(5), quietMs: 3_602_000 },
     decision: { kind: "run", slotMs: at(5), isLate: false },
   },
   {
-    name: "begins anew with times that nobody has planned yet",
+    name: "starts over when the expression changes",
     situation: { record: done(at(2)), nowMs: at(5, 30), missed: "run", isNewPlan: true },
     decision: { kind: "begin", slotMs: at(5) },
   },

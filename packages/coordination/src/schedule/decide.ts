@@ -3,17 +3,20 @@ import { type Span, wasRun } from "./run-times.js";
 import type { ScheduleRecord } from "./schedule-record.js";
 
 export interface Situation {
-  /** What the cluster knows; `undefined` before anybody was there. */
+  /** The stored record, or `undefined` if no process has started the schedule yet. */
   readonly record: ScheduleRecord | undefined;
-  /** Whether a run is under way. */
+  /** Whether a run is in progress. */
   readonly isRunning: boolean;
   readonly nowMs: number;
-  /** For how long the record was seen to stay as it is. */
+  /** How long this process has seen the record unchanged. */
   readonly quietMs: number;
   readonly times: CronTimes;
-  /** Whether the record is of other times, and nobody was told of these. */
+  /**
+   * Whether the record is for a different expression or time zone, and this process has not yet
+   * recorded its own.
+   */
   readonly isNewPlan: boolean;
-  /** Times up to this one are nothing to this process. */
+  /** This process ignores times up to and including this one. */
   readonly afterMs: number;
   readonly missed: "run" | "skip";
   readonly graceMs: number;
@@ -23,15 +26,15 @@ export type Decision =
   | { readonly kind: "begin"; readonly slotMs: number }
   | { readonly kind: "run"; readonly slotMs: number; readonly isLate: boolean }
   | { readonly kind: "skip"; readonly slotMs: number }
-  /** Until the record changes, or until this time. */
+  /** Wait until the record changes or this time is reached. */
   | { readonly kind: "wait"; readonly untilMs: number | undefined };
 
-/** What a process does next for a schedule, as far as it knows. */
+/** Decides a process's next step for a schedule, based on what it knows. */
 export function decide(situation: Situation): Decision {
   const { record, isRunning, nowMs, times, missed, graceMs, isNewPlan } = situation;
   const dueMs = times.latest(nowMs);
   const nextMs = nextOpen(record?.runs ?? [], times, nowMs);
-  // Whatever was due before anybody was there was not missed.
+  // Times before the schedule first started do not count as missed.
   if (record === undefined) return { kind: "begin", slotMs: dueMs ?? nowMs };
   if (isRunning) return { kind: "wait", untilMs: undefined };
   if (isNewPlan) return { kind: "begin", slotMs: dueMs ?? nowMs };
@@ -53,7 +56,7 @@ export function decide(situation: Situation): Decision {
   return { kind: "wait", untilMs: nextMs };
 }
 
-/** The next time that was not run already by a clock that is, or was, ahead. */
+/** Returns the next time that a fast clock has not already run. */
 export function nextOpen(
   runs: readonly Span[],
   times: CronTimes,
@@ -66,22 +69,23 @@ export function nextOpen(
   return next;
 }
 
-/** Whether it is still to be run or left out. */
+/** Whether the due time has been neither run nor skipped yet. */
 function isOpen(
   { runs, leftOut }: ScheduleRecord,
   dueMs: number,
   { nowMs, afterMs }: Situation,
 ): boolean {
   if (dueMs <= afterMs || wasRun(runs, dueMs)) return false;
-  // What was said at a time that is yet to come was said by a clock that was wrong.
+  // Ignore a skip with a future timestamp, because the clock that recorded it was wrong.
   if (leftOut && dueMs <= leftOut.slotMs && isPast(leftOut, nowMs)) return false;
   const [first] = runs;
   return first === undefined || dueMs > first.toMs || first.fromMs > nowMs;
 }
 
 /**
- * Where all that was ever run is yet to come, either those clocks were ahead, or this one is behind. Then
- * somebody runs the next time soon, and it is left to him.
+ * Returns how long the record must stay unchanged before running. If all recorded runs are in the
+ * future, either their clocks were fast or ours is slow. If ours is slow, another process will run
+ * the next time soon, so wait for it.
  */
 function quietWantedMs(
   { runs, leftOut }: ScheduleRecord,
@@ -90,7 +94,7 @@ function quietWantedMs(
 ): number {
   const [first] = runs;
   if (first === undefined || dueMs > first.fromMs) return 0;
-  // Somebody with a clock like this one has waited already.
+  // A process whose clock agrees with ours has already waited.
   if (leftOut && isPast(leftOut, nowMs)) return 0;
   const nextMs = times.next(first.toMs) ?? first.toMs;
   return Math.min(nextMs - first.toMs, quietMsMax) + quietMarginMs;
@@ -100,7 +104,7 @@ function isPast({ atMs }: { readonly atMs: number }, nowMs: number): boolean {
   return atMs <= nowMs + skewMsMax;
 }
 
-/** By how much the clocks of a cluster differ as a rule, at most. */
+/** Maximum expected clock skew within a cluster. */
 const skewMsMax = 5_000;
 const quietMsMax = 2 * 3_600_000;
 const quietMarginMs = 2_000;

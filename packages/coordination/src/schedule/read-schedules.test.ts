@@ -22,27 +22,27 @@ const expected = {
 };
 
 it.each<{ how: string; state: Partial<ScheduleState>; told: object; isRunning?: boolean }>([
-  { how: "ended well", state: {}, told: { state: "done" } },
+  { how: "finished successfully", state: {}, told: { state: "done" } },
   { how: "failed", state: { outcome: "failed" }, told: { state: "failed" } },
   { how: "runs", state: { isDone: false }, isRunning: true, told: { state: "running" } },
-  { how: "was left by its process", state: { isDone: false }, told: { state: "stopped" } },
+  { how: "was abandoned by its process", state: { isDone: false }, told: { state: "stopped" } },
   {
-    how: "left a time out since",
+    how: "skipped a time after its last run",
     state: { leftOut: { slotMs: at(4), atMs: at(4) } },
     told: { state: "done", leftOutMs: at(4) },
   },
   {
-    how: "has run nothing yet",
+    how: "has never run",
     state: { runs: [] },
     told: { state: "never", latestMs: undefined },
   },
-])("tells of a schedule that $how", ({ state, told, isRunning }) => {
+])("reports a schedule that $how", ({ state, told, isRunning }) => {
   const pairs = [pair("clean%20up/record", encodeRecord({ ...ran, ...state }))];
   if (isRunning) pairs.push(pair("clean%20up/run", "id"));
   expect(readSchedules(pairs, at(4) + 1)).toEqual([{ ...expected, ...told }]);
 });
 
-it("knows less of what version 0.1 has written, and passes over what is none", () => {
+it("reads the shorter records of version 0.1 and skips invalid ones", () => {
   const pairs = [
     pair("old/record", `${at(3)} done`),
     pair("%/record", `${at(3)} done`),

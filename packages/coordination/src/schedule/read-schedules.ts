@@ -4,20 +4,20 @@ import { type CronTimes, cronTimes } from "./cron-times.js";
 import { nextOpen } from "./decide.js";
 import { decodeRecord, type ScheduleRecord } from "./schedule-record.js";
 
-/** Where the keys of all schedules begin. */
+/** Key prefix of all schedules. */
 export const schedulesRoot = `${recipesRoot}schedule/`;
 
-/** How a schedule stands, for people. */
+/** The status of a schedule, for display. */
 export interface ScheduleStanding {
   readonly name: string;
-  /** `undefined` until a process of this version has taken part in it. */
+  /** `undefined` until a process of this version has joined the schedule. */
   readonly cron: string | undefined;
   readonly timezone: string | undefined;
-  /** `stopped`: who ran it has gone before its end. `never`: nothing was run yet. */
+  /** `stopped` means the process exited mid-run. `never` means nothing has run yet. */
   readonly state: "running" | "done" | "failed" | "timed out" | "stopped" | "never";
-  /** The time that was run last, in milliseconds since the epoch. */
+  /** Scheduled time of the last run, in milliseconds since the epoch. */
   readonly latestMs: number | undefined;
-  /** The latest time that nobody could run. */
+  /** The most recent scheduled time that was skipped. */
   readonly leftOutMs: number | undefined;
   readonly nextMs: number | undefined;
 }
@@ -28,7 +28,7 @@ interface Pair {
   readonly modRevision: number;
 }
 
-/** Reads the keys below `schedulesRoot`; those that no schedule wrote are passed over. */
+/** Parses the keys under `schedulesRoot`, ignoring any that a schedule did not write. */
 export function readSchedules(pairs: readonly Pair[], nowMs: number): ScheduleStanding[] {
   const running = new Set(pairs.map(({ key }) => key).filter((key) => key.endsWith("/run")));
   return pairs.flatMap((pair) => {
@@ -37,16 +37,16 @@ export function readSchedules(pairs: readonly Pair[], nowMs: number): ScheduleSt
     try {
       const record = decodeRecord(escaped, pair);
       const isRunning = running.has(`${schedulesRoot}${escaped}/run`);
-      return [standingOf(decodeURIComponent(escaped), record, isRunning, nowMs)];
+      return [statusOf(decodeURIComponent(escaped), record, isRunning, nowMs)];
     } catch (error) {
-      // Anybody may write keys that look like ours.
+      // Any client can write keys that look like ours.
       if (error instanceof URIError || isEngineError(error)) return [];
       throw error;
     }
   });
 }
 
-function standingOf(
+function statusOf(
   name: string,
   { plan, runs, slotMs, isDone, outcome, leftOut }: ScheduleRecord,
   isRunning: boolean,

@@ -4,36 +4,36 @@ import { keyString } from "../follow/prefix-follower.js";
 import { isPassing } from "../internal/passing-errors.js";
 import { RetryPace } from "../internal/retry-pace.js";
 import { rest } from "../internal/waiting.js";
-import type { Ownership } from "../ownership/ownership.js";
-import type { Ownerships } from "../ownership/ownerships.js";
+import type { SharedLease } from "../ownership/ownership.js";
+import type { SharedLeasePool } from "../ownership/ownerships.js";
 import type { RecipePorts } from "../recipe-ports.js";
 import { encodeRecord, type ScheduleState } from "./schedule-record.js";
 
-/** A claim that was won. */
+/** A successful claim on a run. */
 export interface Claim {
   readonly state: ScheduleState;
   readonly token: number;
-  readonly ownership: Ownership;
+  readonly ownership: SharedLease;
 }
 
 export interface RunKeysSetup {
   readonly ports: RecipePorts;
-  readonly ownerships: Ownerships;
+  readonly ownerships: SharedLeasePool;
   readonly prefix: string;
-  /** Aborts when the schedule is over. */
+  /** Aborts when the schedule ends. */
   readonly ended: AbortSignal;
 }
 
 /**
- * The two keys of a schedule: `record`, what was run and whether the last run has ended, and `run`, which
- * is bound to the lease of who runs it. A run is claimed by one transaction on the record as it was seen
- * while nobody ran, which each claim changes; it is ended by one that still finds its own `run`. So
- * of two claims one wins, and the end of a run that was lost does not count.
+ * The two keys of a schedule. `record` stores which times have run and whether the last run
+ * finished. `run` is attached to the lease of the running process. A claim is a compare-and-swap on
+ * `record`, as read while nothing was running, so only one of two claims wins. Finishing requires
+ * the claimant's own `run` key to still exist, so a lost run cannot be marked as finished.
  */
 export class RunKeys {
   readonly record: string;
   readonly run: string;
-  /** What a transaction of our own has shown before the watch did. */
+  /** Revision of our latest transaction, which the watch may not have reached yet. */
   seenRevision = 0;
   readonly #setup: RunKeysSetup;
 
@@ -43,7 +43,7 @@ export class RunKeys {
     this.run = `${setup.prefix}run`;
   }
 
-  /** Writes down what is not run; resolves to whether it was this process that did it. */
+  /** Records a skipped time. Resolves to whether this process's write won. */
   async note(modRevision: number, state: ScheduleState): Promise<boolean> {
     const { ports, ended } = this.#setup;
     const { succeeded, revision } = await ports.client
@@ -56,8 +56,8 @@ export class RunKeys {
   }
 
   /**
-   * Repeated while its outcome is unknown: as the record changes with the first that arrives, all
-   * others do nothing, and whose it was the key of the run tells.
+   * Claims a run, retrying while the outcome is unknown. The first attempt to arrive changes the
+   * record, so later ones have no effect, and the `run` key identifies the winner.
    */
   async claim(modRevision: number, state: ScheduleState): Promise<Claim | undefined> {
     const { ports, ownerships, ended: signal } = this.#setup;
@@ -84,7 +84,7 @@ export class RunKeys {
       } catch (error) {
         if (isEngineError(error, "LEASE_NOT_FOUND")) ownership.end(error);
         if (signal.aborted || ownership.lease.lost.aborted || !isPassing(error)) {
-          // An attempt may still come: what it makes ends with its lease.
+          // An attempt may still be applied. Retire the lease so that its `run` key expires.
           ownership.retire();
           ownership.leave();
           if (signal.aborted || !ownership.lease.lost.aborted) throw error;
@@ -96,21 +96,21 @@ export class RunKeys {
   }
 
   /**
-   * Ends the run, unless it was lost. Resolves when that is known, and a second or two after the schedule
-   * was closed; rejects with what the cluster refuses it with. What is not ended by then is still
-   * tried for as long as its lease lives: another lock of this process may keep that alive.
+   * Marks the run as finished, unless it was lost. Resolves when the outcome is known, or a second
+   * or two after the schedule closes. Rejects with the cluster's error. Retries continue in the
+   * background while the lease lives, because another lock in this process may keep it alive.
    */
   async finish(claim: Claim, state: ScheduleState): Promise<void> {
     const { ownership } = claim;
-    const patience = this.#patience();
+    const deadline = this.#closeDeadline();
     try {
       const ended = this.#finish(claim, state).then(() => true);
-      if (!(await Promise.race([ended, patience.over]))) ownership.retire();
+      if (!(await Promise.race([ended, deadline.over]))) ownership.retire();
     } catch (error) {
       ownership.retire();
       throw error;
     } finally {
-      patience.cancel();
+      deadline.cancel();
       ownership.leave();
     }
   }
@@ -143,8 +143,8 @@ export class RunKeys {
     }
   }
 
-  /** `over` resolves a little after the schedule was closed. */
-  #patience(): { readonly over: Promise<false>; readonly cancel: () => void } {
+  /** `over` resolves shortly after the schedule closes. */
+  #closeDeadline(): { readonly over: Promise<false>; readonly cancel: () => void } {
     const { ports, ended } = this.#setup;
     let timer: Timer | undefined;
     let wait = (): void => undefined;
@@ -163,7 +163,7 @@ export class RunKeys {
   }
 }
 
-/** The fencing token of the run that `id` has won, by this attempt or an earlier one. */
+/** Returns the run's fencing token if `id` won it, in this attempt or an earlier one. */
 function tokenOf({ succeeded, results, revision }: TxnResult, id: string): number | undefined {
   if (succeeded) return revision;
   const [found] = results;

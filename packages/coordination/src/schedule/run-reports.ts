@@ -2,33 +2,36 @@ import { type Clock, EngineError } from "@d-engine/core";
 
 export interface RunReportsSetup {
   readonly clock: Clock;
-  /** The schedule, as people are told of it. */
+  /** The schedule's name as it appears in messages. */
   readonly what: string;
   readonly onError: ((error: unknown) => void) | undefined;
   readonly onMissed: ((at: Date) => void) | undefined;
 }
 
-/** A job that fails each second is no reason to fill a log. */
+/** Rate-limits warnings, so that a job failing every second does not flood the log. */
 const warnEveryMs = 60_000;
 
-/** Tells what went wrong with a schedule: its program, or by a process warning where that does not listen. */
+/**
+ * Reports a schedule's problems to the application's callbacks, or as process warnings if there are
+ * none.
+ */
 export class RunReports {
   readonly #setup: RunReportsSetup;
   #warnedMs = Number.NEGATIVE_INFINITY;
-  #untold = 0;
+  #suppressed = 0;
 
   constructor(setup: RunReportsSetup) {
     this.#setup = setup;
   }
 
-  /** What a run rejected with, or what has ended the schedule. */
+  /** Reports an error from a run, or the error that stopped the schedule. */
   failed(during: string, error: unknown): void {
     const { onError } = this.#setup;
     if (onError === undefined) this.#warn(`${during} failed: ${String(error)}`, error);
     else this.#call(() => onError(error));
   }
 
-  /** A run that takes longer than it should. */
+  /** Reports a run that is taking too long. */
   late(what: string): EngineError {
     const { onError } = this.#setup;
     const error = new EngineError("WAIT_TIMEOUT", `${this.#setup.what}: ${what}`);
@@ -37,12 +40,12 @@ export class RunReports {
     return error;
   }
 
-  /** A time that was left out. */
+  /** Reports a skipped time. */
   missed(slotMs: number): void {
     const at = new Date(slotMs);
     const { onMissed } = this.#setup;
     if (onMissed !== undefined) this.#call(() => onMissed(at));
-    else this.late(`${at.toISOString()} was left out because no process could run it in time`);
+    else this.late(`${at.toISOString()} was skipped because no process could run it in time`);
   }
 
   #call(callback: () => void): void {
@@ -56,16 +59,17 @@ export class RunReports {
   #warn(message: string, error: unknown): void {
     const nowMs = this.#setup.clock.nowMs();
     if (nowMs - this.#warnedMs < warnEveryMs) {
-      this.#untold += 1;
+      this.#suppressed += 1;
       return;
     }
-    const more = this.#untold === 0 ? "" : ` (and ${this.#untold} more since the last warning)`;
+    const more =
+      this.#suppressed === 0 ? "" : ` (and ${this.#suppressed} more since the last warning)`;
     const detail = error instanceof Error ? error.stack : undefined;
     process.emitWarning(`${this.#setup.what}: ${message}${more}`, {
       code: "D_ENGINE_SCHEDULE",
       ...(detail === undefined ? {} : { detail }),
     });
     this.#warnedMs = nowMs;
-    this.#untold = 0;
+    this.#suppressed = 0;
   }
 }

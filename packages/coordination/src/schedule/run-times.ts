@@ -1,17 +1,19 @@
 import type { CronTimes } from "./cron-times.js";
 
-/** Times in a row that were run: the first and the last of them, in milliseconds since the epoch. */
+/**
+ * A range of consecutive scheduled times that have run, inclusive, in milliseconds since the epoch.
+ */
 export interface Span {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-/** More than this are not told apart; there is one for each time at which nobody was there. */
+/** Maximum number of spans to keep. Each gap in the runs starts a new span. */
 const spansMax = 8;
 
 /**
- * The times that were run, with one more. They are kept as spans and not as the latest one alone: a clock
- * that was ahead has run times that are yet to come, and what lies between is still to be run.
+ * Adds a time to those that have run. The latest time alone would not be enough: a fast clock may
+ * have run future times, and the times in between still need to run.
  */
 export function withRun(
   runs: readonly Span[],
@@ -34,7 +36,10 @@ export function wasRun(runs: readonly Span[], slotMs: number): boolean {
   return runs.some(({ fromMs, toMs }) => fromMs <= slotMs && slotMs <= toMs);
 }
 
-/** Gives up what nobody asks for any more, the oldest gap; or else the time that is furthest ahead. */
+/**
+ * Drops one span by closing the oldest gap if it is in the past, or else by removing the span
+ * furthest in the future.
+ */
 function shortened(spans: readonly Span[], nowMs: number): readonly Span[] {
   const [first, second, ...rest] = spans;
   if (first === undefined || second === undefined) return spans;

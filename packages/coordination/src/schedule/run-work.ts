@@ -8,17 +8,20 @@ export interface RunWorkSetup {
   readonly clock: Clock;
   readonly work: (run: ScheduledRun) => Promise<unknown> | unknown;
   readonly timeoutMs: number;
-  /** From now, when the next time has waited for this run for too long. */
+  /** Delay after which this run is reported as holding up the next one. */
   readonly holdsUpAfterMs: number;
   readonly reports: RunReports;
-  /** Aborts when the run is lost, or the schedule closed. */
+  /** Aborts when the run is lost or the schedule closes. */
   readonly signal: AbortSignal;
 }
 
-/** What was told to end has this long to do so. Then others may begin, whatever it still does. */
+/**
+ * Grace period for aborted work to stop. After it, the next run may start even if this one
+ * continues.
+ */
 const endMsMax = 10_000;
 
-/** Runs the work of one time, and resolves to how that ended. Never rejects. */
+/** Executes one run and resolves to its outcome. Never rejects. */
 export async function runWork(
   run: Omit<ScheduledRun, "signal">,
   { clock, work, timeoutMs, holdsUpAfterMs, reports, signal: outer }: RunWorkSetup,
@@ -31,7 +34,7 @@ export async function runWork(
     try {
       await work({ ...run, signal });
     } catch (error) {
-      // What the abort made it throw is no failure of the work.
+      // An error thrown after an abort does not count as a failure.
       if (signal.aborted) return;
       outcome = "failed";
       reports.failed(during, error);
@@ -50,7 +53,7 @@ export async function runWork(
   return "timed out";
 }
 
-/** Nobody waits for it, so it keeps no process. */
+/** No caller awaits this, so the timer must not keep the process alive. */
 async function endsWithin(clock: Clock, worked: Promise<void>, delayMs: number): Promise<boolean> {
   const ended = new AbortController();
   const late = rest(clock, delayMs, ended.signal).then(

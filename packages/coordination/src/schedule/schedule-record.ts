@@ -2,22 +2,22 @@ import type { KeyRecord } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
 import type { Span } from "./run-times.js";
 
-/** How a run has ended. */
+/** How a run ended. */
 export type RunOutcome = "done" | "failed" | "timed out";
 
-/** What the cluster knows of a schedule. */
+/** The stored state of a schedule. */
 export interface ScheduleState {
-  /** The time that was begun or left out last, in milliseconds since the epoch. */
+  /** The scheduled time that was last started or skipped, in milliseconds since the epoch. */
   readonly slotMs: number;
-  /** Whether it has come to an end. */
+  /** Whether that run has finished. */
   readonly isDone: boolean;
-  /** The times that were begun, in their order. */
+  /** The times that have been started, in order. */
   readonly runs: readonly Span[];
-  /** Up to which time nothing more is run, and when that was said, by the clock of who said it. */
+  /** Times up to `slotMs` are skipped. `atMs` is when that was recorded, on the writer's clock. */
   readonly leftOut?: { readonly slotMs: number; readonly atMs: number } | undefined;
-  /** The zone and the expression that the times are of. */
+  /** The time zone and cron expression. */
   readonly plan?: string | undefined;
-  /** Of the run that ended last. */
+  /** Outcome of the last finished run. */
   readonly outcome?: RunOutcome | undefined;
 }
 
@@ -25,7 +25,10 @@ export interface ScheduleRecord extends ScheduleState {
   readonly modRevision: number;
 }
 
-/** Two words, which is all that versions before 0.2 read and write, and the rest as JSON. */
+/**
+ * Encodes the two words that versions before 0.2 read and write, followed by the other fields as
+ * JSON.
+ */
 export function encodeRecord({ slotMs, isDone, ...rest }: ScheduleState): string {
   const { runs, leftOut, plan, outcome } = rest;
   const more = {
@@ -37,7 +40,7 @@ export function encodeRecord({ slotMs, isDone, ...rest }: ScheduleState): string
   return `${slotMs} ${isDone ? "done" : "begun"} ${JSON.stringify(more)}`;
 }
 
-/** @throws EngineError `INVALID_REQUEST` when something else wrote the key */
+/** @throws EngineError `INVALID_REQUEST` if the key does not hold a schedule record */
 export function decodeRecord(
   what: string,
   { value, modRevision }: Pick<KeyRecord, "value" | "modRevision">,
@@ -50,7 +53,7 @@ export function decodeRecord(
     const runs = [{ fromMs: slotMs, toMs: slotMs }];
     return { runs, ...more, slotMs, isDone: state === "done", modRevision };
   }
-  const message = `the record of ${what} holds ${JSON.stringify(written.slice(0, 40))}`;
+  const message = `the record of ${what} is malformed: ${JSON.stringify(written.slice(0, 40))}`;
   throw new EngineError("INVALID_REQUEST", `${message}; delete the key to start over`);
 }
 

@@ -10,7 +10,7 @@ import {
 import { checkTimeout } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { positive } from "../map/map-options.js";
-import { ownershipsOf } from "../ownership/ownerships.js";
+import { leasePoolOf } from "../ownership/ownerships.js";
 import { recipeChecks } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
 import { portsOf } from "../recipe-ports.js";
@@ -19,12 +19,12 @@ import { RunReports } from "./run-reports.js";
 import type { ScheduledRun } from "./scheduled-run.js";
 import { type Schedule, Scheduler } from "./scheduler.js";
 
-/** Options of `schedule`. */
+/** Options for `schedule`. */
 export interface ScheduleOptions {
   /**
-   * What to do about a time that no process could run, or whose process died during the run. `run`:
-   * run it once as soon as possible; if several were missed, only the latest one. `skip`: leave it
-   * out.
+   * What to do when no process could run a scheduled time, or the process died mid-run. `run` runs
+   * it once as soon as possible; if several times were missed, only the latest one runs. `skip`
+   * skips it.
    * @defaultValue "skip"
    */
   readonly missed?: "run" | "skip";
@@ -35,36 +35,36 @@ export interface ScheduleOptions {
   readonly graceMs?: number;
   /**
    * The time zone of the expression, for example `Europe/Berlin`.
-   * @defaultValue "UTC", because machines of one cluster can be in different zones
+   * @defaultValue "UTC", because a cluster's machines can be in different time zones
    */
   readonly timezone?: string;
   /**
-   * How many milliseconds after its death the run of a process counts as over, from 1,000 to
-   * 86,400,000.
+   * How long after a process dies its run is considered over, in milliseconds (1,000 to
+   * 86,400,000).
    * @defaultValue 10000
    */
   readonly ttlMs?: number;
   /**
-   * How many milliseconds a run may take. Then its signal aborts, and ten seconds later other
-   * processes may start the next run, whatever this one still does. With `Infinity`, a run that
-   * never ends blocks the schedule in the whole cluster.
+   * Maximum duration of a run, in milliseconds. After that, the run's signal aborts, and ten
+   * seconds later other processes may start the next run even if this one continues. With
+   * `Infinity`, a run that never finishes blocks the schedule across the whole cluster.
    * @defaultValue 86400000
    */
   readonly timeoutMs?: number;
   /**
-   * Called when the work rejects, when a run takes longer than `timeoutMs` or delays the next one
-   * by more than `graceMs` (`WAIT_TIMEOUT`), and when an error of the cluster ends the schedule.
-   * @defaultValue prints a process warning with the name of the schedule, at most once a minute
+   * Called when the work rejects, when a run exceeds `timeoutMs` or delays the next run by more
+   * than `graceMs` (`WAIT_TIMEOUT`), and when a cluster error stops the schedule.
+   * @defaultValue emits a process warning with the schedule's name, at most once a minute
    */
   readonly onError?: (error: unknown) => void;
   /**
-   * Called for a time that was left out because nobody could run it, in the process that notices
-   * it.
-   * @defaultValue calls `onError` with `WAIT_TIMEOUT`, or prints a process warning if there is no
+   * Called when a scheduled time is skipped because no process could run it. Only the process that
+   * notices calls it.
+   * @defaultValue calls `onError` with `WAIT_TIMEOUT`, or emits a process warning if there is no
    *   `onError`
    */
   readonly onMissed?: (at: Date) => void;
-  /** Closes the schedule, like `close`. */
+  /** Closes the schedule when aborted, like `close`. */
   readonly signal?: AbortSignal;
 }
 
@@ -85,26 +85,25 @@ const checkSchedule = declareCall("schedule", {
 });
 
 /**
- * Runs `work` at the times of a cron expression, once in the whole cluster. Call it in every
- * process that can do the work; each time, whichever process is first runs it. Only one run is
- * under way at a time, and whatever falls due meanwhile waits. The first call under a new name
- * starts with the next time.
+ * Runs `work` on a cron schedule, once per scheduled time across the whole cluster. Call it in
+ * every process that can do the work; the first process to claim each time runs it. Runs never
+ * overlap: a run that comes due waits for the current one. A new schedule starts at its next
+ * scheduled time.
  *
- * With `missed: "skip"`, a run is started at most once. With `missed: "run"`, it is started again
- * until a process has finished it, even if only by rejecting. Times follow the clocks of the
- * processes, so a process whose clock is fast runs early. Such a run is not repeated at the correct
- * time. If you change the expression or the time zone, the new times count from the first call with
- * it.
+ * With `missed: "skip"`, each run starts at most once. With `missed: "run"`, it is restarted until
+ * some process finishes it, even by rejecting. Each process uses its own clock, so a process with a
+ * fast clock runs early, and that run is not repeated at the correct time. If you change the
+ * expression or time zone, the new times apply from the first call that uses them.
  *
  * `run.signal` aborts before another process can start the next run (see `Held` for the
- * exceptions). Send `run.token` to other systems to protect them.
+ * exceptions). Send `run.token` to other systems so that they can reject stale runs.
  *
  * @example
  * await using nightly = schedule(client, "cleanup", "0 3 * * *", async ({ signal, token }) => {
  *   await cleanUp({ signal, fencingToken: token });
  * }, { timezone: "Europe/Berlin", missed: "run" });
- * @throws EngineError `INVALID_REQUEST` if the name, the expression, the time zone or a number is
- *   not valid
+ * @throws EngineError `INVALID_REQUEST` if the name, expression, time zone or a numeric option is
+ *   invalid
  */
 export function schedule(
   client: CoordinationClient,
@@ -119,7 +118,7 @@ export function schedule(
   const what = `schedule ${JSON.stringify(name)}`;
   return new Scheduler({
     ports,
-    ownerships: ownershipsOf(client, ttlMs),
+    ownerships: leasePoolOf(client, ttlMs),
     prefix: recipePrefix("schedule", name),
     what,
     times: cronTimes(cron, timezone),

@@ -3,7 +3,7 @@ import { PrefixFollower } from "../follow/prefix-follower.js";
 import { isPassing } from "../internal/passing-errors.js";
 import { RetryPace } from "../internal/retry-pace.js";
 import { rest } from "../internal/waiting.js";
-import type { Ownerships } from "../ownership/ownerships.js";
+import type { SharedLeasePool } from "../ownership/ownerships.js";
 import type { RecipePorts } from "../recipe-ports.js";
 import type { CronTimes } from "./cron-times.js";
 import { decide, nextOpen } from "./decide.js";
@@ -16,24 +16,24 @@ import type { ScheduledRun } from "./scheduled-run.js";
 
 /** A schedule that this process takes part in. */
 export interface Schedule extends AsyncDisposable {
-  /** The next time, by the clock of this process, or `undefined` if there is none. */
+  /** The next scheduled time according to this process's clock, or `undefined` if there is none. */
   readonly next: Date | undefined;
-  /** Aborts when the schedule was closed or an error of the cluster ended it. */
+  /** Aborts when the schedule is closed or stopped by a cluster error. */
   readonly ended: AbortSignal;
   /**
-   * Starts no more runs, aborts the one in this process, and resolves when it has ended. Never
-   * rejects.
+   * Stops starting runs, aborts this process's current run, and resolves when that run has ended.
+   * Never rejects.
    */
   close(): Promise<void>;
 }
 
 export interface SchedulerSetup {
   readonly ports: RecipePorts;
-  readonly ownerships: Ownerships;
+  readonly ownerships: SharedLeasePool;
   readonly prefix: string;
   readonly what: string;
   readonly times: CronTimes;
-  /** What the times are of, in words. */
+  /** The time zone and cron expression, as one string. */
   readonly plan: string;
   readonly missed: "run" | "skip";
   readonly graceMs: number;
@@ -43,12 +43,12 @@ export interface SchedulerSetup {
   readonly signal: AbortSignal | undefined;
 }
 
-/** The wall clock is looked at this often, as somebody may set it. */
-const lookMsMax = 30_000;
+/** How often to recheck the wall clock, in case it is adjusted. */
+const pollMsMax = 30_000;
 const entriesMax = 100;
 const bytesMax = 1024 * 1024;
 
-/** Follows the keys of a schedule, and does what `decide` says. */
+/** Watches a schedule's keys and carries out the decisions of `decide`. */
 export class Scheduler implements Schedule {
   readonly #setup: SchedulerSetup;
   readonly #follower: PrefixFollower;
@@ -56,12 +56,12 @@ export class Scheduler implements Schedule {
   readonly #keys: RunKeys;
   readonly #done: Promise<void>;
   #wake: (() => void) | undefined;
-  /** The record as it was seen last, and since when it is so. */
+  /** The latest record and when this process first saw it. */
   #seen: { readonly record: ScheduleRecord; readonly sinceMs: number } | undefined;
-  /** Whether the cluster was told of this plan. */
+  /** Whether this process has written its plan to the record. */
   #isPlanned = false;
-  /** The latest time that this process has left out. */
-  #leftOutMs = Number.NEGATIVE_INFINITY;
+  /** The latest time that this process skipped. */
+  #skippedMs = Number.NEGATIVE_INFINITY;
   readonly #onAbort = (): void => void this.close();
 
   constructor(setup: SchedulerSetup) {
@@ -75,7 +75,7 @@ export class Scheduler implements Schedule {
       entriesMax,
       bytesMax,
       onChanges: () => this.#wake?.(),
-      onStanding: () => undefined,
+      onLiveChange: () => undefined,
       onFailure: (error) => this.#fail(error),
     });
     signal?.addEventListener("abort", this.#onAbort, { once: true });
@@ -125,7 +125,7 @@ export class Scheduler implements Schedule {
     const { seenRevision } = this.#keys;
     if (revision === undefined || revision < seenRevision) return await this.#idle(undefined);
     const nowMs = this.#setup.ports.clock.wallMs();
-    const record = this.#look();
+    const record = this.#readRecord();
     const isRunning = records.has(this.#keys.run);
     const decision = decide({
       record,
@@ -134,21 +134,21 @@ export class Scheduler implements Schedule {
       times,
       missed,
       graceMs,
-      ...this.#knownOf(record, nowMs),
+      ...this.#localSituation(record, nowMs),
     });
     switch (decision.kind) {
       case "wait":
         return await this.#idle(decision.untilMs);
       case "begin":
       case "skip":
-        return await this.#leaveOut(record, decision.slotMs, nowMs, decision.kind === "skip");
+        return await this.#skip(record, decision.slotMs, nowMs, decision.kind === "skip");
       default:
         return await this.#claim(record!, decision.slotMs, decision.isLate);
     }
   }
 
-  /** The record, and when it has changed. */
-  #look(): ScheduleRecord | undefined {
+  /** Returns the current record and notes when it last changed. */
+  #readRecord(): ScheduleRecord | undefined {
     const { ports, what } = this.#setup;
     const stored = this.#follower.records.get(this.#keys.record);
     if (stored === undefined) this.#seen = undefined;
@@ -158,35 +158,35 @@ export class Scheduler implements Schedule {
     return this.#seen?.record;
   }
 
-  /** What this process knows beside the record. */
-  #knownOf(record: ScheduleRecord | undefined, nowMs: number) {
+  /** Returns the inputs to `decide` that come from this process rather than from the record. */
+  #localSituation(record: ScheduleRecord | undefined, nowMs: number) {
     const { plan, ports } = this.#setup;
     const isOther = record?.plan !== undefined && record.plan !== plan;
     return {
       quietMs: ports.clock.nowMs() - (this.#seen?.sinceMs ?? 0),
       isNewPlan: isOther && !this.#isPlanned,
-      // Unless it was this clock that was ahead.
-      afterMs: this.#leftOutMs <= nowMs ? this.#leftOutMs : Number.NEGATIVE_INFINITY,
+      // Ignore a skipped time in the future, which means that our own clock was ahead.
+      afterMs: this.#skippedMs <= nowMs ? this.#skippedMs : Number.NEGATIVE_INFINITY,
     };
   }
 
-  /** Until something changes, or the wall clock shows this time. */
+  /** Waits until the keys change or the wall clock reaches `untilMs`. */
   async #idle(untilMs: number | undefined): Promise<void> {
     const { clock } = this.#setup.ports;
     const { signal } = this.#ended;
-    const forMs = untilMs === undefined ? lookMsMax : untilMs - clock.wallMs();
+    const forMs = untilMs === undefined ? pollMsMax : untilMs - clock.wallMs();
     const over = new AbortController();
     const onEnd = (): void => over.abort();
     signal.addEventListener("abort", onEnd, { once: true });
     this.#wake = onEnd;
-    // Both ends are good ones.
-    await rest(clock, Math.max(1, Math.min(forMs, lookMsMax)), over.signal).catch(() => undefined);
+    // Being woken early is not an error.
+    await rest(clock, Math.max(1, Math.min(forMs, pollMsMax)), over.signal).catch(() => undefined);
     this.#wake = undefined;
     signal.removeEventListener("abort", onEnd);
   }
 
-  /** `isMissed`: it was planned, and somebody is told. */
-  async #leaveOut(
+  /** Records a skipped time. If `isMissed`, the time should have run, so it is also reported. */
+  async #skip(
     record: ScheduleRecord | undefined,
     slotMs: number,
     nowMs: number,
@@ -198,7 +198,7 @@ export class Scheduler implements Schedule {
     const isOurs = await this.#keys.note(record?.modRevision ?? 0, { ...before, leftOut, plan });
     if (!isOurs) return;
     this.#isPlanned = true;
-    this.#leftOutMs = slotMs;
+    this.#skippedMs = slotMs;
     if (isMissed) reports.missed(slotMs);
   }
 
@@ -230,19 +230,19 @@ export class Scheduler implements Schedule {
       },
     );
     forget();
-    // Cut short by `close`, it has not come to its end.
+    // A run interrupted by `close` does not count as finished.
     const isDone = !this.#ended.signal.aborted;
     try {
       await this.#keys.finish(claim, { ...state, isDone, outcome });
     } catch (error) {
-      reports.failed("the record of a run's end", error);
+      reports.failed("recording the end of a run", error);
     }
   }
 
   #fail(error: unknown): void {
     if (this.#ended.signal.aborted) return;
-    // Who closes the client means to end its schedules, too.
-    if (!isEngineError(error, "CLOSED")) this.#setup.reports.failed("it has ended, as it", error);
+    // Closing the client is a deliberate way to stop its schedules, so do not report it.
+    if (!isEngineError(error, "CLOSED")) this.#setup.reports.failed("stopped because it", error);
     this.#end(error);
   }
 

@@ -11,9 +11,9 @@ const checkWithPermit = declareCall("withPermit", { work: isFunction, options })
 const checkTryAcquire = declareCall("tryAcquire", { options });
 
 /**
- * A permit of a semaphore that this process holds. It can do everything a `Lock` can. Several
- * processes hold permits at the same time, so a higher `token` only means that its holder came
- * later, not that it is the only one.
+ * A semaphore permit that this process holds, with the same API as a `Lock`. Several processes hold
+ * permits at once, so a higher `token` means only that its holder came later, not that it is the
+ * sole holder.
  */
 export type Permit = Lock;
 
@@ -21,21 +21,25 @@ export type Permit = Lock;
 export interface Semaphore {
   readonly name: string;
   readonly limit: number;
-  /** Runs `work` while one of the permits is held. Otherwise like `withLock`. */
+  /** Runs `work` while holding a permit. Behaves like `withLock` in every other respect. */
   withPermit<T>(work: (permit: Permit) => Promise<T> | T, options?: AcquireOptions): Promise<T>;
-  /** Returns a permit if one is free, and `undefined` otherwise. Otherwise like `tryLock`. */
+  /**
+   * Returns a permit if one is free, or `undefined` if not. Behaves like `tryLock` in every other
+   * respect.
+   */
   tryAcquire(options?: AcquireOptions): Promise<Permit | undefined>;
 }
 
 /**
- * Returns the semaphore `name`, of which at most `limit` permits are held at the same time. Whoever
- * asks first is next. Use the same limit everywhere: while somebody holds or waits with another
- * limit, acquiring a permit rejects with `INVALID_REQUEST`. Creating a semaphore costs nothing.
+ * Returns the semaphore `name`, which allows at most `limit` permits to be held at once. Waiters
+ * are served in order. Use the same limit everywhere: acquiring a permit rejects with
+ * `INVALID_REQUEST` while any holder or waiter uses a different limit. Creating a semaphore sends
+ * no requests.
  *
  * @example
  * const imports = semaphore(client, "imports", 3);
  * await imports.withPermit(async ({ signal }) => importNext({ signal }));
- * @throws EngineError `INVALID_REQUEST` if the name or the limit is not valid
+ * @throws EngineError `INVALID_REQUEST` if the name or limit is invalid
  */
 export function semaphore(client: CoordinationClient, name: string, limit: number): Semaphore {
   checkSemaphore({ client, name });

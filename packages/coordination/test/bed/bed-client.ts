@@ -34,33 +34,33 @@ import { BedWatch } from "./bed-watch.js";
 import { ClientClock } from "./client-clock.js";
 import type { StoreBed } from "./store-bed.js";
 
-/** What becomes of one call on its way. */
+/** The simulated network delays of one call. */
 export interface Fate {
-  /** Milliseconds until it reaches the store; `undefined`: it never does. */
+  /** Milliseconds until the request reaches the store, or `undefined` if it is lost. */
   readonly thereMs: number | undefined;
-  /** Milliseconds that the answer takes; `undefined`: it is lost. */
+  /** Milliseconds until the response arrives, or `undefined` if it is lost. */
   readonly backMs: number | undefined;
 }
 
-/** What a client was asked to do, and what the program sees of a call. */
+/** The kind of a client call, as tests see it. */
 export type CallKind = KvCommand["kind"] | KvQuery["kind"] | "put" | "delete" | "compareAndSwap";
 
-const smoothly: Fate = { thereMs: 1, backMs: 1 };
-/** A call without an answer fails after this, unless it says otherwise. */
+const noFaults: Fate = { thereMs: 1, backMs: 1 };
+/** Default timeout of a call. */
 const timeoutDefaultMs = 5_000;
 
 /**
- * One process with its client. Its calls reach the store after their time and are answered after
- * theirs, or not: as `fate` says, and never while it is cut off. A write without an answer fails with
- * `OUTCOME_UNKNOWN`, and may still arrive later.
+ * Simulates one process and its client. `fate` delays or drops each request and response, and
+ * nothing gets through while the client is cut off. An unanswered write fails with
+ * `OUTCOME_UNKNOWN` and may still arrive later.
  */
 export class BedClient extends AbstractKvClient {
   override readonly clock: ClientClock;
   readonly id: number;
-  /** Every call that was made, in order. */
+  /** Every call made so far, in order. */
   readonly calls: CallKind[] = [];
-  /** Decides over each call. */
-  fate: (kind: CallKind) => Fate = () => smoothly;
+  /** Chooses the delays and losses of each call. */
+  fate: (kind: CallKind) => Fate = () => noFaults;
   readonly #bed: StoreBed;
   readonly #slab = new Slab();
   readonly #watches = new Set<BedWatch>();
@@ -78,12 +78,12 @@ export class BedClient extends AbstractKvClient {
     return this.#isCut || this.#bed.isDown;
   }
 
-  /** How many watches are open. */
+  /** Number of open watches. */
   get watches(): number {
     return this.#watches.size;
   }
 
-  /** Nothing gets through any more, in neither direction. */
+  /** Drops all traffic in both directions. */
   cut(): void {
     this.#isCut = true;
   }
@@ -93,12 +93,12 @@ export class BedClient extends AbstractKvClient {
     this.pumpWatches();
   }
 
-  /** There may be something for the watches again. */
+  /** Makes the watches check for new events. */
   pumpWatches(): void {
     for (const watch of [...this.#watches]) watch.pump();
   }
 
-  /** The process stops, or its loop is blocked, until `resume`. */
+  /** Freezes the process, as if its event loop were blocked, until `resume`. */
   stop(): void {
     this.clock.stop();
   }
@@ -107,7 +107,7 @@ export class BedClient extends AbstractKvClient {
     this.clock.resume(arrange);
   }
 
-  /** Ends all watches, as the client does when it finds no node for long, or no history. */
+  /** Fails all watches, as the real client does after a long outage or a compaction. */
   breakWatches(error: EngineError): void {
     for (const watch of [...this.#watches]) watch.break(error);
   }
@@ -120,7 +120,7 @@ export class BedClient extends AbstractKvClient {
 
   async carry(command: Uint8Array, options?: CallOptions): Promise<KvWriteOutcome> {
     const { kind } = decodeWriteCommand(command);
-    if (kind === "none") throw new Error("a command of no kind");
+    if (kind === "none") throw new Error("the command has no kind");
     const { succeeded, revision, existed, detail } = await this.#write(kind, command, options);
     return { succeeded, revision, existed, detail };
   }
@@ -231,7 +231,7 @@ export class BedClient extends AbstractKvClient {
       const onAbort = (): void => end(() => reject(signal?.reason));
       signal?.addEventListener("abort", onAbort, { once: true });
       const deadline = this.clock.setTimer(timeoutMs, () => {
-        end(() => reject(new EngineError(silence, `no answer to ${kind} in ${timeoutMs} ms`)));
+        end(() => reject(new EngineError(silence, `no response to ${kind} in ${timeoutMs} ms`)));
       });
       void this.#travel(this.fate(kind), serve, end, resolve, reject);
     });
@@ -246,7 +246,7 @@ export class BedClient extends AbstractKvClient {
   ): Promise<void> {
     const { clock } = this.#bed;
     const pass = (ms: number) => new Promise<void>((done) => void clock.setTimer(ms, done));
-    // What is on its way is on its way: only the cut stops it, not the process that has sent it.
+    // A request in flight is dropped only by a cut, not by its sender stopping.
     if (thereMs === undefined || this.isCut) return;
     await pass(thereMs);
     if (this.isCut) return;
@@ -268,5 +268,5 @@ export class BedClient extends AbstractKvClient {
 }
 
 function notHere(): never {
-  throw new Error("recipes do not ask for members");
+  throw new Error("recipes do not use the membership API");
 }

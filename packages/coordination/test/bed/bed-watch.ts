@@ -12,21 +12,24 @@ export interface BedWatchSetup {
   readonly onEnd: (watch: BedWatch) => void;
 }
 
-/** Milliseconds that it takes to open a watch, to try again, and that a message takes. */
+/** Delay for opening a watch or delivering a message, and delay between retries. */
 const latencyMs = 1;
 const retryMs = 100;
 
 /**
- * The watch that the remote client hands out, fed by the one that the server has: a stream between
- * them that brings nothing while the client is cut off, and goes on where it was.
+ * Connects the real client-side watch to the real server-side watch through a simulated stream. The
+ * stream delivers nothing while the client is cut off, and then resumes where it stopped.
  */
 export class BedWatch {
   readonly reader: Watch;
   readonly #remote: RemoteWatch;
   readonly #setup: BedWatchSetup;
   #local: LocalWatch | undefined;
-  /** A stream keeps its order, also where the timers of a process that stood still do not. */
-  readonly #underWay: [LocalWatch, WatchMessage][] = [];
+  /**
+   * Messages in flight. The queue keeps them in order even if a resumed process fires its timers
+   * out of order.
+   */
+  readonly #inFlight: [LocalWatch, WatchMessage][] = [];
   #isOver = false;
 
   constructor(span: KeySpan, options: WatchOptions, setup: BedWatchSetup) {
@@ -40,23 +43,23 @@ export class BedWatch {
     this.#after(latencyMs, () => this.#connect());
   }
 
-  /** Reads on, if it may. */
+  /** Forwards pending messages, unless the client is cut off. */
   pump(): void {
     const local = this.#local;
     if (local === undefined || this.#setup.isCut()) return;
     try {
       for (let message = local.take(); message !== undefined; message = local.take()) {
-        this.#underWay.push([local, message]);
-        this.#after(latencyMs, () => this.#deliver(...this.#underWay.shift()!));
+        this.#inFlight.push([local, message]);
+        this.#after(latencyMs, () => this.#deliver(...this.#inFlight.shift()!));
       }
     } catch (error) {
       this.#local = undefined;
-      if (isLasting(error)) this.break(error);
+      if (isPermanent(error)) this.break(error);
       else this.#after(retryMs, () => this.#connect());
     }
   }
 
-  /** The end that the reader is told; `undefined`: the client was closed. */
+  /** Fails the watch with `error`. `undefined` means that the client was closed. */
   break(error: unknown): void {
     this.#remote.fail(error);
   }
@@ -74,7 +77,7 @@ export class BedWatch {
     try {
       this.#local = this.#setup.open({ key, rangeEnd, ...rest });
     } catch (error) {
-      if (isLasting(error)) this.break(error);
+      if (isPermanent(error)) this.break(error);
       else this.#after(retryMs, () => this.#connect());
       return;
     }
@@ -83,7 +86,7 @@ export class BedWatch {
     this.pump();
   }
 
-  /** A message of a stream that is no more does not arrive; the next one repeats it. */
+  /** Drops messages from a closed stream; the next stream sends them again. */
   #deliver(local: LocalWatch, message: WatchMessage): void {
     if (local !== this.#local || this.#isOver) return;
     if (this.#setup.isCut()) {
@@ -112,8 +115,8 @@ export class BedWatch {
   }
 }
 
-/** What another node, or the same one later, would say too. */
-function isLasting(error: unknown): boolean {
+/** Whether retrying, on this node or another, would fail the same way. */
+function isPermanent(error: unknown): boolean {
   const code = (error as { code?: unknown }).code;
   return code !== "CLUSTER_UNAVAILABLE" && code !== "WATCH_BUFFER_OVERFLOW";
 }

@@ -3,19 +3,19 @@ import type { VirtualClock } from "../../../node/src/driver/testing/virtual-cloc
 
 interface Due {
   readonly callback: () => void;
-  /** By the clock of the process. */
+  /** Deadline on the process's own clock. */
   readonly atMs: number;
   timer: Timer | undefined;
   cancelled: boolean;
 }
 
 /**
- * The clock of one process: the time of all, but with a life of its own. While it is stopped its
- * time goes on and nothing in it runs, as under SIGSTOP or while its loop is blocked. While its machine
- * sleeps its monotonic time stands still as well, and its timers wait for longer.
+ * One process's view of the shared virtual clock. While the process is stopped, time advances but
+ * no timers fire, as under SIGSTOP or with a blocked event loop. While its machine sleeps,
+ * monotonic time stops too, which delays its timers.
  */
 export class ClientClock implements Clock {
-  /** By how much the wall clock of this machine is wrong. */
+  /** Offset of this machine's wall clock. */
   aheadMs = 0;
   readonly #shared: VirtualClock;
   readonly #waiting = new Set<Due>();
@@ -57,7 +57,9 @@ export class ClientClock implements Clock {
     this.#stopped = true;
   }
 
-  /** What fell due meanwhile runs in turns of its own, in the order that `arrange` gives it. */
+  /**
+   * Fires each overdue timer in its own event-loop iteration, in the order that `arrange` returns.
+   */
   resume(arrange: <T>(due: T[]) => T[] = (due) => due): void {
     this.#stopped = false;
     const due = arrange(this.#due);
@@ -65,7 +67,7 @@ export class ClientClock implements Clock {
     for (const one of due) this.#arm(one, 0);
   }
 
-  /** The machine is suspended. */
+  /** Suspends the machine. */
   sleep(): void {
     this.#sleepsSinceMs ??= this.#shared.nowMs();
     for (const { timer } of this.#waiting) timer?.cancel();

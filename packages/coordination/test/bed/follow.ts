@@ -1,13 +1,13 @@
-/** How a promise stands at this moment. */
+/** The current state of a promise. */
 export interface Followed<T> {
   readonly isSettled: boolean;
-  /** What it was resolved with. */
+  /** The resolved value. */
   readonly value: T | undefined;
-  /** What it was rejected with. */
+  /** The rejection reason. */
   readonly error: unknown;
 }
 
-/** Follows a promise, so that a test can look at it while it moves the time. */
+/** Tracks a promise, so that a test can inspect it while advancing the clock. */
 export function follow<T>(promise: Promise<T>): Followed<T> {
   const followed = { isSettled: false, value: undefined as T | undefined, error: undefined };
   promise.then(

@@ -14,12 +14,12 @@ import { WATCH_DEFAULTS } from "../../../node/src/watch/watch-bounds.js";
 import { WatchHub } from "../../../node/src/watch/watch-hub.js";
 import { BedClient } from "./bed-client.js";
 
-/** How often the leader looks for leases whose time has come. */
+/** How often the leader checks for expired leases. */
 const expiryTickMs = 20;
 
 /**
- * A cluster as its clients see it, without the cluster: the state machine and the watches that ship,
- * fed with encoded commands in one order, on virtual time. What may go wrong lies with the clients.
+ * A fake cluster on virtual time. It runs the real state machine and watches, and applies encoded
+ * commands in a single order. Faults are injected through the clients.
  *
  * @example
  * const bed = new StoreBed();
@@ -31,15 +31,15 @@ export class StoreBed {
   readonly clock = new VirtualClock();
   readonly machine = new KvStateMachine();
   readonly clients: BedClient[] = [];
-  /** Reads that did not ask for a fresh state miss this many of the latest revisions. */
+  /** How many revisions non-linearizable reads lag behind. */
   staleBy = 0;
-  /** Whether nodes are of a version that passes over selections. */
+  /** Whether to act like older nodes that do not support range filters. */
   isOld = false;
   readonly #slab = new Slab();
   #hub = this.#newHub();
   #index = 0;
   #isDown = false;
-  /** Time in which the whole cluster was down does not count for leases (rule R15). */
+  /** Total cluster downtime, which does not count toward lease TTLs (rule: cluster-time). */
   #downMs = 0;
   #downSinceMs = 0;
 
@@ -57,7 +57,7 @@ export class StoreBed {
     return this.#isDown;
   }
 
-  /** All servers are gone: nobody answers, watches break, the time of the cluster stands still. */
+  /** Stops all servers: requests go unanswered, watches break and cluster time stops. */
   goDown(): void {
     if (this.#isDown) return;
     this.#isDown = true;
@@ -73,7 +73,7 @@ export class StoreBed {
     for (const client of this.clients) client.pumpWatches();
   }
 
-  /** Applies what a client has sent, as a leader does. Throws what the client is refused with. */
+  /** Applies a client's command as a leader would. Throws if the command is rejected. */
   apply(bytes: Uint8Array): WriteOutcome {
     const { machine } = this;
     machine.validateClient(bytes);
@@ -104,12 +104,12 @@ export class StoreBed {
     return this.#hub.watch(spec);
   }
 
-  /** Gives up the history before this revision. */
+  /** Discards the history before this revision. */
   compact(revision: number): void {
     this.#enter(encodeKvWrite(this.#slab, { kind: "compact", revision }));
   }
 
-  /** The keys that there are, as text. */
+  /** Returns the stored keys as strings. */
   keys(prefix = ""): string[] {
     const { entries } = this.machine.scanPrefix(Buffer.from(prefix));
     return entries.map(({ key }) => Buffer.from(key).toString());
