@@ -1,7 +1,7 @@
-/** CRC-32 as zlib has it (polynomial 0xEDB88320), as an unsigned number. */
+/** Computes zlib's CRC-32 (polynomial 0xEDB88320) as an unsigned number. */
 export type Crc32 = (data: Uint8Array) => number;
 
-/** CRC-32 without the platform's help: some 20 times slower than zlib's, the same results. */
+/** A pure JavaScript CRC-32. It matches zlib's but is about 20 times slower. */
 export function tableCrc32(data: Uint8Array): number {
   let crc = 0xffff_ffff;
   for (let i = 0; i < data.length; i++) crc = table[(crc ^ data[i]!) & 0xff]! ^ (crc >>> 8);

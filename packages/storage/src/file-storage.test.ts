@@ -17,7 +17,7 @@ describe("nodeFileStorage", () => {
     { snapshotsKept: 1001 },
     { segmentBytes: Number.NaN },
   ])(
-    "refuses $segmentBytes $batchBytesMax $sealAfterMs $spareSegmentsMax $snapshotsKept",
+    "rejects $segmentBytes $batchBytesMax $sealAfterMs $spareSegmentsMax $snapshotsKept",
     (tuning) => {
       const [name] = Object.keys(tuning);
       expect(() => nodeFileStorage("/tmp/x", tuning)).toThrow(
@@ -29,7 +29,7 @@ describe("nodeFileStorage", () => {
     },
   );
 
-  it("names every bad option at once", () => {
+  it("names all invalid options in one error", () => {
     expect(() => nodeFileStorage("/tmp/x", { segmentBytes: 1, sealAfterMs: -1 })).toThrow(
       /segmentBytes.*; sealAfterMs/,
     );
@@ -45,7 +45,7 @@ describe("openFileStorage", () => {
 
   afterEach(() => fs.rm(parent, { recursive: true }));
 
-  it("serves a relative path below a directory that does not exist yet", async () => {
+  it("opens a relative path whose parent directories do not exist yet", async () => {
     const directory = path.relative(process.cwd(), path.join(parent, "not", "yet"));
     const tuning = { segmentBytes: 64 * 1024 };
     const session = new LogSession(
@@ -59,7 +59,7 @@ describe("openFileStorage", () => {
     await again.close();
   });
 
-  it("refuses a path that is a file", async () => {
+  it("rejects a path that is a file", async () => {
     const file = path.join(parent, "file");
     await fs.writeFile(file, "hello");
     await expect(openFileStorage(file, openOptions())).rejects.toMatchObject({
@@ -68,7 +68,7 @@ describe("openFileStorage", () => {
     });
   });
 
-  it("leaves no descriptor open", async () => {
+  it("leaks no file descriptors", async () => {
     const before = await openDescriptors();
     for (let round = 0; round < 3; round++) {
       const opened = await openFileStorage(path.join(parent, "data"), {
@@ -82,7 +82,7 @@ describe("openFileStorage", () => {
   });
 });
 
-/** Descriptors of files and sockets; 0 where the system does not tell. */
+/** Counts open file descriptors, or returns 0 on platforms other than Linux. */
 async function openDescriptors(): Promise<number> {
   if (process.platform !== "linux") return 0;
   return (await fs.readdir("/proc/self/fd")).length;

@@ -24,17 +24,18 @@ import { isNoSpace } from "./storage-errors.js";
 import { type FileStorageOptions, resolveOptions } from "./storage-options.js";
 
 /**
- * A data directory on a file system: `identity.json`, `lock/`, `log/`, `snapshots/`. Constructing does no I/O.
+ * A data directory on a file system, containing `identity.json`, `lock/`, `log/` and `snapshots/`.
+ * The constructor does no I/O.
  *
- * A crash at any point of the first `open` leaves a directory that opens the next time: the
- * identity is written last, and without it the rest is made anew.
+ * A crash at any point in the first `open` leaves a directory that opens next time. The identity is
+ * written last, and without it everything else is recreated.
  */
 export class FileStorage implements StorageEngine {
   readonly #context: LogContext;
   readonly #snapshotContext: SnapshotContext;
   readonly #directory: string;
 
-  /** Throws `INVALID_REQUEST` for an option out of range. */
+  /** Throws `INVALID_REQUEST` if an option is out of range. */
   constructor(options: FileStorageOptions) {
     this.#directory = options.directory;
     const { log, snapshots } = resolveOptions(options);
@@ -42,16 +43,16 @@ export class FileStorage implements StorageEngine {
     this.#snapshotContext = snapshots;
   }
 
-  /** Counts of the log since it was opened; they go on growing. */
+  /** Live counters for the log since it was opened. */
   get logCounters(): Readonly<LogCounters> {
     return this.#context.counters;
   }
 
   /**
-   * Takes the directory for this caller alone, recovers its log and lays the newest snapshot over
-   * it (rule R9), or makes all of it. Rejects with
-   * `DATA_DIR_LOCKED`, `DATA_CORRUPTION`, `VERSION_MISMATCH`, `INVALID_REQUEST` (the directory
-   * holds something else), `DISK_FULL`, `STORAGE_PERMISSION_DENIED` or `STORAGE_IO_ERROR`.
+   * Locks the directory, recovers its log and reconciles the log with the newest snapshot.
+   * Initializes the directory if it is new. Rejects with `DATA_DIR_LOCKED`, `DATA_CORRUPTION`,
+   * `VERSION_MISMATCH`, `INVALID_REQUEST` (the directory holds unrelated files), `DISK_FULL`,
+   * `STORAGE_PERMISSION_DENIED` or `STORAGE_IO_ERROR`.
    */
   async open(options: OpenStorageOptions): Promise<OpenedStorage> {
     const lock = await claimDirectory(this.#context.fileSystem, this.#directory);
@@ -62,7 +63,7 @@ export class FileStorage implements StorageEngine {
       const onNotice = options.onNotice ?? (() => undefined);
       const snapshots = await openSnapshotStore(this.#snapshotContext, onNotice);
       const log = await openFileLog(this.#context, options, newestOf(snapshots));
-      // Last, as a directory that does not open has not started.
+      // Count the start last, so that a failed open is not counted.
       const starts = await this.#countStart(identity, onNotice, log);
       opened = new OpenedFileStorage({ identity, log, snapshots, starts, lock });
       lock.watch?.({
@@ -72,7 +73,7 @@ export class FileStorage implements StorageEngine {
       return opened;
     } catch (error) {
       await (opened?.close() ?? lock.release());
-      throw this.#withoutSpace(error);
+      throw this.#asDiskFull(error);
     }
   }
 
@@ -111,16 +112,19 @@ export class FileStorage implements StorageEngine {
     return identity;
   }
 
-  /** A full disk is no broken one: there is nothing to fear for what is stored. */
-  #withoutSpace(error: unknown): unknown {
+  /**
+   * Reports a full disk as `DISK_FULL` rather than as an I/O failure, because the stored data is
+   * safe.
+   */
+  #asDiskFull(error: unknown): unknown {
     if (!(error instanceof EngineError) || !isNoSpace(error.cause)) return error;
     const bytes = this.#context.segmentBytes;
-    const message = `${this.#directory} has no room for a log segment of ${bytes} bytes: free some space`;
+    const message = `${this.#directory} has no space for a log segment of ${bytes} bytes: free some disk space`;
     return new EngineError("DISK_FULL", message, { cause: error.cause });
   }
 }
 
-/** The newest snapshot, as the log wants it. */
+/** Returns the newest snapshot in the form that log recovery needs. */
 function newestOf(snapshots: FileSnapshotStore): CoveringSnapshot | undefined {
   const lastIncluded = snapshots.newest?.lastIncluded;
   if (lastIncluded === undefined) return undefined;

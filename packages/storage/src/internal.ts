@@ -1,4 +1,7 @@
-/** For the other packages, tests and tools of this repository. Programs must not depend on it. */
+/**
+ * Internals for this repository's other packages, tests and tools. Applications must not depend on
+ * them.
+ */
 export { LOCK_NAME, LOG_NAME } from "./directory/data-directory.js";
 export { IDENTITY_NAME } from "./directory/identity-file.js";
 export { removeTree } from "./directory/remove-tree.js";

@@ -1,13 +1,13 @@
 import type { FileSystem } from "./file-system.js";
 
 /**
- * Files of a few bytes that are there as a whole or not at all: an identity, a checksum. Errors are
- * the file system's own; the caller names what it was about.
+ * Helpers for small files that are replaced atomically, such as an identity or a checksum. They
+ * throw raw file system errors, and the caller adds context.
  */
 
 /**
- * Gives `directory/name` this content, durably: written to `name.tmp`, synced, renamed, directory
- * synced. A crash at any point leaves the old content or the new.
+ * Durably replaces `directory/name`: writes `name.tmp`, syncs it, renames it and syncs the
+ * directory. A crash at any point leaves either the old or the new content.
  */
 export async function replaceSmallFile(
   fileSystem: FileSystem,
@@ -28,7 +28,7 @@ export async function replaceSmallFile(
   await fileSystem.syncDirectory(directory);
 }
 
-/** The first `bytesMax` bytes of a file. */
+/** Reads the first `bytesMax` bytes of a file. */
 export async function readSmallFile(
   fileSystem: FileSystem,
   path: string,

@@ -1,33 +1,37 @@
 import { EngineError, InvariantViolation } from "@d-engine/core";
 
-/** The system's name of an error (`EIO`), when it has one. */
+/** Returns an error's system code, such as `EIO`, if it has one. */
 export function errnoOf(error: unknown): string | undefined {
   if (typeof error !== "object" || error === null || !("code" in error)) return undefined;
   return typeof error.code === "string" ? error.code : undefined;
 }
 
-/** Whether an operation failed for want of space, which may come back. */
+/** Whether an operation failed because the disk is full, which may be temporary. */
 export function isNoSpace(error: unknown): boolean {
   const errno = errnoOf(error);
   return errno === "ENOSPC" || errno === "EDQUOT";
 }
 
-/** Whether the process or the system is short of descriptors or memory, which usually passes. */
+/**
+ * Whether the process or the system is out of descriptors or memory, which is usually temporary.
+ */
 export function isResourceShortage(error: unknown): boolean {
   const errno = errnoOf(error);
   return errno === "EMFILE" || errno === "ENFILE" || errno === "ENOMEM";
 }
 
-/** Whether a path, or a directory on the way to it, does not exist. */
+/** Whether a path, or one of its parent directories, does not exist. */
 export function isMissing(error: unknown): boolean {
   const errno = errnoOf(error);
   return errno === "ENOENT" || errno === "ENOTDIR";
 }
 
 const unreliable = "the node stops because the disk cannot be trusted";
-const noRoom = "the disk is full: free some space";
+const diskFullAdvice = "the disk is full: free some space";
 
-/** Advice by error name. Only errors that come from the device or its file system blame the disk. */
+/**
+ * Advice by error code. Only errors that come from the device or its file system blame the disk.
+ */
 const adviceByErrno: ReadonlyMap<string, string> = new Map([
   ...["EIO", "ENXIO", "ENODEV", "EBADMSG", "EUCLEAN", "EREMOTEIO"].map(
     (errno) => [errno, unreliable] as const,
@@ -37,16 +41,17 @@ const adviceByErrno: ReadonlyMap<string, string> = new Map([
   ["ENOMEM", "the system has run out of memory"],
   ["EFBIG", "the file would exceed the size limit of this process: raise ulimit -f"],
   ["ENOENT", "another program has deleted or moved it"],
-  ["EISDIR", "a directory is where a file should be"],
-  ["ENOTDIR", "a file is where a directory should be"],
+  ["EISDIR", "found a directory where a file was expected"],
+  ["ENOTDIR", "found a file where a directory was expected"],
   ["EBUSY", "another program is using it"],
 ]);
 
-/** Of a write whose room was reserved. */
+/** Advice for ENOSPC on a write into preallocated space. */
 export const noRoomToOverwrite =
-  "the node stops, because a write whose room was reserved found none: btrfs, ZFS and other file systems " +
-  "that copy on write need free blocks for it. Make room and start the node again; 'File systems' in " +
-  "docs/deployment.md says how to avoid it";
+  "the node stops because a write to preallocated space found the disk full: btrfs, ZFS " +
+  "and other file systems that copy on write need free blocks even to overwrite. Free " +
+  "some space and restart the node; see 'File systems' in docs/deployment.md for how to " +
+  "avoid this";
 
 /**
  * Turns a failed file operation into an error that names its likely cause. `withoutSpace` is the
@@ -56,7 +61,7 @@ export function storageError(
   doing: string,
   path: string,
   error: unknown,
-  withoutSpace = noRoom,
+  withoutSpace = diskFullAdvice,
 ): Error {
   if (error instanceof EngineError || error instanceof InvariantViolation) return error;
   const errno = errnoOf(error) ?? String(error);
@@ -75,7 +80,7 @@ export function storageError(
       { cause: error },
     );
   }
-  if (doing === "creating" && noPlace.has(errno)) {
+  if (doing === "creating" && invalidPathErrnos.has(errno)) {
     return new EngineError(
       "INVALID_REQUEST",
       `${path} cannot be made a data directory: ${errno}; choose the path of a directory`,
@@ -87,17 +92,24 @@ export function storageError(
   return new EngineError("STORAGE_IO_ERROR", message, { cause: error });
 }
 
-/** What the system says of a path at which there can be no directory; the disk is well. */
-const noPlace = new Set(["EEXIST", "ENOTDIR", "ENOENT", "ENAMETOOLONG", "ELOOP", "EINVAL"]);
+/** Errors that mean a directory cannot exist at a path. They do not indicate a disk fault. */
+const invalidPathErrnos = new Set([
+  "EEXIST",
+  "ENOTDIR",
+  "ENOENT",
+  "ENAMETOOLONG",
+  "ELOOP",
+  "EINVAL",
+]);
 
-/** Runs one disk operation and names it, and the file, in what it rejects with. */
+/** Runs one disk operation, and adds the action and path to any error. */
 export function naming<T>(
   doing: string,
   path: string,
   operation: () => Promise<T>,
   withoutSpace?: string,
 ): Promise<T> {
-  // Not `async`: each write of the log passes here.
+  // Not `async`, because every log write goes through here.
   const named = (error: unknown): never => {
     throw storageError(doing, path, error, withoutSpace);
   };
@@ -108,10 +120,12 @@ export function naming<T>(
   }
 }
 
-/** `DATA_CORRUPTION` with its place, for whoever looks at what lies behind it. */
+/**
+ * A `DATA_CORRUPTION` error with the location of the damage, so that repair can continue past it.
+ */
 export class FileDamage extends EngineError {
   readonly path: string;
-  /** `undefined` when the file is wrong as a whole. */
+  /** `undefined` if the whole file is affected. */
   readonly offset: number | undefined;
   readonly what: string;
 
@@ -123,11 +137,12 @@ export class FileDamage extends EngineError {
   }
 }
 
-/** Stored bytes that are not what was written, and what can be done about it. */
+/** Returns the error for damaged stored bytes, with advice. */
 export function dataCorruption(path: string, offset: number, what: string): FileDamage {
   return new FileDamage(
     { path, offset, what },
-    `${path} is damaged at byte ${offset}: ${what}; acknowledged writes may be lost, so the node ` +
-      "does not start: run 'd-engine repair' to see what is lost, and what can be done",
+    `${path} is damaged at byte ${offset}: ${what}; acknowledged writes may be lost, so ` +
+      "the node does not start: run 'd-engine repair' to see what is lost and what can be " +
+      "done",
   );
 }

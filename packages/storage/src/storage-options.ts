@@ -8,49 +8,53 @@ import { LogCounters } from "./log/log-counters.js";
 import type { NewSha256 } from "./sha256.js";
 import { type SnapshotContext, SYNC_BYTES } from "./snapshots/snapshot-context.js";
 
-/** What a `FileStorage` stands on. `openFileStorage` fills it in for Node. */
+/** The dependencies of a `FileStorage`. `openFileStorage` supplies them for Node.js. */
 export interface FileStorageOptions extends FileStorageTuning {
-  /** Absolute path of the data directory; made if it is missing. */
+  /** Absolute path of the data directory. It is created if missing. */
   readonly directory: string;
   readonly fileSystem: FileSystem;
   readonly clock: Clock;
   readonly crc32: Crc32;
   readonly sha256: NewSha256;
-  /** `count` bytes that no other run has drawn; cryptographic quality in production. */
+  /**
+   * Returns `count` bytes that never repeat across restarts. Must be cryptographically random in
+   * production.
+   */
   readonly randomBytes: (count: number) => Uint8Array;
   /**
-   * How much of a snapshot that is being received a crash may cost; the smaller, the more syncs.
-   * @defaultValue 4194304
+   * Bytes of a snapshot to write between syncs. Smaller values lose less of a transfer in a crash
+   * but sync more often.
+   * @defaultValue 1048576
    */
   readonly snapshotSyncBytes?: number;
 }
 
 export interface FileStorageTuning {
   /**
-   * Size of a log segment, a multiple of 512 from 4 KiB to 1 GiB. A change applies to new
-   * segments. Bounds the size of one entry.
+   * Size of a log segment in bytes, a multiple of 512 from 4 KiB to 1 GiB. It also limits the size
+   * of an entry. Changes apply only to new segments.
    * @defaultValue 67108864
    */
   readonly segmentBytes?: number;
   /**
-   * Most bytes of one group commit, a multiple of 512; more waits for the next. A single larger
-   * entry still goes out, alone. Lowered to what a segment takes.
+   * Maximum bytes per group commit, a multiple of 512, capped at what fits in a segment. Anything
+   * more waits for the next commit. A single larger entry is written on its own.
    * @defaultValue 8388608
    */
   readonly batchBytesMax?: number;
   /**
-   * Idle time after which the newest batch is sealed (rule R8), in milliseconds.
+   * Idle time in milliseconds after which the newest batch is sealed.
    * @defaultValue 20
    */
   readonly sealAfterMs?: number;
   /**
-   * Purged segments kept for reuse; what is purged beyond that is deleted.
+   * Maximum number of purged segments to keep for reuse. The rest are deleted.
    * @defaultValue 4
    */
   readonly spareSegmentsMax?: number;
   /**
-   * Complete snapshots kept on the disk, from 1 to 1000; older ones are removed, unless they are
-   * open. When the disk is full, all but the newest are.
+   * Number of complete snapshots to keep, from 1 to 1000. Older ones are deleted unless they are
+   * open. When the disk is full, all but the newest are deleted.
    * @defaultValue 2
    */
   readonly snapshotsKept?: number;
@@ -64,7 +68,7 @@ export const STORAGE_DEFAULTS = Object.freeze({
   snapshotsKept: 2,
 });
 
-/** What each setting may be. */
+/** The valid range of each setting. */
 export const STORAGE_BOUNDS: SettingRules<Required<FileStorageTuning>> = Object.freeze({
   segmentBytes: integer(4096, 1024 * 1024 * 1024, SECTOR_BYTES),
   batchBytesMax: integer(1024, 1024 * 1024 * 1024, SECTOR_BYTES),
@@ -73,13 +77,13 @@ export const STORAGE_BOUNDS: SettingRules<Required<FileStorageTuning>> = Object.
   snapshotsKept: integer(1, 1000),
 });
 
-/** What the parts of a data directory work with. */
+/** The contexts for a data directory's log and snapshots. */
 export interface StorageContexts {
   readonly log: LogContext;
   readonly snapshots: SnapshotContext;
 }
 
-/** Throws `INVALID_REQUEST` for an option out of range. */
+/** Throws `INVALID_REQUEST` if an option is out of range. */
 export function resolveOptions(options: FileStorageOptions): StorageContexts {
   const { directory, fileSystem, clock, crc32, sha256, randomBytes } = options;
   const tuning = resolveTuning(options);
@@ -103,7 +107,7 @@ export function resolveOptions(options: FileStorageOptions): StorageContexts {
   return { log, snapshots: Object.freeze(snapshots) };
 }
 
-/** The given settings over the defaults. One `INVALID_REQUEST` names every bad one. */
+/** Applies the defaults. Throws a single `INVALID_REQUEST` that names every invalid setting. */
 function resolveTuning(options: FileStorageTuning): Required<FileStorageTuning> {
   const given = Object.entries(options).filter(([, value]) => value !== undefined);
   const tuning: Required<FileStorageTuning> = { ...STORAGE_DEFAULTS, ...Object.fromEntries(given) };

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { Turns } from "./turns.js";
+import { SerialQueue } from "./turns.js";
 
-it("runs one task after the other, the first at once, also what a task asks for as it begins", async () => {
-  const turns = new Turns();
+it("runs tasks in order, starts the first immediately, and queues tasks submitted by a running task", async () => {
+  const turns = new SerialQueue();
   const seen: string[] = [];
   const task = (name: string, begin = (): void => undefined) =>
     turns.take(async () => {
@@ -22,8 +22,8 @@ it("runs one task after the other, the first at once, also what a task asks for 
   expect(seen).toEqual(order);
 });
 
-it("goes on after a task that failed, and is free again when all have ended", async () => {
-  const turns = new Turns();
+it("continues after a failed task and is idle once all tasks finish", async () => {
+  const turns = new SerialQueue();
   const failed = turns.take(() => Promise.reject(new Error("full")));
   const next = turns.take(async () => "next");
   await expect(failed).rejects.toThrow("full");

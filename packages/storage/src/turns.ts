@@ -1,11 +1,11 @@
-/** Lets asynchronous tasks run one after the other, in the order in which they were asked for. */
-export class Turns {
-  /** Ends with the task that was asked for last; `undefined` while there is none. */
+/** Runs asynchronous tasks one at a time, in submission order. */
+export class SerialQueue {
+  /** Resolves when the last submitted task ends. `undefined` while idle. */
   #last: Promise<void> | undefined;
 
   /**
-   * Runs `task` after all that were asked for before, whatever became of them. Without any it begins
-   * before this returns. What `task` itself asks for comes after it.
+   * Runs `task` after all earlier tasks have settled. If the queue is idle, the task starts
+   * synchronously. Tasks that it submits run after it.
    */
   take<T>(task: () => Promise<T>): Promise<T> {
     const before = this.#last;
@@ -19,7 +19,7 @@ export class Turns {
       if (this.#last === turn) this.#last = undefined;
       end();
     };
-    // Its caller hears of a failure; the next in line is not concerned.
+    // A failure goes to the task's caller and does not affect the next task.
     result.then(leave, leave);
     return result;
   }

@@ -2,8 +2,8 @@ import type { Crc32 } from "../crc32.js";
 import { dataCorruption } from "../storage-errors.js";
 
 /**
- * JSON that people and tools can read, and of which every byte is checked: its first line is exactly
- * `{"crc32":"xxxxxxxx",`, the CRC-32 (hexadecimal) of all bytes after that line's end.
+ * Formats readable JSON with a checksum. The first line is exactly `{"crc32":"xxxxxxxx",` and holds
+ * the hexadecimal CRC-32 of all bytes after that line.
  */
 export function formatCheckedJson(fields: object, crc32: Crc32): Uint8Array {
   const text = JSON.stringify(fields, undefined, 2);
@@ -15,7 +15,7 @@ export function formatCheckedJson(fields: object, crc32: Crc32): Uint8Array {
   return bytes;
 }
 
-/** The fields in `bytes`, which were read at `path`. Throws `DATA_CORRUPTION`. */
+/** Verifies and parses checked JSON read from `path`. Throws `DATA_CORRUPTION`. */
 export function parseCheckedJson(path: string, bytes: Uint8Array, crc32: Crc32): unknown {
   const text = new TextDecoder().decode(bytes);
   const head = /^\{"crc32":"([0-9a-f]{8})",\n/.exec(text);

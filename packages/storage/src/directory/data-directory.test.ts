@@ -17,17 +17,17 @@ async function usedDirectory(): Promise<SimulatedStorage> {
 }
 
 describe("a data directory", () => {
-  it("keeps the identity it was made with", async () => {
+  it("keeps the identity it was created with", async () => {
     const storage = await usedDirectory();
     const createIdentity = () => {
-      throw new Error("asked for another identity");
+      throw new Error("createIdentity must not be called again");
     };
     const session = await storage.open({ createIdentity });
     expect(session.opened.identity).toEqual(testIdentity);
     expect(session.opened.identity.bootstrap).toHaveProperty("outgoingVoters");
   });
 
-  it("has an identity that people and tools can read", async () => {
+  it("stores its identity as readable JSON", async () => {
     const storage = await usedDirectory();
     const text = new TextDecoder().decode(storage.disk.contentOf(identityPath));
     expect(JSON.parse(text)).toMatchObject({
@@ -37,7 +37,7 @@ describe("a data directory", () => {
     });
   });
 
-  it("reads an identity from before nodes could be added as one from the beginning", async () => {
+  it("treats an older identity without joinedAt as an initial member", async () => {
     const storage = await usedDirectory();
     const { joinedAt: _, ...older } = testIdentity;
     const bytes = formatIdentity(older as typeof testIdentity, tableCrc32);
@@ -47,14 +47,14 @@ describe("a data directory", () => {
     expect(session.opened.identity).toEqual({ ...testIdentity, joinedAt: 0 });
   });
 
-  it("keeps the entry that added its node", async () => {
+  it("remembers the index of the entry that added the node", async () => {
     const storage = new SimulatedStorage(1);
     const joined = { ...testIdentity, joinedAt: 77 as typeof testIdentity.joinedAt };
     await (await storage.open({ createIdentity: () => joined })).opened.close();
     expect((await storage.open()).opened.identity).toEqual(joined);
   });
 
-  it("scenario 54: refuses a flip at any byte of the identity", async () => {
+  it("detects a bit flip in any byte of the identity", async () => {
     const storage = await usedDirectory();
     const image = storage.disk.contentOf(identityPath);
     for (let at = 0; at < image.length; at++) {
@@ -68,7 +68,7 @@ describe("a data directory", () => {
     await storage.open();
   });
 
-  it("refuses an identity that was cut short or emptied", async () => {
+  it("rejects a truncated or empty identity", async () => {
     const storage = await usedDirectory();
     const image = storage.disk.contentOf(identityPath);
     for (const length of [0, 1, 20, image.length - 1]) {
@@ -77,7 +77,7 @@ describe("a data directory", () => {
     }
   });
 
-  it("scenario 59: refuses a format from the future, and leaves it unharmed", async () => {
+  it("rejects a newer format without modifying any files", async () => {
     const storage = await usedDirectory();
     storage.disk.replace(identityPath, formatIdentity(testIdentity, tableCrc32, 2));
     const before = storage.disk.paths().map((path) => storage.disk.contentOf(path));
@@ -88,7 +88,7 @@ describe("a data directory", () => {
     expect(storage.disk.paths().map((path) => storage.disk.contentOf(path))).toEqual(before);
   });
 
-  it("does not make a new identity over a log that lost its own", async () => {
+  it("does not create a new identity for an existing log", async () => {
     const storage = await usedDirectory();
     storage.disk.remove(identityPath);
     await expect(storage.open()).rejects.toMatchObject({
@@ -96,12 +96,12 @@ describe("a data directory", () => {
       message: expect.stringContaining("identity is lost"),
     });
     const [log] = storage.disk.paths();
-    // Not even when the beginning of the log is damaged too.
+    // The same holds when the start of the log is also damaged.
     storage.disk.flip(log!, 3);
     await expect(storage.open()).rejects.toMatchObject({ code: "DATA_CORRUPTION" });
   });
 
-  it("refuses a directory that holds something else, and puts nothing into it", async () => {
+  it("rejects a directory with unrelated files and writes nothing to it", async () => {
     const storage = new SimulatedStorage(2);
     const { fileSystem } = storage.disk;
     await fileSystem.mkdir("/data");
@@ -114,7 +114,7 @@ describe("a data directory", () => {
     expect(await fileSystem.readdir("/data")).toEqual(["thesis.docx"]);
   });
 
-  it("takes a fresh mount, and ignores foreign files beside its own", async () => {
+  it("accepts a fresh mount and ignores unrelated files added later", async () => {
     const storage = new SimulatedStorage(3);
     const { fileSystem } = storage.disk;
     await fileSystem.mkdir("/data/lost+found");
@@ -126,7 +126,7 @@ describe("a data directory", () => {
   });
 
   it.each(["EACCES", "EROFS"] as const)(
-    "scenario 59: refuses a directory that cannot be written (%s), old or new",
+    "rejects an unwritable directory (%s), whether new or existing",
     async (errno) => {
       const storage = await usedDirectory();
       const fresh = new SimulatedStorage(4);
@@ -142,7 +142,7 @@ describe("a data directory", () => {
     },
   );
 
-  it("scenario 59: names the holder of a directory in use", async () => {
+  it("names the holder of a directory that is in use", async () => {
     const storage = new SimulatedStorage(5);
     await storage.open();
     await expect(storage.open()).rejects.toMatchObject({
@@ -151,7 +151,7 @@ describe("a data directory", () => {
     });
   });
 
-  it("is free again after a failed start, and after a kill", async () => {
+  it("is unlocked after a failed start and after a kill", async () => {
     const storage = await usedDirectory();
     storage.disk.fail(({ kind }) => kind === "read", "EIO", 1);
     await expect(storage.open()).rejects.toBeInstanceOf(EngineError);
@@ -161,9 +161,9 @@ describe("a data directory", () => {
   });
 });
 
-describe("making a data directory", () => {
+describe("creating a data directory", () => {
   it.each(["powerLoss", "kill"] as const)(
-    "scenario 58: a crash (%s) at any operation of it leaves one that starts",
+    "still starts after a crash (%s) at any step",
     async (crash) => {
       let steps = Number.POSITIVE_INFINITY;
       for (let crashAt = 1; crashAt < steps; crashAt++) {
@@ -199,7 +199,7 @@ async function settledTwice(): Promise<void> {
 }
 
 describe("seededRandom", () => {
-  it("gives the same numbers for the same seed, spread over [0, 1)", () => {
+  it("returns the same sequence for the same seed, spread over [0, 1)", () => {
     const [a, b] = [seededRandom(7), seededRandom(7)];
     const numbers = Array.from({ length: 1000 }, () => a.next());
     expect(numbers).toEqual(Array.from({ length: 1000 }, () => b.next()));

@@ -1,20 +1,20 @@
 import { EngineError } from "@d-engine/core";
 import type { DirectoryLock, FileSystem } from "../file-system.js";
 import { naming } from "../storage-errors.js";
-import { isOfExchange } from "./exchange.js";
+import { isExchangeName } from "./exchange.js";
 import { IDENTITY_NAME, IDENTITY_TEMPORARY_NAME } from "./identity-file.js";
 
-/** The log's directory within a data directory. */
+/** The log's subdirectory in a data directory. */
 export const LOG_NAME = "log";
-/** The directory of snapshots within a data directory. */
+/** The snapshots' subdirectory in a data directory. */
 export const SNAPSHOTS_NAME = "snapshots";
-/** Where the lock is kept; its content is the file system's affair. */
+/** The lock's subdirectory. Its contents are up to the `FileSystem`. */
 export const LOCK_NAME = "lock";
 
 /**
- * Makes the directory if need be and takes it for this caller alone. Rejects with
- * `INVALID_REQUEST` for one that holds something else, `DATA_DIR_LOCKED` for one in use, and
- * `STORAGE_PERMISSION_DENIED` for one that cannot be written.
+ * Creates the directory if needed and locks it exclusively. Rejects with `INVALID_REQUEST` if it
+ * holds unrelated files, `DATA_DIR_LOCKED` if it is in use, or `STORAGE_PERMISSION_DENIED` if it is
+ * not writable.
  */
 export async function claimDirectory(
   fileSystem: FileSystem,
@@ -47,12 +47,12 @@ export async function claimDirectory(
   );
 }
 
-/** Nothing is put beside files that are not ours: the path may be a mistake. */
+/** Refuses to write next to unrelated files, because the path may be a mistake. */
 async function refuseForeign(fileSystem: FileSystem, directory: string): Promise<void> {
   const names = await naming("reading", directory, () => fileSystem.readdir(directory));
   if (names.includes(IDENTITY_NAME)) return;
   const foreign = names.find(
-    (name) => !ownNames.has(name) && !isOfExchange(name) && !name.startsWith("."),
+    (name) => !ownNames.has(name) && !isExchangeName(name) && !name.startsWith("."),
   );
   if (foreign === undefined) return;
   throw new EngineError(
@@ -61,7 +61,7 @@ async function refuseForeign(fileSystem: FileSystem, directory: string): Promise
   );
 }
 
-/** What a creation that was interrupted may have left, and what a fresh mount has. */
+/** Names that an interrupted creation or a fresh mount may leave in the directory. */
 const ownNames = new Set([
   LOG_NAME,
   SNAPSHOTS_NAME,

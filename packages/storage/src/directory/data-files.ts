@@ -3,7 +3,7 @@ import { LOG_NAME, SNAPSHOTS_NAME } from "./data-directory.js";
 import type { ExchangeContext } from "./exchange.js";
 import { IDENTITY_NAME } from "./identity-file.js";
 
-/** Paths of identity, log and snapshots within a data directory. */
+/** Lists the identity, log and snapshot files, relative to the data directory. */
 export async function dataFiles(context: ExchangeContext): Promise<readonly string[]> {
   const { directory, fileSystem } = context;
   return naming("reading", directory, async () => {
@@ -25,7 +25,7 @@ export async function dataFiles(context: ExchangeContext): Promise<readonly stri
   });
 }
 
-/** Without what was being written when the directory was closed. */
+/** Like `dataFiles`, but without temporary files. */
 export async function finishedFiles(context: ExchangeContext): Promise<readonly string[]> {
   return (await dataFiles(context)).filter((path) => !path.endsWith(".tmp"));
 }

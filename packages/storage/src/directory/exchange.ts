@@ -7,31 +7,32 @@ import { checkDirectory, pathDamage, refuseWrongKind } from "./file-kinds.js";
 import { removeTree } from "./remove-tree.js";
 
 /**
- * Replaces files of a data directory, all of them or none, whatever ends the process. Beside its
- * usual content the directory then has:
+ * Replaces files in a data directory atomically, even if the process crashes. An exchange adds
+ * these entries to the directory:
  *
- * - `prepared/`: a data directory in itself, with what is to take a place. Worth nothing until
- * - `exchange.json` is there: the decision, with all that has to be moved. From then on whoever
- *   opens the directory finishes it first;
- * - `damaged-TIME/`: what was set aside. Nothing here is ever removed by the engine.
+ * - `prepared/`: a complete data directory with the replacement files. It is ignored until the next
+ *   file exists.
+ * - `exchange.json`: the commit point, which lists every move. Once it exists, any process that
+ *   opens the directory finishes the exchange first.
+ * - `damaged-TIME/`: the files that were set aside. The engine never deletes them.
  *
- * Everything is set aside, durably, before anything takes a place; so a file that is in both lists
- * was set aside already when it is found in `damaged-TIME/`.
+ * All old files are set aside durably before any new file moves in. So a path that is in both lists
+ * has already been set aside if it exists in `damaged-TIME/`.
  *
- * An order of renames that leaves a good directory after each step would do without that file, but it
- * would need a proof of its own for each kind of repair.
+ * Ordering the renames so that every step leaves a valid directory would avoid `exchange.json`, but
+ * would need a separate proof for each kind of repair.
  */
 export interface Exchange {
-  /** Set aside: paths within the data directory, such as `log/0000000000000001.log`. */
+  /** Files to set aside, relative to the data directory, such as `log/0000000000000001.log`. */
   readonly away: readonly string[];
-  /** Paths within `prepared/`, which are the same within the data directory afterwards. */
+  /** Files to move from `prepared/` to the same relative path in the data directory. */
   readonly take: readonly string[];
-  /** Name of the directory that keeps what is set aside; must be new. */
+  /** Name of the directory for the files set aside. It must not exist yet. */
   readonly keptIn: string;
 }
 
 export interface ExchangeContext {
-  /** The data directory, whose lock the caller has. */
+  /** The data directory. The caller must hold its lock. */
   readonly directory: string;
   readonly fileSystem: FileSystem;
   readonly crc32: Crc32;
@@ -40,8 +41,8 @@ export interface ExchangeContext {
 export const PREPARED_NAME = "prepared";
 export const EXCHANGE_NAME = "exchange.json";
 
-/** Whether an exchange has made, or may have left, this name in a data directory. */
-export function isOfExchange(name: string): boolean {
+/** Whether an exchange may have created this name in a data directory. */
+export function isExchangeName(name: string): boolean {
   return (
     name === PREPARED_NAME ||
     name === EXCHANGE_NAME ||
@@ -50,7 +51,7 @@ export function isOfExchange(name: string): boolean {
   );
 }
 
-/** Decides on an exchange and carries it out. */
+/** Commits an exchange and carries it out. */
 export async function exchangeFiles(context: ExchangeContext, exchange: Exchange): Promise<void> {
   const { directory, fileSystem, crc32 } = context;
   const bytes = formatCheckedJson({ ...exchange }, crc32);
@@ -61,8 +62,8 @@ export async function exchangeFiles(context: ExchangeContext, exchange: Exchange
 }
 
 /**
- * Finishes an exchange that was decided on, if there is one, and removes what was prepared for one
- * that was not. May itself be cut short. Gives what it finished.
+ * Finishes a committed exchange, if any, and returns it. Removes the prepared files of an
+ * uncommitted one. Safe to interrupt.
  *
  * @throws FileDamage before anything is moved, if the exchange cannot be read or carried out
  */
@@ -93,7 +94,7 @@ async function readExchange(context: ExchangeContext): Promise<Exchange | undefi
     if (status === undefined) return undefined;
     refuseWrongKind(path, status, "file");
     const bytes = await readSmallFile(fileSystem, path, status.bytes);
-    // Whoever wrote it may have been killed before it synced the name.
+    // The writer may have been killed before it synced the directory.
     await fileSystem.syncDirectory(directory);
     const exchange = parseCheckedJson(path, bytes, crc32) as Exchange;
     if (isExchange(exchange)) return exchange;
@@ -127,14 +128,14 @@ async function refuseMissingFiles(
     pending.add(path);
   }
   for (const path of take) {
-    // A file that is still to be set aside is the old one of that name.
+    // If the path has yet to be set aside, the file there is still the old one.
     if ((await has(`${PREPARED_NAME}/${path}`)) || (!pending.has(path) && (await has(path))))
       continue;
     throw missing(`${PREPARED_NAME}/${path}`);
   }
 }
 
-/** Moves what has not been moved yet, durably. */
+/** Durably moves the files that have not been moved yet. */
 export async function moveAll(
   fileSystem: FileSystem,
   paths: readonly string[],
@@ -151,7 +152,7 @@ export async function moveAll(
   for (const parent of parents) await fileSystem.syncDirectory(parent);
 }
 
-/** A name for what is set aside now, which the directory does not have yet. */
+/** Returns an unused `damaged-TIME` name for the given time. */
 export async function newKeptName(
   { directory, fileSystem }: ExchangeContext,
   wallMs: number,

@@ -2,16 +2,19 @@ import { EngineError } from "@d-engine/core";
 import type { FileStatus, FileSystem } from "../file-system.js";
 import { FileDamage, naming } from "../storage-errors.js";
 
-/** Damage to a file or directory as a whole. */
+/** Returns an error for damage to a whole file or directory. */
 export function pathDamage(path: string, what: string): FileDamage {
-  const advice = "run 'd-engine repair' to see what is lost, and what can be done";
+  const advice = "run 'd-engine repair' to see what is lost and what can be done";
   return new FileDamage(
     { path, offset: undefined, what },
     `${path} is damaged: ${what}; ${advice}`,
   );
 }
 
-/** Returns the damage if `status` is not of the `expected` kind. A missing path is not judged. */
+/**
+ * Returns the damage if `status` is not of the `expected` kind. A missing path does not count as
+ * damage.
+ */
 export function wrongKind(
   path: string,
   status: FileStatus | undefined,

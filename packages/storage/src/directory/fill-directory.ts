@@ -6,11 +6,12 @@ import { type ExchangeContext, exchangeFiles, finishExchange, PREPARED_NAME } fr
 import { removeTree } from "./remove-tree.js";
 
 /**
- * Gives a directory without data the content of the data directory that `make` makes at the path it
- * is told, as a whole or not at all. It may be a mount, and hold what a fresh one has. It is made if
- * it is missing, and not left behind when `make` fails.
+ * Atomically fills an empty directory with the data directory that `make` builds at the path it is
+ * given. The target may be a fresh mount. It is created if missing, and removed again if `make`
+ * fails.
  *
- * @throws EngineError `INVALID_REQUEST` for a directory that holds something, and as `make` does
+ * @throws EngineError `INVALID_REQUEST` if the directory is not empty. Also rethrows errors from
+ *   `make`.
  */
 export async function fillDirectory(
   context: ExchangeContext,
@@ -35,7 +36,7 @@ export async function fillDirectory(
   }
 }
 
-/** Unless somebody else has put something there by now. */
+/** Removes the directory unless another process has put something in it. */
 async function removeEmpty({ directory, fileSystem }: ExchangeContext): Promise<void> {
   try {
     await fileSystem.rmdir(`${directory}/${LOCK_NAME}`);
@@ -48,6 +49,6 @@ async function removeEmpty({ directory, fileSystem }: ExchangeContext): Promise<
 function notEmpty(directory: string): EngineError {
   return new EngineError(
     "INVALID_REQUEST",
-    `${directory} is not empty; a backup is restored into a directory of its own`,
+    `${directory} is not empty; restore a backup into a new or empty directory`,
   );
 }

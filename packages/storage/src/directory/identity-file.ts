@@ -8,23 +8,24 @@ import { formatCheckedJson, parseCheckedJson } from "./checked-json.js";
 import { refuseWrongKind } from "./file-kinds.js";
 
 /**
- * `identity.json` says whose data a directory holds, and in which format: checked JSON. This stays
- * so in every later format: a file with a right checksum and a higher `format` is from a newer
- * version.
+ * `identity.json` is checked JSON that records which node owns a directory and which format it
+ * uses. Every future format must keep this file, so a valid checksum with a higher `format` means a
+ * newer version wrote it.
  *
- * Written to `identity.json.tmp`, synced, renamed, directory synced, as the last step of making a
- * data directory: without it the directory counts as never made.
+ * Writing it is the last step of creating a data directory, and a directory without it counts as
+ * never created. It is written to `identity.json.tmp`, synced and renamed, and then the directory
+ * is synced.
  */
 export const IDENTITY_NAME = "identity.json";
 export const IDENTITY_TEMPORARY_NAME = "identity.json.tmp";
 
-/** Version of the whole data directory: identity, log and what comes to stand beside them. */
+/** Format version of the whole data directory: the identity, the log and all other files. */
 export const DIRECTORY_FORMAT = 1;
 
 /**
- * Reads the identity; `undefined` when the directory has none. Its name is durable afterwards:
- * whoever wrote it may have been killed between rename and sync, and a name that only the page
- * cache knows would take the log's meaning with it when the power goes.
+ * Reads the identity, or returns `undefined` if there is none. Also syncs the directory: the writer
+ * may have been killed between rename and sync, and losing the file in a power failure would make
+ * the log unusable.
  */
 export async function readIdentity(
   fileSystem: FileSystem,
@@ -56,7 +57,7 @@ export async function writeIdentity(
   });
 }
 
-/** The bytes of `identity.json`. */
+/** Encodes the contents of `identity.json`. */
 export function formatIdentity(
   identity: NodeIdentity,
   crc32: Crc32,
@@ -77,7 +78,8 @@ function parseIdentity(path: string, bytes: Uint8Array, crc32: Crc32): NodeIdent
   const field = invalidField(fields);
   if (field !== undefined) throw dataCorruption(path, 0, `its field '${field}' is not valid`);
   const { nodeId, clusterId, instanceId, bootstrap } = fields;
-  // Missing where a directory was made before nodes could be added: a member from the beginning.
+  // Directories created before nodes could be added lack this field. Their nodes are initial
+  // members.
   const joinedAt = fields.joinedAt ?? (0 as LogIndex);
   return { nodeId, clusterId, instanceId, bootstrap: withOutgoing(bootstrap), joinedAt };
 }
@@ -112,16 +114,16 @@ function isBootstrap(bootstrap: NodeIdentity["bootstrap"] | undefined): boolean 
   return members.some(({ status }) => status === "active");
 }
 
-/** What the file says. */
+/** The fields stored in the file. */
 type StoredIdentity = Omit<NodeIdentity, "joinedAt"> & {
   readonly format: number;
   readonly joinedAt?: LogIndex;
 };
 
-/** JSON leaves out what is `undefined`. */
+/** Restores `outgoingVoters`, which JSON omits when it is `undefined`. */
 function withOutgoing(bootstrap: NodeIdentity["bootstrap"]): NodeIdentity["bootstrap"] {
   return { ...bootstrap, outgoingVoters: bootstrap.outgoingVoters ?? undefined };
 }
 
-/** Thousands of members; more is not an identity. */
+/** Enough for thousands of members. A larger file cannot be a valid identity. */
 const identityBytesMax = 1024 * 1024;

@@ -1,6 +1,6 @@
 import type { FileSystem } from "../file-system.js";
 
-/** Removes a directory with everything in it, if it is there. */
+/** Removes a directory and its contents, if it exists. */
 export async function removeTree(fileSystem: FileSystem, directory: string): Promise<void> {
   if ((await fileSystem.stat(directory)) === undefined) return;
   for (const name of await fileSystem.readdir(directory)) {

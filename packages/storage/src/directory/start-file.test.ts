@@ -8,12 +8,12 @@ const met = { instanceId: "2".repeat(32), count: 4, nonce: "a".repeat(16) };
 
 async function started(storage: SimulatedStorage) {
   const { opened } = await storage.open();
-  if (opened.starts === undefined) throw new Error("this start is not counted");
+  if (opened.starts === undefined) throw new Error("this start was not counted");
   return { opened, starts: opened.starts };
 }
 
-describe("the record of starts", () => {
-  it("counts each start, under another nonce, before the storage is open", async () => {
+describe("the start file", () => {
+  it("durably counts each start, with a new nonce, before the storage opens", async () => {
     const storage = new SimulatedStorage(1);
     const first = await started(storage);
     storage.disk.powerLoss();
@@ -23,7 +23,7 @@ describe("the record of starts", () => {
     expect(second.starts.own.nonce).toMatch(/^[0-9a-f]{16}$/);
   });
 
-  it("remembers the newest start of the other members", async () => {
+  it("remembers the latest start of each other member", async () => {
     const storage = new SimulatedStorage(1);
     const { opened, starts } = await started(storage);
     expect(starts.of(two)).toBeUndefined();
@@ -33,7 +33,7 @@ describe("the record of starts", () => {
     expect((await started(storage)).starts.of(two)).toEqual(met);
   });
 
-  it("keeps in mind that a member has a copy, until it meets a later start", async () => {
+  it("remembers that a member has a fork until it sees a later start", async () => {
     const storage = new SimulatedStorage(1);
     const first = await started(storage);
     for (const start of [met, { ...met, hasFork: true }, met]) first.starts.remember(two, start);
@@ -44,7 +44,7 @@ describe("the record of starts", () => {
     expect(starts.of(two)?.hasFork).toBeUndefined();
   });
 
-  it("shows the start before, and knows the others, when the disk is full", async () => {
+  it("reports the previous start and the known members when the disk is full", async () => {
     const storage = new SimulatedStorage(1);
     const first = await started(storage);
     first.starts.remember(two, met);
@@ -54,7 +54,7 @@ describe("the record of starts", () => {
     expect([starts.own, starts.of(two)]).toEqual([first.starts.own, met]);
   });
 
-  it("is kept in the file that older versions read as soon as another member is known", async () => {
+  it("switches to the file that older versions read once another member is known", async () => {
     const storage = new SimulatedStorage(1);
     const isShared = async () =>
       (await storage.disk.fileSystem.stat("/data/.starts.json")) !== undefined;
@@ -67,7 +67,7 @@ describe("the record of starts", () => {
     expect((await started(storage)).starts.own.count).toBe(3);
   });
 
-  it("begins anew where it is damaged, and says so", async () => {
+  it("restarts the count and logs a notice when the file is damaged", async () => {
     const storage = new SimulatedStorage(1);
     await (await started(storage)).opened.close();
     storage.disk.replace(path, new TextEncoder().encode("{}"));

@@ -15,16 +15,17 @@ import { refuseWrongKind } from "./file-kinds.js";
 import { checkStartsShape } from "./starts-shape.js";
 
 /**
- * `.starts.json` counts the starts of a data directory, and remembers the newest of each other member: checked
- * JSON, replaced as a whole. Versions that do not know it leave it alone, and so may miss to count a start,
- * which does no harm: counts only have to grow.
+ * `.starts.json` counts the starts of a data directory and records the latest start of each other
+ * member. It is checked JSON and is replaced atomically. Older versions ignore it and so miss some
+ * starts, which is harmless because counts only need to increase.
  */
 export const STARTS_NAME = ".starts.json";
 
 /**
- * The same file of a node that began alone and has never met another member. Watchers such as nodemon restart a
- * program when a `.json` file changes, so writing one at every start would restart it forever. Versions before 0.3.0
- * miss these starts, but no other member has seen them either.
+ * Used instead of `.starts.json` by a node that began alone and has never seen another member.
+ * Watchers such as nodemon restart a program when a `.json` file changes, so writing one at every
+ * start would cause a restart loop. Versions before 0.3.0 miss these starts, but no other member
+ * has seen them either.
  */
 export const LONE_STARTS_NAME = ".starts";
 
@@ -43,7 +44,7 @@ interface Content {
   readonly members: Readonly<Record<string, KnownStart>>;
 }
 
-/** The file of a data directory that is open. */
+/** The start file of an open data directory. */
 export class StartFile implements StartRecords {
   readonly own: DirectoryStart;
   readonly #context: StartFileContext;
@@ -59,8 +60,9 @@ export class StartFile implements StartRecords {
   }
 
   /**
-   * Counts one more start, durably. A full disk must not keep a node down: it then shows the start before, by which
-   * the others still find out that it was set back, or `undefined` if there was none.
+   * Durably counts a new start. A full disk must not keep a node from starting, so in that case the
+   * node reports its previous start, from which the others can still detect a rollback. Returns
+   * `undefined` if the disk is full and there was no previous start.
    */
   static async open(context: StartFileContext): Promise<StartFile | undefined> {
     const found = await readNewest(context);
@@ -72,7 +74,7 @@ export class StartFile implements StartRecords {
       return file;
     } catch (error) {
       if (!(error instanceof EngineError) || !isNoSpace(error.cause)) throw error;
-      context.onNotice("the disk is full: this start is not counted");
+      context.onNotice("the disk is full, so this start was not counted");
       return found && new StartFile(context, found);
     }
   }
@@ -89,11 +91,11 @@ export class StartFile implements StartRecords {
     this.#writing = this.#writing
       .then(() => this.#write())
       .catch((error: unknown) => {
-        this.#context.onNotice(`starts of other members are not kept: ${String(error)}`);
+        this.#context.onNotice(`failed to record the starts of other members: ${String(error)}`);
       });
   }
 
-  /** Resolves when everything that was remembered is written. */
+  /** Resolves when all pending writes have finished. */
   close(): Promise<void> {
     return this.#writing;
   }
@@ -115,7 +117,7 @@ async function readNewest(context: StartFileContext): Promise<Content | undefine
   return (await read(context, LONE_STARTS_NAME)) ?? shared;
 }
 
-/** A damaged file restarts the count, so the other members treat the directory as one that was set back. */
+/** A damaged file restarts the count, so the other members treat the directory as rolled back. */
 async function read(context: StartFileContext, name: string): Promise<Content | undefined> {
   const { directory, fileSystem, crc32, onNotice } = context;
   const path = `${directory}/${name}`;
@@ -129,7 +131,7 @@ async function read(context: StartFileContext, name: string): Promise<Content | 
     return fields as Content;
   } catch (error) {
     if (!(error instanceof FileDamage)) throw error;
-    onNotice(`${error.message}; it is begun anew`);
+    onNotice(`${error.message}; restarting the count`);
     return undefined;
   }
 }

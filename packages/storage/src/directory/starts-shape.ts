@@ -1,6 +1,6 @@
 import { dataCorruption } from "../storage-errors.js";
 
-/** Throws `DATA_CORRUPTION` unless `fields`, read at `path`, are the content of `.starts.json`. */
+/** Throws `DATA_CORRUPTION` unless `fields`, read from `path`, has the shape of `.starts.json`. */
 export function checkStartsShape(path: string, fields: unknown): void {
   const { own, members } = fields as { readonly own?: unknown; readonly members?: unknown };
   const hasMembers = typeof members === "object" && members !== null;

@@ -21,30 +21,30 @@ import {
   RUN_HEAD_BYTES,
 } from "./records.js";
 
-/** Where a run of entries stands in its batch, for the index in memory. */
+/** The position of a run of entries within its batch, for the in-memory index. */
 export interface BatchRun {
   readonly first: LogIndex;
   readonly count: number;
   readonly term: Term;
   readonly previousTerm: Term;
-  /** Of the run's head, from the start of the batch. */
+  /** Offset of the run's head from the start of the batch. */
   readonly offset: number;
 }
 
-/** What a batch does to the log, in the order in which it does it. */
+/** One change that a batch makes to the log. Changes apply in order. */
 export type LogChange =
   | { readonly kind: "run"; readonly run: BatchRun }
-  /** Everything before is void; the log goes on behind `base` (rule R9). */
+  /** Discards all earlier entries. The log continues after `base` (rule: log-replay). */
   | { readonly kind: "reset"; readonly base: LogId };
 
 /**
- * Gathers hard states, resets and entries as the payload of one data batch, in one pass into one array
- * that is reused from batch to batch. A log has two: one is filled while the other is written.
+ * Encodes hard states, resets and entries into one data batch, in a single pass and into a reused
+ * buffer. A log has two builders, so it can fill one while writing the other.
  */
 export class BatchBuilder {
   readonly #writer: Writer;
   readonly #bytesMax: number;
-  /** Bound of a batch that holds a single large record. */
+  /** Size limit for a batch that holds a single large record. */
   readonly bytesLimit: number;
   #changes: LogChange[] = [];
   #open:
@@ -53,19 +53,25 @@ export class BatchBuilder {
   #hardState: HardState | undefined;
 
   /**
-   * `bytesMax` bounds the batch on the disk, `bytesLimit` one that holds a single record; both
-   * are whole sectors.
+   * `bytesMax` limits a batch's size on disk, and `bytesLimit` limits a batch with a single record.
+   * Both must be whole sectors.
    */
   constructor(bytesMax: number, bytesLimit: number) {
-    invariant(bytesMax % SECTOR_BYTES === 0, `batch bound ${bytesMax} is not whole sectors`);
-    invariant(bytesLimit % SECTOR_BYTES === 0, `batch limit ${bytesLimit} is not whole sectors`);
+    invariant(
+      bytesMax % SECTOR_BYTES === 0,
+      `maximum batch size ${bytesMax} is not a multiple of the sector size`,
+    );
+    invariant(
+      bytesLimit % SECTOR_BYTES === 0,
+      `batch limit ${bytesLimit} is not a multiple of the sector size`,
+    );
     this.#bytesMax = bytesMax;
     this.bytesLimit = bytesLimit;
     this.#writer = new Writer(new Uint8Array(Math.min(initialBytes, bytesMax)));
     this.#writer.position = BATCH_HEADER_BYTES;
   }
 
-  /** Bytes that the batch will take on the disk. */
+  /** Size of the batch on disk. */
   get byteLength(): number {
     return padToSector(this.#writer.position);
   }
@@ -88,7 +94,7 @@ export class BatchBuilder {
     return this.#writer.position > BATCH_HEADER_BYTES;
   }
 
-  /** Adds a hard state; `false`, and nothing added, when it does not fit. */
+  /** Adds a hard state. Returns `false`, and adds nothing, if it does not fit. */
   addHardState(state: HardState): boolean {
     if (!this.#fits(HARD_STATE_RECORD_BYTES)) return false;
     this.#closeRun();
@@ -99,7 +105,7 @@ export class BatchBuilder {
     return true;
   }
 
-  /** Adds a reset of the log to `base`; `false`, and nothing added, when it does not fit. */
+  /** Adds a reset of the log to `base`. Returns `false`, and adds nothing, if it does not fit. */
   addReset(base: LogId): boolean {
     if (!this.#fits(RESET_RECORD_BYTES)) return false;
     this.#closeRun();
@@ -111,9 +117,9 @@ export class BatchBuilder {
   }
 
   /**
-   * Adds an entry; `false`, and nothing added, when it does not fit. An entry that does not
-   * continue the run before it begins one: `openRun` hears of it, and answers with the term of the
-   * entry before.
+   * Adds an entry. Returns `false`, and adds nothing, if it does not fit. An entry that does not
+   * continue the current run starts a new one and calls `openRun`, which returns the previous
+   * entry's term.
    */
   addEntry(entry: Entry, openRun: (first: LogIndex, term: Term) => Term): boolean {
     const writer = this.#writer;
@@ -139,7 +145,7 @@ export class BatchBuilder {
     sealBatch(this.#writer.bytes, this.#writer.position, stamp, crc32);
   }
 
-  /** Empties the builder; its array is kept. */
+  /** Empties the builder but keeps its buffer. */
   reset(): void {
     this.#writer.position = BATCH_HEADER_BYTES;
     this.#changes = [];
@@ -166,7 +172,7 @@ export class BatchBuilder {
     writer.position += RUN_HEAD_BYTES;
   }
 
-  /** The head stands before its entries, so it is filled in when their number is known. */
+  /** Fills in the run's head, which precedes the entries, now that their count is known. */
   #closeRun(): void {
     const open = this.#open;
     if (open === undefined) return;

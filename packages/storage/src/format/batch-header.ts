@@ -2,7 +2,7 @@ import type { Crc32 } from "../crc32.js";
 import { getUint32, getUint64, putUint32, putUint64 } from "./little-endian.js";
 import { BATCH_HEADER_BYTES, FORMAT_VERSION, padToSector, SECTOR_BYTES } from "./log-format.js";
 
-/** Names one use of a segment file: 64 random bits. */
+/** 64 random bits that identify one use of a segment file. */
 export type Nonce = bigint;
 
 export type BatchKind = "segment" | "data" | "seal" | "roll";
@@ -17,17 +17,17 @@ export interface BatchHeader {
   readonly payloadCrc: number;
 }
 
-/** Bytes that a batch takes on the disk, header and padding included. */
+/** Size of a batch on disk, including header and padding. */
 export function batchBytes(header: BatchHeader): number {
   return padToSector(BATCH_HEADER_BYTES + header.payloadBytes);
 }
 
-/** What the caller of `sealBatch` decides; the rest follows from the payload. */
+/** The header fields that the caller of `sealBatch` supplies. The rest derive from the payload. */
 export type BatchStamp = Pick<BatchHeader, "kind" | "nonce" | "sequence" | "commitIndex">;
 
 /**
- * Turns `bytes[0, end)`, a payload behind room for a header, into a batch: pads it, and writes the
- * header. `bytes` must reach to the padded end, which is returned.
+ * Turns `bytes[0, end)`, which is space for a header followed by a payload, into a batch by padding
+ * it and writing the header. Returns the padded end, which `bytes` must be long enough to hold.
  */
 export function sealBatch(bytes: Uint8Array, end: number, stamp: BatchStamp, crc32: Crc32): number {
   const paddedEnd = padToSector(end);
@@ -45,7 +45,7 @@ export function sealBatch(bytes: Uint8Array, end: number, stamp: BatchStamp, crc
   return paddedEnd;
 }
 
-/** The header at `at`, or `undefined` when what stands there is none or is damaged. */
+/** Parses the header at `at`. Returns `undefined` if it is missing or damaged. */
 export function parseBatchHeader(
   bytes: Uint8Array,
   at: number,
@@ -70,8 +70,9 @@ export function parseBatchHeader(
 }
 
 /**
- * The first sector from `from` on, counted from there, that may begin with a header; the length of
- * `bytes` if none does. Most of a segment is zeros, and a start looks through all of it.
+ * Returns the first sector, stepping from `from`, that may start with a header, or the length of
+ * `bytes` if there is none. This must be fast, because startup scans whole segments that are mostly
+ * zeros.
  */
 export function nextCandidate(bytes: Uint8Array, from: number): number {
   for (let at = from; at < bytes.length; at += SECTOR_BYTES) {
@@ -80,12 +81,15 @@ export function nextCandidate(bytes: Uint8Array, from: number): number {
   return bytes.length;
 }
 
-/** Whether the bytes at `at` carry this nonce where a header has it, valid or not. */
+/**
+ * Whether the bytes at `at` have a header's magic number and this nonce, even if the header is
+ * invalid.
+ */
 export function looksLikeBatch(bytes: Uint8Array, at: number, nonce: Nonce): boolean {
   return getUint32(bytes, at) === magic && nonceAt(bytes, at + 8) === nonce;
 }
 
-/** A nonce of eight random bytes. */
+/** Reads an eight-byte nonce. */
 export function nonceAt(bytes: Uint8Array, at: number): Nonce {
   return (BigInt(getUint32(bytes, at + 4)) << 32n) | BigInt(getUint32(bytes, at));
 }

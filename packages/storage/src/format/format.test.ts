@@ -12,7 +12,7 @@ import { getUint32, getUint64, putUint32, putUint64 } from "./little-endian.js";
 import { getSegmentRecord, putSegmentRecord, segmentRecord } from "./records.js";
 
 describe("tableCrc32", () => {
-  it("gives what zlib gives", () => {
+  it("matches zlib", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 600 }), (data) => {
         expect(tableCrc32(data)).toBe(crc32(data));
@@ -22,7 +22,7 @@ describe("tableCrc32", () => {
 });
 
 describe("little-endian fields", () => {
-  it("keep every integer up to 2^53 - 1", () => {
+  it("round-trips every integer up to 2^53 - 1", () => {
     fc.assert(
       fc.property(fc.maxSafeNat(), fc.nat(0xffff_ffff), (large, small) => {
         const bytes = new Uint8Array(14);
@@ -48,7 +48,7 @@ describe("a batch", () => {
     commitIndex: 9,
   } as const;
 
-  it("reads back as it was sealed, padded with zeros to whole sectors", () => {
+  it("round-trips a sealed batch, zero-padded to whole sectors", () => {
     for (const payloadBytes of [0, 1, 447, 448, 449, 1000]) {
       const bytes = new Uint8Array(2048).fill(0xee);
       const end = sealBatch(bytes, 64 + payloadBytes, stamp, crc32);
@@ -61,7 +61,7 @@ describe("a batch", () => {
     }
   });
 
-  it("has no header that survives a flip of any bit", () => {
+  it("detects a flip of any header bit", () => {
     const bytes = new Uint8Array(512);
     sealBatch(bytes, 64, stamp, crc32);
     for (let bit = 0; bit < 64 * 8; bit++) {
@@ -77,7 +77,7 @@ describe("a batch", () => {
 describe("BatchBuilder", () => {
   const noPrevious = (): Term => 0 as Term;
 
-  it("makes one run of what is contiguous and of one term", () => {
+  it("groups contiguous entries of one term into a single run", () => {
     const builder = new BatchBuilder(8192, 8192);
     const asked: number[] = [];
     const openRun = (first: LogIndex): Term => {
@@ -102,7 +102,7 @@ describe("BatchBuilder", () => {
     expect(records.changes).toMatchObject(builder.changes);
   });
 
-  it("keeps resets between the runs that they come between", () => {
+  it("keeps resets in order between runs", () => {
     const builder = new BatchBuilder(8192, 8192);
     const base = { index: (2 ** 40) as LogIndex, term: 9 as Term };
     builder.addEntry(commandEntry(1, 1), noPrevious);
@@ -119,7 +119,7 @@ describe("BatchBuilder", () => {
     expect(records.hardState).toEqual(hardStateOf(9));
   });
 
-  it("refuses what exceeds its bound, and stays as it was", () => {
+  it("rejects records beyond its size limit and stays unchanged", () => {
     const builder = new BatchBuilder(1024, 4096);
     expect(builder.addEntry(commandEntry(1, 1, "x".repeat(2000)), noPrevious)).toBe(true);
     expect(builder.byteLength).toBeGreaterThan(1024);
@@ -134,7 +134,7 @@ describe("BatchBuilder", () => {
 });
 
 describe("readDataRecords", () => {
-  it("refuses a payload that its records do not fill", () => {
+  it("rejects a payload whose records do not fill it exactly", () => {
     const builder = new BatchBuilder(8192, 8192);
     for (const entry of commandEntries(1, 4)) builder.addEntry(entry, () => 0 as Term);
     builder.finish({ kind: "data", nonce: 1n, sequence: 1, commitIndex: 0 }, crc32);
@@ -151,7 +151,7 @@ describe("a segment record", () => {
     { hardState: undefined },
     { hardState: hardStateOf(3) },
     { hardState: hardStateOf(4, 5) },
-  ])("reads back as it was written: $hardState", ({ hardState }) => {
+  ])("round-trips with hard state $hardState", ({ hardState }) => {
     const record = segmentRecord({
       ordinal: 7,
       nextNonce: 2n ** 63n + 5n,
@@ -166,8 +166,8 @@ describe("a segment record", () => {
   });
 });
 
-describe("names of segment files", () => {
-  it("are ordered as their ordinals, and read back", () => {
+describe("segment file names", () => {
+  it("sorts by ordinal and round-trips", () => {
     expect(segmentName(7)).toBe("0000000000000007.log");
     expect(parseSegmentName(segmentName(7))).toEqual({ kind: "segment", ordinal: 7 });
     expect(parseSegmentName(spareName(12))).toEqual({ kind: "spare", ordinal: 12 });
@@ -175,7 +175,7 @@ describe("names of segment files", () => {
   });
 
   it.each(["7.log", "0000000000000007.log.bak", "x000000000000007.log", ".log", "notes"])(
-    "are not: %s",
+    "treats %s as a foreign file",
     (name) => {
       expect(parseSegmentName(name)).toEqual({ kind: "foreign" });
     },

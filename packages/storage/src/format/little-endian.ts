@@ -15,17 +15,17 @@ export function getUint32(bytes: Uint8Array, at: number): number {
   );
 }
 
-/** A 64-bit field that holds an integer from 0 to 2^53 - 1. */
+/** Writes an integer from 0 to 2^53 - 1 as a 64-bit field. */
 export function putUint64(bytes: Uint8Array, at: number, value: number): void {
   invariant(
     Number.isSafeInteger(value) && value >= 0,
-    () => `${value} does not fit a 64-bit field of the log`,
+    () => `${value} does not fit in a 64-bit log field`,
   );
   putUint32(bytes, at, value >>> 0);
   putUint32(bytes, at + 4, Math.floor(value / twoPow32));
 }
 
-/** May exceed 2^53 - 1, and is then not exact; callers compare or range-check. */
+/** The result is inexact above 2^53 - 1, so callers must compare or range-check it. */
 export function getUint64(bytes: Uint8Array, at: number): number {
   return getUint32(bytes, at + 4) * twoPow32 + getUint32(bytes, at);
 }

@@ -10,7 +10,7 @@ import {
 } from "./little-endian.js";
 import { FORMAT_VERSION } from "./log-format.js";
 
-/** What the first batch of a segment says; layout in `log-format.ts`. */
+/** The contents of a segment's first batch. See `log-format.ts` for the layout. */
 export interface SegmentRecord {
   readonly version: number;
   readonly ordinal: number;
@@ -19,7 +19,10 @@ export interface SegmentRecord {
   /** The last entry before this segment. */
   readonly position: LogId;
   readonly hardState: HardState | undefined;
-  /** Of the segment before; see `Segment.isPlain`. A start may then leave it unread. */
+  /**
+   * Whether the previous segment is plain (see `Segment.isPlain`), which lets startup skip reading
+   * it.
+   */
   readonly followsPlain: boolean;
 }
 
@@ -30,7 +33,7 @@ export interface RunHead {
   readonly term: Term;
   /** Term of the entry before the run. */
   readonly previousTerm: Term;
-  /** Bytes of the entries, their lengths included. */
+  /** Total size of the entries, including their length prefixes. */
   readonly byteLength: number;
 }
 
@@ -77,7 +80,7 @@ export function getSegmentRecord(bytes: Uint8Array, at: number): SegmentRecord {
             getFloat64(bytes, at + 64),
           )
         : undefined,
-    // Padding in what an earlier version wrote, which is zeros.
+    // Older versions wrote zero padding here.
     followsPlain: getUint32(bytes, at + 80) === 1,
   };
 }
@@ -118,7 +121,7 @@ export function getRunTerm(bytes: Uint8Array, at: number): Term {
   return getUint64(bytes, at + 16) as Term;
 }
 
-/** A reset of the log to `base`. */
+/** Writes a record that resets the log to `base`. */
 export function putReset(bytes: Uint8Array, at: number, base: LogId): void {
   putUint32(bytes, at, RESET_RECORD);
   putUint32(bytes, at + 4, 0);
@@ -133,7 +136,7 @@ export function getReset(bytes: Uint8Array, at: number): LogId {
   };
 }
 
-/** A record of this version's segments. */
+/** Creates a segment record with the current format version. */
 export function segmentRecord(fields: Omit<SegmentRecord, "version">): SegmentRecord {
   return { version: FORMAT_VERSION, ...fields };
 }

@@ -9,25 +9,25 @@ import type { LogMap } from "./log-map.js";
 import { type HeldSegment, Segment } from "./segment.js";
 import type { SegmentPool } from "./segment-pool.js";
 
-/** Where the next batch goes; what recovery found, or a new log begins with. */
+/** The state from which appending continues, after recovery or for a new log. */
 export interface WritePosition {
   readonly nextSequence: number;
   readonly hardState: HardState | undefined;
-  /** The newest commit index on the disk. */
+  /** The latest commit index on disk. */
   readonly commitIndex: LogIndex;
-  /** Kind of the newest batch on the disk. */
+  /** Kind of the newest batch on disk. */
   readonly newest: BatchKind;
 }
 
 /**
- * Puts batches behind each other into segments, one at a time: a caller waits for each promise
- * before the next call. A batch is durable, and part of the map, when its promise resolves. After
- * a rejection nothing more may be written.
+ * Appends batches to segments one at a time: the caller must await each call before making the
+ * next. When a promise resolves, its batch is durable and in the map. Nothing may be written after
+ * a rejection.
  */
 export class BatchAppender {
   readonly #context: LogContext;
   readonly #map: LogMap;
-  /** One sector for batches without records; at most one write is under way. */
+  /** Buffer for batches without records. One is enough, because at most one write is in flight. */
   readonly #control = new Uint8Array(SECTOR_BYTES);
   #sequence: number;
   #hardState: HardState | undefined;
@@ -47,7 +47,10 @@ export class BatchAppender {
     return this.#newest;
   }
 
-  /** Writes what `builder` gathered as one batch, in the next segment of `pool` if need be. */
+  /**
+   * Writes the contents of `builder` as one batch, rolling to the next segment from `pool` if
+   * needed.
+   */
   async append(builder: BatchBuilder, commitIndex: LogIndex, pool: SegmentPool): Promise<void> {
     const bytes = builder.byteLength;
     if (this.#newest === "roll" || !this.#map.current.hasRoomFor(bytes)) {
@@ -66,25 +69,25 @@ export class BatchAppender {
     for (const change of builder.changes) this.#map.apply(change, { offset, bytes });
   }
 
-  /** Whether a seal would add anything and has a place. */
+  /** Whether a seal is needed and fits in the segment. */
   get canSeal(): boolean {
     return this.#newest !== "seal" && this.#newest !== "roll" && this.#hasRoomForSeal;
   }
 
   /**
-   * Writes an empty batch, so that the newest one is followed by something valid. `commitIndex`
-   * may be newer than that of the last batch, as every entry it speaks about is on the disk.
+   * Writes an empty batch, so that the newest batch is followed by a valid one. `commitIndex` may
+   * be newer than the last batch's, because every entry it covers is already on disk.
    */
   async seal(commitIndex: LogIndex): Promise<void> {
     this.#commitIndex = commitIndex;
     await this.#appendControl("seal", BATCH_HEADER_BYTES);
   }
 
-  /** Ends the current segment and begins the next, once `pool` has it ready. */
+  /** Ends the current segment and starts the next, once `pool` has it ready. */
   async roll(pool: SegmentPool): Promise<void> {
     const held = await pool.take();
     held.file.assertLinked?.();
-    // Only now: a roll says that the file of the next segment exists for good.
+    // Write the roll only now, because it promises that the next segment's file durably exists.
     if (this.#newest !== "roll") {
       await this.#appendControl("roll", BATCH_HEADER_BYTES);
     }
@@ -92,7 +95,7 @@ export class BatchAppender {
     pool.prepare(held.ordinal + 1);
   }
 
-  /** Makes `held` the current segment: durable first batch, then part of the map. */
+  /** Makes `held` the current segment by adding it to the map and writing its first batch. */
   async begin(held: HeldSegment, nonce: Nonce): Promise<void> {
     const position = this.#map.last;
     const followsPlain = this.#map.segments.at(-1)?.isPlain ?? false;
@@ -117,8 +120,9 @@ export class BatchAppender {
   }
 
   /**
-   * With the commit index of the batches that are on the disk already, never of one that comes:
-   * after a crash before that one, the index would speak about the entries it was to replace.
+   * Uses the commit index of batches already on disk, never that of a pending batch. After a crash,
+   * a pending batch's index would mark as committed the entries that the batch was about to
+   * replace.
    */
   async #appendControl(kind: BatchKind, end: number): Promise<void> {
     const segment = this.#map.current;

@@ -5,8 +5,8 @@ import { SimulatedStorage } from "../testing/simulated-storage.js";
 
 const batchBytesMax = 2048;
 
-describe("a reset that the batch before has no room for", () => {
-  // By their size, the entry before leaves every possible rest of its batch.
+describe("a reset that does not fit in the previous batch", () => {
+  // These entry sizes leave every possible amount of free space in the previous batch.
   const sizes = Array.from({ length: 160 }, (_, at) => batchBytesMax - 240 + at);
 
   it.each([
@@ -16,12 +16,13 @@ describe("a reset that the batch before has no room for", () => {
     for (const bytes of sizes) {
       const storage = new SimulatedStorage(1, { segmentBytes: 8192, batchBytesMax });
       const session = await storage.open();
-      session.write({ entries: [commandEntry(1, 1)] }); // under way while the others gather
+      // in flight while the next writes are batched
+      session.write({ entries: [commandEntry(1, 1)] });
       session.write({ entries: [commandEntry(2, 1, "x".repeat(bytes))] });
       const reset = { index: 100 as LogIndex, term: 7 as Term };
       const batch = session.write({ reset, entries });
       await session.opened.close();
-      expect(session.persistedTo, `behind ${bytes} bytes`).toBe(batch);
+      expect(session.persistedTo, `after ${bytes} bytes`).toBe(batch);
     }
   });
 });

@@ -16,16 +16,16 @@ import type { TermRuns } from "./term-runs.js";
 export interface FilledBatch {
   readonly builder: BatchBuilder;
   readonly commitIndex: LogIndex;
-  /** How many pending writes are durable with it. */
+  /** Number of pending writes that this batch makes durable. */
   readonly completes: number;
-  /** The newest of them; `undefined` when it holds only a part of one large write. */
+  /** The newest of those writes, or `undefined` if the batch holds only part of one large write. */
   readonly batch: BatchId | undefined;
 }
 
 /**
- * Turns pending writes into batches. A write is encoded as it arrives, while another batch is
- * under way; what exceeds a batch's bound stays unencoded until the next one. A write that alone
- * exceeds it is divided: hard state first, and it counts as durable with its last part.
+ * Turns pending writes into batches. Each write is encoded on arrival, while the previous batch is
+ * in flight, and whatever exceeds the size limit waits for the next batch. A write that is too
+ * large for one batch is split, hard state first, and becomes durable with its last part.
  */
 export class BatchQueue {
   readonly #pending: PendingWrites;
@@ -33,10 +33,13 @@ export class BatchQueue {
   readonly #terms: TermRuns;
   #filling: BatchBuilder;
   #other: BatchBuilder;
-  #flying: FilledBatch | undefined;
-  /** The first pending write that is not encoded in full. */
+  #inFlight: FilledBatch | undefined;
+  /** The first pending write that is not fully encoded. */
   #next = 0;
-  /** How much of it is: nothing, its hard state, that and its reset, or some entries too. */
+  /**
+   * Progress within that write: its hard state is next, its reset is next, or the number of entries
+   * encoded.
+   */
   #nextEntry = hardStateMissing;
   #commitIndex: LogIndex;
   #completes = 0;
@@ -63,8 +66,9 @@ export class BatchQueue {
   }
 
   /**
-   * A newer commit index, for the next batch or seal to carry. Ignored while a write waits to be
-   * encoded: that may replace entries which this index speaks about, and carries an index itself.
+   * Records a newer commit index for the next batch or seal. Ignored while a write is waiting to be
+   * encoded, because that write may replace entries that the index covers, and carries its own
+   * index.
    */
   committed(index: LogIndex): void {
     if (this.#next < this.#pending.length || index > this.#pending.last) return;
@@ -75,14 +79,14 @@ export class BatchQueue {
     return this.#isEmpty;
   }
 
-  /** Takes in one write. Throws `INVALID_REQUEST`, and takes none of it, for too large an entry. */
+  /** Queues a write. If an entry is too large, throws `INVALID_REQUEST` and queues nothing. */
   push(write: LogWrite): void {
     for (const entry of write.entries) this.#checkSize(entry);
     this.#pending.push(write);
     this.#encode();
   }
 
-  /** Hands out the next batch, if there is one. Not before the one before is `landed`. */
+  /** Returns the next batch, if any. Call `landed` for the previous batch first. */
   take(): FilledBatch | undefined {
     if (this.#isEmpty) return undefined;
     const filled: FilledBatch = {
@@ -97,19 +101,19 @@ export class BatchQueue {
     this.#completes = 0;
     this.#batch = undefined;
     this.#isEmpty = true;
-    this.#flying = filled;
+    this.#inFlight = filled;
     return filled;
   }
 
-  /** Encodes what did not fit into the batch before; called once that one is under way. */
+  /** Encodes what did not fit in the previous batch. Call it once that batch is in flight. */
   refill(): void {
     this.#encode();
   }
 
-  /** The batch handed out last is durable. */
+  /** Marks the batch in flight as durable. */
   landed(): void {
-    const completes = this.#flying?.completes ?? 0;
-    this.#flying = undefined;
+    const completes = this.#inFlight?.completes ?? 0;
+    this.#inFlight = undefined;
     this.#pending.shift(completes);
     this.#next -= completes;
   }
@@ -125,7 +129,7 @@ export class BatchQueue {
     }
   }
 
-  /** Whether all of it is encoded now. */
+  /** Returns whether the write is now fully encoded. */
   #encodeWrite(write: LogWrite): boolean {
     const builder = this.#filling;
     if (this.#nextEntry === hardStateMissing) {
@@ -137,7 +141,7 @@ export class BatchQueue {
       if (write.reset !== undefined) {
         if (!builder.addReset(write.reset)) return false;
         this.#terms.restart(write.reset);
-        // It may stand alone in its batch, when it was what the one before had no room for.
+        // The reset may be alone in its batch, if it did not fit in the previous one.
         this.#isEmpty = false;
       }
       this.#nextEntry = 0;
@@ -152,8 +156,8 @@ export class BatchQueue {
       }
       this.#isEmpty = false;
     }
-    // With the last entry only: it must never be on the disk before what it speaks about, as the
-    // entries that stand there now may be others.
+    // Advance the commit index only with the last entry. If it reached the disk earlier, it could
+    // cover old entries that this write replaces.
     if (write.commitIndex > this.#commitIndex) this.#commitIndex = write.commitIndex;
     return true;
   }
@@ -163,8 +167,8 @@ export class BatchQueue {
     if (entryBytes(entry) <= bytesMax) return;
     throw new EngineError(
       "INVALID_REQUEST",
-      `entry ${entry.index} takes ${entryBytes(entry)} bytes, a log segment takes ${bytesMax}: ` +
-        "raise segmentBytes, or lower the limit for commands",
+      `entry ${entry.index} is ${entryBytes(entry)} bytes, but a log segment holds at most ` +
+        `${bytesMax}: raise segmentBytes or lower the command size limit`,
     );
   }
 
@@ -177,5 +181,5 @@ export class BatchQueue {
 
 const hardStateMissing = -2;
 const resetMissing = -1;
-/** Header, run head and frame of an entry that has a batch to itself; generous. */
+/** A generous allowance for the header, run head and length prefix of an entry alone in a batch. */
 const entryOverheadBytes = 512;

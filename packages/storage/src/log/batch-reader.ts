@@ -9,24 +9,27 @@ import {
 import { BATCH_HEADER_BYTES, FORMAT_VERSION, SECTOR_BYTES } from "../format/log-format.js";
 import type { SegmentReader } from "./segment-reader.js";
 
-/** A batch whose every byte was checked. */
+/** A batch whose checksums have been verified. */
 export interface CheckedBatch {
   readonly header: BatchHeader;
   /** Header, payload and padding; a view of the reader's buffer. */
   readonly bytes: Uint8Array;
 }
 
-/** What must be in a batch's header. */
+/** Values that a batch's header must have. */
 export interface ExpectedBatch {
-  /** `undefined`: any, for the oldest segment, which nothing announces. */
+  /**
+   * `undefined` accepts any nonce. Used for the oldest segment, which has no predecessor to
+   * announce one.
+   */
   readonly nonce: Nonce | undefined;
-  /** `undefined`: any. */
+  /** `undefined` accepts any sequence number. */
   readonly sequence: number | undefined;
 }
 
 /**
- * Reads and checks the batch at `offset`. `undefined` when what stands there is not the expected
- * batch, or is damaged. Throws `VERSION_MISMATCH` for the expected batch in a newer format.
+ * Reads and verifies the batch at `offset`. Returns `undefined` if it is damaged or not the
+ * expected batch. Throws `VERSION_MISMATCH` if it is the expected batch but has a newer format.
  */
 export async function readBatch(
   reader: SegmentReader,
@@ -50,7 +53,7 @@ export async function readBatch(
   return { header, bytes };
 }
 
-/** Nothing is wrong with the data, and nothing of it was touched. */
+/** Returns the error for a newer format. The data is intact and has not been modified. */
 export function newerFormat(path: string, version: number): EngineError {
   return new EngineError(
     "VERSION_MISMATCH",

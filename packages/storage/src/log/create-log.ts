@@ -10,9 +10,8 @@ import { findLaterBatch } from "./segment-scan.js";
 import { zeroFill } from "./zero-fill.js";
 
 /**
- * Makes a new, empty log: one segment with its first batch, durable when the promise resolves.
- * May be called again after a crash at any point of it. Refuses with `DATA_CORRUPTION` to replace
- * a log that anything was written to.
+ * Durably creates an empty log: one segment with its first batch. Safe to call again after a crash
+ * at any point. Throws `DATA_CORRUPTION` rather than replace a log that has been written to.
  */
 export async function createLog(context: LogContext): Promise<void> {
   const { directory, fileSystem, segmentBytes } = context;
@@ -42,7 +41,9 @@ export async function createLog(context: LogContext): Promise<void> {
   });
 }
 
-/** An interrupted creation leaves one segment with one batch at most. */
+/**
+ * An interrupted creation leaves at most one segment with one batch. Anything more is a used log.
+ */
 async function refuseUsedLog(context: LogContext): Promise<void> {
   const { directory, fileSystem } = context;
   const { segments, spares } = await findLogFiles(context, () => undefined);

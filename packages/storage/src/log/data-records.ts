@@ -16,14 +16,14 @@ import {
 } from "../format/records.js";
 
 export interface DataRecords {
-  /** In the order in which they take effect. */
+  /** Changes in the order they take effect. */
   readonly changes: readonly LogChange[];
   readonly hardState: HardState | undefined;
 }
 
 /**
- * What a data batch says, entries not decoded. `undefined` when its records do not fill the
- * payload exactly: its checksum was right, so whoever wrote it had a bug.
+ * Parses a data batch without decoding its entries. Returns `undefined` if the records do not fill
+ * the payload exactly, which, given a valid checksum, means that the writer had a bug.
  */
 export function readDataRecords(batch: Uint8Array, payloadBytes: number): DataRecords | undefined {
   const end = BATCH_HEADER_BYTES + payloadBytes;

@@ -16,7 +16,7 @@ const tuning = { segmentBytes: 8192, batchBytesMax: 2048 };
 
 describe("a log on a failing disk", () => {
   it.each(["EIO", "ENOSPC", "EROFS"])(
-    "scenario 55: stops for good at a write's %s",
+    "stops permanently when a write fails with %s",
     async (errno) => {
       const storage = new SimulatedStorage(1, tuning);
       const session = await storage.open();
@@ -45,7 +45,7 @@ describe("a log on a failing disk", () => {
   );
 
   it.each(["EMFILE", "ENFILE", "ENOMEM"])(
-    "waits out %s while it prepares a segment",
+    "retries after %s while preparing a segment",
     async (errno) => {
       const storage = new SimulatedStorage(1, tuning);
       const session = await storage.open();
@@ -59,7 +59,7 @@ describe("a log on a failing disk", () => {
     },
   );
 
-  it("purges again after the directory could not be synced", async () => {
+  it("can retry a purge after a directory sync fails", async () => {
     const storage = new SimulatedStorage(1, tuning);
     const session = await storage.open();
     for (let index = 1; index < 40; index++)
@@ -72,7 +72,7 @@ describe("a log on a failing disk", () => {
     await session.log.purge(base);
   });
 
-  it("reports a failure that came before the listener", async () => {
+  it("reports a failure that happened before the listener was attached", async () => {
     const opened = await new FileStorage(new SimulatedStorage(1).options()).open(openOptions());
     (opened.log as FileLog).fail(new Error("the directory is gone"));
     await settled();
@@ -80,12 +80,12 @@ describe("a log on a failing disk", () => {
     await expect(session.until(1)).rejects.toThrow("the directory is gone");
   });
 
-  it("acknowledges nothing that was under way when another part of the log failed", async () => {
-    const underWay: (() => void)[] = [];
+  it("does not acknowledge in-flight writes after another part of the log fails", async () => {
+    const inFlight: (() => void)[] = [];
     let isSlow = false;
     const storage = new SimulatedStorage(2, tuning, {
       schedule: ({ kind, path }, run) => {
-        if (isSlow && kind === "write" && path.endsWith(".log")) underWay.push(run);
+        if (isSlow && kind === "write" && path.endsWith(".log")) inFlight.push(run);
         else queueMicrotask(run);
       },
     });
@@ -94,9 +94,9 @@ describe("a log on a failing disk", () => {
     storage.disk.fail(({ kind, path }) => kind === "rename" && path.endsWith(".tmp"), "EIO", 1);
     session.write({ entries: commandEntries(1, 3) });
     await settled();
-    expect(underWay).toHaveLength(1);
+    expect(inFlight).toHaveLength(1);
     expect(session.failures).toMatchObject([{ code: "STORAGE_IO_ERROR" }]);
-    for (const run of underWay) run();
+    for (const run of inFlight) run();
     await settled();
     expect(session.persisted).toEqual([]);
     expect(session.failures).toHaveLength(1);
@@ -106,7 +106,7 @@ describe("a log on a failing disk", () => {
     expect((await storage.open()).log.recovered.last.index).toBeLessThanOrEqual(2);
   });
 
-  it("closes although the segment that it waits for will never come", async () => {
+  it("closes even if the segment it is waiting for never arrives", async () => {
     const renames: (() => void)[] = [];
     let isSlow = false;
     const storage = new SimulatedStorage(15, tuning, {
@@ -130,7 +130,7 @@ describe("a log on a failing disk", () => {
     expect(session.failures).toHaveLength(1);
   });
 
-  it("tells of a failure also while it closes", async () => {
+  it("reports a failure that happens while closing", async () => {
     const storage = new SimulatedStorage(16, tuning);
     const session = await storage.open();
     await session.persist({ entries: commandEntries(1, 3) });
@@ -142,7 +142,7 @@ describe("a log on a failing disk", () => {
     expect(session.failures).toMatchObject([{ code: "STORAGE_IO_ERROR" }]);
   });
 
-  it("refuses to start on a disk that fails, and starts when it is well again", async () => {
+  it("fails to start on a faulty disk and starts once the disk recovers", async () => {
     const storage = new SimulatedStorage(3, tuning);
     const session = await storage.open();
     await session.persist({ entries: commandEntries(1, 3) });
@@ -155,7 +155,7 @@ describe("a log on a failing disk", () => {
     expect((await storage.open()).log.recovered.last.index).toBe(2);
   });
 
-  it("rejects a read of a damaged batch, names it, and serves the others", async () => {
+  it("rejects a read of a damaged batch with its location, and still serves other batches", async () => {
     const storage = new SimulatedStorage(4, tuning);
     const session = await storage.open();
     await session.persist({ entries: commandEntries(1, 3) });
@@ -170,7 +170,7 @@ describe("a log on a failing disk", () => {
     expect(entries).toEqual(commandEntries(3, 5));
   });
 
-  it("refuses an entry larger than a segment, and takes none of the write", async () => {
+  it("rejects the whole write if an entry is larger than a segment", async () => {
     const storage = new SimulatedStorage(5, tuning);
     const session = await storage.open();
     const entries = [commandEntry(1, 1), commandEntry(2, 1, "x".repeat(8192))];
@@ -185,7 +185,7 @@ describe("a log on a failing disk", () => {
     expect((await storage.open()).log.recovered.last.index).toBe(1);
   });
 
-  it("gives an entry that exceeds a batch a batch of its own", async () => {
+  it("writes an oversized entry in its own batch", async () => {
     const storage = new SimulatedStorage(6, tuning);
     const session = await storage.open();
     const entries = [commandEntry(1, 1), commandEntry(2, 1, "x".repeat(6000)), commandEntry(3, 1)];
@@ -199,7 +199,7 @@ describe("a log on a failing disk", () => {
 const emptyWrite = { batch: 1 as never, hardState: undefined, commitIndex: 0 as LogIndex };
 
 describe("a log on a full disk", () => {
-  /** Writes entries of a sector each until no more is persisted. */
+  /** Writes one-sector entries until one is not persisted. */
   async function fill(storage: SimulatedStorage, session: Session, from: number): Promise<number> {
     let index = from;
     for (; index < from + 100; index++) {
@@ -211,7 +211,7 @@ describe("a log on a full disk", () => {
     return index;
   }
 
-  it("scenario 56: tells of missing room a segment ahead, and of room when there is some", async () => {
+  it("reports a full disk one segment early, and reports when space is available again", async () => {
     const storage = new SimulatedStorage(7, tuning);
     const session = await storage.open();
     await settled();
@@ -224,7 +224,7 @@ describe("a log on a full disk", () => {
       await settled();
     }
     expect(session.room).toEqual([false]);
-    // A whole segment is left for what must still be written (R10).
+    // A whole segment remains for writes that cannot be refused (rule: disk-full).
     await session.persist({ entries: [commandEntry(index, 1)], hardState: hardStateOf(9) });
     expect(storage.disk.paths().some((path) => path.endsWith(".tmp"))).toBe(false);
     storage.clock.advance(60_000);
@@ -237,7 +237,7 @@ describe("a log on a full disk", () => {
     expect(session.failures).toEqual([]);
   });
 
-  it("waits with what exceeds the last segment, and loses none of it", async () => {
+  it("holds back writes that do not fit in the last segment, without losing any", async () => {
     const storage = new SimulatedStorage(8, tuning);
     const session = await storage.open();
     await settled();
@@ -253,7 +253,7 @@ describe("a log on a full disk", () => {
     expect((await storage.open()).log.recovered.last.index).toBe(stuck + 1);
   });
 
-  it("closes while it waits for room, and acknowledges nothing it could not write", async () => {
+  it("closes while waiting for space, without acknowledging unwritten entries", async () => {
     const storage = new SimulatedStorage(9, tuning);
     const session = await storage.open();
     await settled();
@@ -265,7 +265,7 @@ describe("a log on a full disk", () => {
     expect((await storage.open()).log.recovered.last.index).toBe(stuck - 1);
   });
 
-  it("gets room by a purge, without waiting for the next try", async () => {
+  it("uses space freed by a purge without waiting for the next retry", async () => {
     const storage = new SimulatedStorage(10, tuning);
     const session = await storage.open();
     await settled();
@@ -274,7 +274,7 @@ describe("a log on a full disk", () => {
     expect(session.room).toEqual([false]);
     await session.log.purge({ index: (stuck - 5) as LogIndex, term: 1 as Term });
     await settled();
-    // What waited is written; the segment after that has no room yet.
+    // The waiting write is persisted, but there is no space for the following segment yet.
     expect(session.persistedTo).toBe(stuck);
     expect(session.room).toEqual([false]);
     await session.log.purge({ index: stuck as LogIndex, term: 1 as Term });
@@ -282,7 +282,7 @@ describe("a log on a full disk", () => {
     expect(session.room).toEqual([false, true]);
   });
 
-  it("refuses to make a new directory without room for a segment", async () => {
+  it("refuses to create a directory without space for a segment", async () => {
     const storage = new SimulatedStorage(11, tuning);
     storage.disk.capacityBytes = 5000;
     await expect(storage.open()).rejects.toMatchObject({
@@ -297,7 +297,7 @@ describe("a log on a full disk", () => {
 type Session = Awaited<ReturnType<SimulatedStorage["open"]>>;
 
 describe("LogStore.purge", () => {
-  it("waits for reads under way, and rejects none of them", async () => {
+  it("waits for in-flight reads instead of failing them", async () => {
     const storage = new SimulatedStorage(12, tuning);
     const session = await storage.open();
     for (let index = 1; index <= 40; index++) {
@@ -312,7 +312,7 @@ describe("LogStore.purge", () => {
     );
   });
 
-  it("keeps every entry behind the purged ones, wherever the purge ends (I9)", async () => {
+  it("keeps all later entries, wherever the purge ends", async () => {
     const storage = new SimulatedStorage(15, tuning);
     const session = await storage.open();
     for (let index = 1; index <= 60; index++) {
@@ -328,7 +328,7 @@ describe("LogStore.purge", () => {
     );
   });
 
-  it("keeps a bounded number of files", async () => {
+  it("bounds the number of files", async () => {
     const storage = new SimulatedStorage(13, { ...tuning, spareSegmentsMax: 2 });
     const session = await storage.open();
     for (let index = 1; index <= 300; index++) {
@@ -345,7 +345,7 @@ describe("LogStore.purge", () => {
 });
 
 describe("preparing a segment", () => {
-  it("fills files until purged ones can be used again, and counts both", async () => {
+  it("zero-fills new files until purged ones can be reused, and counts both", async () => {
     const simulated = new SimulatedStorage(15, { ...tuning, spareSegmentsMax: 2 });
     const files = new FileStorage(simulated.options());
     const session = new LogSession(await files.open(openOptions()));
@@ -364,7 +364,7 @@ describe("preparing a segment", () => {
     expect(files.logCounters).toMatchObject({ segmentsMade, segmentsReused: 2 });
   });
 
-  it("leaves the whole file on the medium before it has its name", async () => {
+  it("makes the whole file durable before giving it its final name", async () => {
     const storage = new SimulatedStorage(14, tuning);
     await storage.open();
     await settled();

@@ -12,7 +12,7 @@ import type {
 import { SEGMENT_OVERHEAD_BYTES } from "../format/log-format.js";
 import type { BatchAppender } from "./batch-appender.js";
 import { BatchQueue } from "./batch-queue.js";
-import { type CoveringSnapshot, laySnapshot } from "./lay-snapshot.js";
+import { type CoveringSnapshot, reconcileSnapshot } from "./lay-snapshot.js";
 import type { LogContext } from "./log-context.js";
 import type { LogMap } from "./log-map.js";
 import { LogReader } from "./log-reader.js";
@@ -25,13 +25,13 @@ import { SegmentPool } from "./segment-pool.js";
 import { TermRuns } from "./term-runs.js";
 
 /**
- * The durable log of one node (format: `log-format.ts`). Opened by `openFileLog`; holds a file
- * descriptor per retained segment.
+ * A node's durable log (see `log-format.ts` for the format). Open it with `openFileLog`. It holds
+ * one file descriptor per retained segment.
  */
 export class FileLog implements LogStore {
   readonly recovered: RecoveredLog;
   readonly #map: LogMap;
-  /** Terms of the log as handed over for writing, which may be ahead of the durable one. */
+  /** Terms of the log including queued writes, which may be ahead of the durable log. */
   readonly #encodedTerms: TermRuns;
   readonly #queue: BatchQueue;
   readonly #writer: LogWriter;
@@ -59,7 +59,7 @@ export class FileLog implements LogStore {
     this.#reader = new LogReader(context, map, pending);
   }
 
-  /** Segments of the log and the one that stands ready; spares are room, not log. */
+  /** Size of the log's segments plus the prepared next one. Spares count as free space. */
   get bytes(): number {
     const bytes = this.#pool.held?.bytes ?? 0;
     return this.#map.segments.reduce((sum, segment) => sum + segment.bytes, bytes);
@@ -78,7 +78,7 @@ export class FileLog implements LogStore {
     this.#writer.write(write);
   }
 
-  /** Stops the log for a reason outside of it, as if a write had failed. */
+  /** Stops the log because of an external error, as if a write had failed. */
   fail(error: Error): void {
     this.#writer.fail(error);
   }
@@ -100,8 +100,8 @@ export class FileLog implements LogStore {
   }
 
   /**
-   * Frees whole segments, oldest first and each durably before the next, so that no crash leaves
-   * a gap. The current segment stays, whatever it holds.
+   * Frees whole segments, oldest first and each durably before the next, so that a crash cannot
+   * leave a gap. The current segment is always kept.
    */
   async purge(upTo: LogId): Promise<void> {
     const removed = this.#map.purge(upTo.index);
@@ -130,7 +130,7 @@ export class FileLog implements LogStore {
   }
 }
 
-/** A log that was read back, and whose end is durable. */
+/** A recovered log whose tail is durable. */
 interface OpenedLog {
   readonly map: LogMap;
   readonly appender: BatchAppender;
@@ -140,8 +140,8 @@ interface OpenedLog {
 }
 
 /**
- * Opens the log in `context.directory`, which `createLog` has made, and lays `snapshot` over it.
- * Its end is durable when the promise resolves. Rejects with `DATA_CORRUPTION`,
+ * Opens the log that `createLog` created in `context.directory` and reconciles it with `snapshot`.
+ * The log's tail is durable when the promise resolves. Rejects with `DATA_CORRUPTION`,
  * `VERSION_MISMATCH` or `STORAGE_IO_ERROR`.
  */
 export async function openFileLog(
@@ -156,8 +156,8 @@ export async function openFileLog(
     const { map, appender } = await rewriteNewest(context, state);
     const { directory } = context;
     const parts = { directory, map, appender, pool, hardState: state.replay.hardState };
-    const hardState = await laySnapshot(parts, snapshot);
-    // Whatever is given up was committed, and a snapshot holds what was committed.
+    const hardState = await reconcileSnapshot(parts, snapshot);
+    // Purged entries and entries in a snapshot are always committed.
     const covered = Math.max(map.base.index, snapshot?.lastIncluded.index ?? 0);
     const known = Math.min(state.replay.commitIndex, map.last.index);
     const commitIndex = Math.max(covered, known) as LogIndex;

@@ -4,7 +4,7 @@ import { commandEntries, commandEntry, entryText, hardStateOf } from "../testing
 import { SimulatedStorage } from "../testing/simulated-storage.js";
 import { contentOf, createSnapshot, idAt } from "../testing/snapshot-content.js";
 
-/** A storage with a log, and a snapshot that arrived without the log hearing of it. */
+/** Creates a storage that crashed after receiving a snapshot but before resetting its log. */
 async function crashedInstall(
   seed: number,
   entries: ReturnType<typeof commandEntries>,
@@ -19,8 +19,8 @@ async function crashedInstall(
   return storage;
 }
 
-describe("the newest snapshot over a log at a start (rule R9)", () => {
-  it("keeps a log with the snapshot's entry in it, tail and all", async () => {
+describe("reconciling the log with the newest snapshot at startup", () => {
+  it("keeps the whole log if it contains the snapshot's last entry", async () => {
     const entries = [...commandEntries(1, 10, 1), ...commandEntries(10, 20, 2)];
     const storage = await crashedInstall(1, entries, idAt(12, 2));
     const session = await storage.open();
@@ -35,10 +35,18 @@ describe("the newest snapshot over a log at a start (rule R9)", () => {
   });
 
   it.each([
-    { name: "another term at the label", entries: commandEntries(1, 20, 1), label: idAt(12, 2) },
-    { name: "an end before the label", entries: commandEntries(1, 12, 2), label: idAt(12, 2) },
-    { name: "nothing in it", entries: [], label: idAt(12, 2) },
-  ])("scenario 48: resets a log with $name, for ever", async ({ entries, label }) => {
+    {
+      name: "a different term at the snapshot's index",
+      entries: commandEntries(1, 20, 1),
+      label: idAt(12, 2),
+    },
+    {
+      name: "a last entry before the snapshot's index",
+      entries: commandEntries(1, 12, 2),
+      label: idAt(12, 2),
+    },
+    { name: "no entries", entries: [], label: idAt(12, 2) },
+  ])("permanently resets a log with $name", async ({ entries, label }) => {
     const storage = await crashedInstall(2, entries, label);
     for (let round = 0; round < 3; round++) {
       const { base, last, commitIndex, termRuns } = (await storage.open()).log.recovered;
@@ -52,7 +60,7 @@ describe("the newest snapshot over a log at a start (rule R9)", () => {
     }
     const session = await storage.open();
     await session.persist({ entries: commandEntries(13, 15, 3) });
-    // Nor when a newer snapshot goes, and the entries behind the old one are all there is.
+    // Entries appended after the reset also survive a power loss.
     storage.disk.powerLoss();
     const again = await storage.open();
     expect(again.log.recovered.last).toEqual(idAt(14, 3));
@@ -61,11 +69,12 @@ describe("the newest snapshot over a log at a start (rule R9)", () => {
     );
   });
 
-  it("has the reset on the disk before an append can follow it", async () => {
+  it("makes the reset durable before any append can follow", async () => {
     const storage = await crashedInstall(3, commandEntries(1, 20, 1), idAt(12, 2));
     await storage.open();
     storage.disk.kill();
-    // The snapshot goes missing: only the log can say now that its old entries are void.
+    // Delete the snapshot, so that only the log itself can show that its old entries were
+    // discarded.
     for (const path of storage.disk.paths()) {
       if (path.startsWith("/data/snapshots/")) storage.disk.remove(path);
     }
@@ -75,7 +84,7 @@ describe("the newest snapshot over a log at a start (rule R9)", () => {
     });
   });
 
-  it("knows the snapshot's term even if the hard state did not get to the disk", async () => {
+  it("adopts the snapshot's term if the hard state never reached the disk", async () => {
     const storage = await crashedInstall(4, commandEntries(1, 5, 1), idAt(12, 7));
     const raised = { term: 7, votedFor: undefined, minElectionTimeoutMs: 1000.5 };
     expect((await storage.open()).log.recovered.hardState).toEqual(raised);
@@ -85,7 +94,7 @@ describe("the newest snapshot over a log at a start (rule R9)", () => {
     expect((await later.open()).log.recovered.hardState).toEqual(hardStateOf(9, 2));
   });
 
-  it("refuses a damaged snapshot, and leaves the log as it was", async () => {
+  it("rejects a damaged snapshot and leaves the log unchanged", async () => {
     const storage = await crashedInstall(6, commandEntries(1, 20, 1), idAt(12, 2));
     const path = storage.disk.paths().find((other) => other.endsWith(".pb"))!;
     storage.disk.flip(path, 50);
@@ -99,7 +108,7 @@ describe("the newest snapshot over a log at a start (rule R9)", () => {
     expect(await session.readAll()).toHaveLength(19);
   });
 
-  it("finds room for the reset however full the segment is", async () => {
+  it("writes the reset however full the segment is", async () => {
     for (let count = 1; count <= 20; count++) {
       const storage = new SimulatedStorage(count, { segmentBytes: 8192, batchBytesMax: 2048 });
       const session = await storage.open();
@@ -116,7 +125,7 @@ describe("the newest snapshot over a log at a start (rule R9)", () => {
     }
   });
 
-  it("tells a full disk from a broken one when the reset needs a new segment", async () => {
+  it("reports a full disk, not an I/O failure, when the reset needs a new segment", async () => {
     let refused = 0;
     for (let count = 1; count <= 20; count++) {
       const storage = new SimulatedStorage(count, { segmentBytes: 8192, batchBytesMax: 2048 });
@@ -146,7 +155,7 @@ describe("the newest snapshot over a log at a start (rule R9)", () => {
     expect(refused).toBeGreaterThan(0);
   });
 
-  it("scenario 48: keeps the label's term when entries right behind it are replaced", async () => {
+  it("keeps the snapshot's term when the entries right after it are replaced", async () => {
     const storage = new SimulatedStorage(8, { segmentBytes: 8192, batchBytesMax: 2048 });
     const session = await storage.open();
     await session.persist({ entries: commandEntries(1, 20, 1) });
@@ -156,7 +165,7 @@ describe("the newest snapshot over a log at a start (rule R9)", () => {
     for (let index = 101; session.log.bytes === segments; index++) {
       await session.persist({ entries: [commandEntry(index, 8, "f".repeat(300))] });
     }
-    // In a segment that begins behind all of them.
+    // Replace them from a later segment.
     const entries = commandEntries(101, 104, 9);
     await session.persist({ entries });
     await session.log.purge(idAt(100, 7));
@@ -167,7 +176,7 @@ describe("the newest snapshot over a log at a start (rule R9)", () => {
     expect((await again.readAll()).map(entryText)).toEqual(entries.map(entryText));
   });
 
-  it("gives up segments before a reset only when a snapshot covers it", async () => {
+  it("purges the segments before a reset only when the purge reaches the reset", async () => {
     const storage = new SimulatedStorage(9, { segmentBytes: 8192, batchBytesMax: 2048 });
     const session = await storage.open();
     for (let index = 1; index <= 60; index++) {
@@ -180,7 +189,7 @@ describe("the newest snapshot over a log at a start (rule R9)", () => {
     expect(session.log.bytes).toBe(before);
     await session.log.purge(idAt(100, 2));
     expect(session.log.bytes).toBe(2 * 8192);
-    // The current segment stays, and says by itself what was given up.
+    // The current segment remains, and is enough to recover the log's base.
     storage.disk.powerLoss();
     const again = await storage.open();
     expect(again.log.recovered.base).toEqual(idAt(100, 2));

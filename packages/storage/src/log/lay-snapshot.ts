@@ -7,10 +7,10 @@ import { type LogConflict, logConflict } from "./log-conflict.js";
 import type { LogMap } from "./log-map.js";
 import type { SegmentPool } from "./segment-pool.js";
 
-/** The newest complete snapshot of a data directory, as the log sees it. */
+/** The newest complete snapshot in a data directory, as log recovery sees it. */
 export interface CoveringSnapshot {
   readonly lastIncluded: LogId;
-  /** Rejects with `DATA_CORRUPTION` when the file is not what was written. */
+  /** Rejects with `DATA_CORRUPTION` if the file is damaged. */
   verify(): Promise<void>;
 }
 
@@ -23,15 +23,15 @@ interface RecoveredParts {
 }
 
 /**
- * Lays the newest snapshot over a replayed log (rule R9), and gives the hard state that holds
- * then. A log with the snapshot's position in it stays as it is. Any other is reset to that
- * position, durably, before anything can be appended: what it holds was replaced by the snapshot
- * or ends before it, and must not come back (scenario 48).
+ * Reconciles a replayed log with the newest snapshot and returns the resulting hard state
+ * (rule: log-replay). A log that contains the snapshot's last entry is left unchanged. Any other
+ * log is durably reset to that position before anything is appended, because its entries are
+ * superseded by the snapshot and must not reappear.
  *
- * Throws `DATA_CORRUPTION` when entries are missing between the snapshot and the log, or when the
- * reset would discard committed entries. Nothing is reset for a snapshot that cannot be read.
+ * Throws `DATA_CORRUPTION` if entries are missing between the snapshot and the log, or if the reset
+ * would discard committed entries. The log is never reset for an unreadable snapshot.
  */
-export async function laySnapshot(
+export async function reconcileSnapshot(
   parts: RecoveredParts,
   snapshot: CoveringSnapshot | undefined,
 ): Promise<HardState | undefined> {
@@ -51,14 +51,14 @@ export async function laySnapshot(
   return hardState;
 }
 
-/** What `laySnapshot` asks of a log, and its twin in memory too. */
+/** The view of a log that `reconcileSnapshot` and its in-memory counterpart need. */
 export interface Positions {
   readonly base: LogId;
   readonly last: LogId;
   readonly terms: { termAt(index: LogIndex): Term };
 }
 
-/** Whether the entry at `position` is the one that the log holds there, or begins behind. */
+/** Whether `position` matches an entry in the log or the log's base. */
 export function isInLog(log: Positions, position: LogId): boolean {
   const { index, term } = position;
   return index >= log.base.index && index <= log.last.index && log.terms.termAt(index) === term;
@@ -79,7 +79,9 @@ export function snapshotConflict(
   return logConflict(path, offset, `entry ${index} was committed with term ${term}, but ${other}`);
 }
 
-/** Throws `DATA_CORRUPTION` when the log begins behind what the newest snapshot holds. */
+/**
+ * Throws `DATA_CORRUPTION` if there is a gap between the newest snapshot and the start of the log.
+ */
 export function refuseGap(directory: string, base: LogId, covered: LogId | undefined): void {
   const to = covered?.index ?? 0;
   if (base.index <= to) return;
@@ -92,8 +94,8 @@ export function refuseGap(directory: string, base: LogId, covered: LogId | undef
 }
 
 /**
- * The leader's term may have reached the disk with its snapshot before it did as a hard state. A
- * node that has no vote on record in that term has given none.
+ * Raises the hard state to `term`. A leader's snapshot can reach the disk before the hard state
+ * with its term does. With no vote on record for that term, the node cannot have voted in it.
  */
 export function withTerm(hardState: HardState | undefined, term: Term): HardState | undefined {
   if ((hardState?.term ?? 0) >= term) return hardState;

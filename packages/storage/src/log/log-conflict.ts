@@ -6,7 +6,7 @@ import { dataCorruption, FileDamage } from "../storage-errors.js";
  */
 export class LogConflict extends FileDamage {}
 
-/** A conflict found in the batch at `offset`. */
+/** Returns the error for a conflict in the batch at `offset`. */
 export function logConflict(path: string, offset: number, what: string): LogConflict {
   const damage = dataCorruption(path, offset, what);
   return new LogConflict(damage, damage.message);

@@ -5,13 +5,13 @@ import type { Nonce } from "../format/batch-header.js";
 import { nonceAt } from "../format/batch-header.js";
 import type { LogCounters } from "./log-counters.js";
 
-/** What every part of a log works with. All fields are resolved: no defaults here. */
+/** Dependencies and settings shared by all parts of a log, with defaults already applied. */
 export interface LogContext {
   readonly directory: string;
   readonly fileSystem: FileSystem;
   readonly clock: Clock;
   readonly crc32: Crc32;
-  /** Nonces come from here; must not repeat between runs. */
+  /** The source of nonces. It must not repeat across restarts. */
   readonly randomBytes: (count: number) => Uint8Array;
   readonly segmentBytes: number;
   readonly batchBytesMax: number;

@@ -1,11 +1,11 @@
 /**
- * Counts of a log since it was opened, for operators. Every part of a log has them in its
- * `LogContext`, and a node reads them from the storage: a count that is added here needs a line where
- * it grows and one in the server's table of metrics, and no other.
+ * Counters for operators, since the log was opened. Every part of the log has them in its
+ * `LogContext`, and the node reads them from the storage. To add one, increment it where needed and
+ * list it in the server's metrics table.
  */
 export class LogCounters {
-  /** Segments that were filled with zeros, for want of a purged one. */
+  /** Segments that were zero-filled because no purged one was available. */
   segmentsMade = 0;
-  /** Purged segments that were used again. */
+  /** Purged segments that were reused. */
   segmentsReused = 0;
 }

@@ -3,17 +3,17 @@ import { dataCorruption, errnoOf, naming } from "../storage-errors.js";
 import type { LogContext } from "./log-context.js";
 import { parseSegmentName, segmentName, spareName } from "./segment-name.js";
 
-/** The files of a log directory, as found at a start. */
+/** The files found in a log directory at startup. */
 export interface LogFiles {
   /** Ordinals of the segments in ascending order, without gaps. */
   readonly segments: readonly number[];
-  /** Ordinals of purged files that may be used again, oldest first. */
+  /** Ordinals of purged files that can be reused, oldest first. */
   readonly spares: readonly number[];
 }
 
 /**
- * Looks over a log directory and removes what an interrupted preparation left there. Refuses a
- * directory in which a segment between two others is missing.
+ * Scans a log directory and removes files left by an interrupted segment preparation. Throws if
+ * there is a gap in the segments.
  */
 export async function findLogFiles(
   context: LogContext,
@@ -32,13 +32,16 @@ export async function findLogFiles(
   }
   checkContiguous(directory, segments);
   const usable = await usableSpares(context, spares);
-  // Whoever named these files may have been killed before it synced that, and from now on
-  // entries go into them.
+  // The process that named these files may have been killed before syncing the directory, and we
+  // are about to write entries to them.
   await naming("syncing", directory, () => fileSystem.syncDirectory(directory));
   return { segments, spares: usable };
 }
 
-/** The sorted names in a log directory. Throws `DATA_CORRUPTION` if there is no such directory. */
+/**
+ * Returns the sorted names in a log directory. Throws `DATA_CORRUPTION` if the directory is
+ * missing.
+ */
 export function listLog({ directory, fileSystem }: LogContext): Promise<readonly string[]> {
   return naming("reading", directory, async () => {
     try {
@@ -62,7 +65,10 @@ function checkContiguous(directory: string, segments: readonly number[]): void {
   }
 }
 
-/** Spares of another size, or too many, are from a run with other settings. */
+/**
+ * Deletes spares of the wrong size or beyond the limit, which were left by a run with different
+ * settings.
+ */
 async function usableSpares(
   context: LogContext,
   spares: readonly number[],

@@ -4,7 +4,7 @@ import type { RunPlace, RunTable } from "./run-table.js";
 import type { Segment } from "./segment.js";
 import { TermRuns } from "./term-runs.js";
 
-/** A part of a run that a read wants: entries `[from, to)` of the run at `place`. */
+/** The part of a run that a read needs: entries `[from, to)` of the run at `place`. */
 export interface RunSlice {
   readonly segment: Segment;
   readonly place: RunPlace;
@@ -13,14 +13,15 @@ export interface RunSlice {
 }
 
 /**
- * Which durable entry stands where: the retained segments in order, and in each the runs that are
- * still part of the log. Invariant: the runs are contiguous from `base` to `last`.
+ * Maps durable entries to their location on disk. It holds the retained segments in order, each
+ * with the runs that are still part of the log. Invariant: the runs are contiguous from `base` to
+ * `last`.
  */
 export class LogMap {
   readonly segments: Segment[] = [];
-  /** Terms of the durable log; others may be on their way to it. */
+  /** Terms of the durable log, excluding pending writes. */
   readonly terms: TermRuns;
-  /** The last entry that replay found in the log when a batch declared it committed. */
+  /** The highest index that was both present in the log and declared committed during replay. */
   replayedCommit = 0 as LogIndex;
   #base: LogId;
   #last: LogId;
@@ -42,22 +43,25 @@ export class LogMap {
   /** The segment that is being filled. */
   get current(): Segment {
     const segment = this.segments.at(-1);
-    invariant(segment !== undefined, "a log without a segment");
+    invariant(segment !== undefined, "the log has no segments");
     return segment;
   }
 
-  /** Takes in what a batch of the current segment does to the log. */
+  /** Applies one change from a batch in the current segment. */
   apply(change: LogChange, batch: BatchPlace): void {
     if (change.kind === "run") this.#addRun(change.run, batch);
     else this.#reset(change.base);
   }
 
   /**
-   * Adds a run to the current segment. It replaces everything from its first index on, also at or
-   * below the base: what a recycled segment held of it must not come back (scenario 48).
+   * Adds a run to the current segment. The run replaces all entries from its first index on, even
+   * at or below the base, so that entries overwritten after a purged segment cannot reappear.
    */
   #addRun(run: BatchRun, batch: BatchPlace): void {
-    invariant(run.first <= this.#last.index + 1, `run at ${run.first} after ${this.#last.index}`);
+    invariant(
+      run.first <= this.#last.index + 1,
+      `run at index ${run.first} leaves a gap after ${this.#last.index}`,
+    );
     const { current } = this;
     const isNext = run.first === this.#last.index + 1;
     if (!isNext || (current.runs.length > 0 && run.term !== this.#last.term)) {
@@ -78,7 +82,9 @@ export class LogMap {
     this.#last = { index: (run.first + run.count - 1) as LogIndex, term: run.term };
   }
 
-  /** Adds a plain segment that holds the entries up to `last`, of which only its ends are known. */
+  /**
+   * Adds an unread plain segment that ends at `last`. Only its first and last positions are known.
+   */
   addUnread(segment: Segment, last: LogId): void {
     segment.unreadTo = last;
     this.segments.push(segment);
@@ -89,7 +95,7 @@ export class LogMap {
     this.#last = last;
   }
 
-  /** The segment that has to be read before `slices` can begin at `index`, if there is one. */
+  /** Returns the unread segment, if any, that must be read before `slices` can start at `index`. */
   unreadAt(index: LogIndex): Segment | undefined {
     const cursor = this.#locate(index);
     const segment = cursor && this.segments[cursor.segment];
@@ -102,7 +108,10 @@ export class LogMap {
     return slice && { path: slice.segment.path, offset: slice.place.batchOffset };
   }
 
-  /** Takes in what was read of a segment, but for what was replaced since. */
+  /**
+   * Stores the runs read from a previously unread segment, except those that have since been
+   * replaced.
+   */
   fill(segment: Segment, runs: RunTable): void {
     const at = this.segments.indexOf(segment);
     const end = at < 0 || segment.runs.length === 0 ? 0 : this.#firstAfter(at);
@@ -112,8 +121,8 @@ export class LogMap {
   }
 
   /**
-   * The pieces that hold `[from, to)`, which must be retained, up to the first that makes at
-   * least `bytesMax` bytes of batches beyond the first piece.
+   * Returns the slices that hold `[from, to)`, which must be retained. Stops once the batches after
+   * the first slice total at least `bytesMax` bytes.
    */
   slices(from: LogIndex, to: LogIndex, bytesMax: number): readonly RunSlice[] {
     const slices: RunSlice[] = [];
@@ -136,10 +145,10 @@ export class LogMap {
   }
 
   /**
-   * The base that purging up to `upTo` would leave, if it may take only segments that have at
-   * least `tailBytes` of later ones behind them. A segment that holds nothing of the log any more,
-   * since it was reset, is no part of that tail; neither is one that cannot be read, nor any before
-   * it. `undefined` when it could take none.
+   * Returns the base that a purge up to `upTo` would leave, or `undefined` if it could remove
+   * nothing. A segment is removed only if at least `tailBytes` of later segments remain. That tail
+   * does not protect segments emptied by a reset, unreadable segments, or any segment before an
+   * unreadable one.
    */
   purgePoint(upTo: LogIndex, tailBytes: number): LogId | undefined {
     let behind = this.segments.reduce((sum, segment) => sum + segment.end, 0);
@@ -152,30 +161,30 @@ export class LogMap {
       if (!isVoid && behind < tailBytes && count >= readableFrom) break;
       count++;
     }
-    return count === 0 ? undefined : this.#baseBehind(count);
+    return count === 0 ? undefined : this.#baseAfter(count);
   }
 
   /**
-   * Takes out the oldest segments that hold nothing above `upTo`, the current one excepted, and
-   * moves the base behind them. What the current one begins with stands for what is given up:
-   * nonce, hard state and position (rule R9).
+   * Removes the oldest segments that hold nothing above `upTo`, except the current segment, and
+   * advances the base past them. The first batch of each remaining segment preserves the nonce,
+   * hard state and position (rule: log-replay).
    */
   purge(upTo: LogIndex): readonly Segment[] {
     let count = 0;
     while (this.#isCovered(count, upTo)) count++;
     if (count === 0) return [];
-    this.#base = this.#baseBehind(count);
+    this.#base = this.#baseAfter(count);
     this.terms.dropUpTo(this.#base);
     return this.segments.splice(0, count);
   }
 
-  /** Whether segment `i` is not the current one and holds nothing above `upTo`. */
+  /** Whether segment `i` holds nothing above `upTo` and is not the current segment. */
   #isCovered(i: number, upTo: LogIndex): boolean {
     return i + 1 < this.segments.length && this.#firstAfter(i) <= upTo + 1;
   }
 
-  /** The base of the log without its oldest `count` segments. */
-  #baseBehind(count: number): LogId {
+  /** Returns the log's base after removing its oldest `count` segments. */
+  #baseAfter(count: number): LogId {
     const index = (this.#firstAfter(count - 1) - 1) as LogIndex;
     return { index, term: this.terms.termAt(index) };
   }
@@ -188,7 +197,10 @@ export class LogMap {
     this.#last = base;
   }
 
-  /** First index of the log that stands behind segment `i`; one past the end if there is none. */
+  /**
+   * Returns the first index stored after segment `i`, or one past the end of the log if there is
+   * none.
+   */
   #firstAfter(i: number): number {
     for (let next = i + 1; next < this.segments.length; next++) {
       const runs = this.segments[next]!.runs;
@@ -228,13 +240,13 @@ export class LogMap {
   }
 }
 
-/** Where a batch stands in the current segment. */
+/** The position of a batch in the current segment. */
 interface BatchPlace {
   readonly offset: number;
   readonly bytes: number;
 }
 
-/** A run: number `run` of segment number `segment`. */
+/** Identifies a run by its segment index and run index. */
 interface Cursor {
   readonly segment: number;
   readonly run: number;

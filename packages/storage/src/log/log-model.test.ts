@@ -67,16 +67,16 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   },
 );
 
-/** Runs steps on a log and on an array, and compares the two after each. */
+/** Runs each step on both a log and an array, and compares them afterward. */
 class TwinRun {
   readonly storage: SimulatedStorage;
   readonly twin = newMemoryLogContent();
   #session: LogSession;
   #lastBatch = 0;
   #term = 1;
-  /** Purged positions: entries at or below may be gone. */
+  /** Entries at or below this index may have been purged. */
   #purgedTo = 0;
-  /** A snapshot holds these: they are committed, and stay what they are. */
+  /** Entries up to this index are in a snapshot, so they are committed and never change. */
   #coveredTo = 0;
 
   constructor(storage: SimulatedStorage, session: LogSession) {
@@ -146,7 +146,7 @@ class TwinRun {
     await this.#session.log.purge({ index: index as LogIndex, term: entry.term as Term });
   }
 
-  /** A snapshot of a position that this log does not have. */
+  /** Installs a snapshot at a position that this log does not contain. */
   async #install(ahead: number): Promise<void> {
     const index = Math.max(this.#coveredTo + 1, lastOf(this.twin).index + ahead) as LogIndex;
     const term = ++this.#term as Term;
@@ -160,7 +160,7 @@ class TwinRun {
     this.#coveredTo = index;
   }
 
-  /** Entries `[from, to)` of the twin, as far as it has them. */
+  /** Returns the model's entries in `[from, to)`. */
   #expected(from: number, to: number): readonly Entry[] {
     return this.twin.entries.filter((entry) => entry.index >= from && entry.index < to);
   }
@@ -188,13 +188,16 @@ class TwinRun {
   }
 }
 
-/** Compares as texts: comparing byte arrays takes vitest most of the test. */
+/**
+ * Compares entries as strings, because comparing byte arrays in Vitest would dominate the test's
+ * run time.
+ */
 function expectSame(found: readonly Entry[], expected: readonly Entry[]): void {
   expect(found.map(entryText)).toEqual(expected.map(entryText));
 }
 
 describe("FileLog", () => {
-  it("holds what an array would, whatever is done in whatever order", async () => {
+  it("matches an array model under any sequence of operations", async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 60 }), fc.integer(), async (steps, seed) => {
         const storage = new SimulatedStorage(seed, { segmentBytes: 8192, batchBytesMax: 2048 });

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { commandEntries } from "../testing/log-session.js";
 import { SimulatedStorage } from "../testing/simulated-storage.js";
 
-it("reads all batches at once, and begins before the caller goes on", async () => {
+it("reads all batches with one disk read, which starts synchronously", async () => {
   const reads: string[] = [];
   const storage = new SimulatedStorage(
     1,
@@ -17,7 +17,7 @@ it("reads all batches at once, and begins before the caller goes on", async () =
   );
   const session = await storage.open();
   await session.persist({ entries: commandEntries(1, 4) });
-  // So that a part of what is read next is in memory, and the rest is not.
+  // Read once, so that the next read is only partly cached.
   await session.opened.log.read(1 as LogIndex, 4 as LogIndex, 1024 * 1024);
   await session.persist({ entries: commandEntries(4, 7) });
   await session.persist({ entries: commandEntries(7, 10) });

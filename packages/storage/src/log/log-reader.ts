@@ -3,7 +3,7 @@ import { countWork, EngineError, type Entry, entryBytes, type LogIndex } from "@
 import { getUint32 } from "../format/little-endian.js";
 import { ENTRY_LENGTH_BYTES, getRunTerm, RUN_HEAD_BYTES } from "../format/records.js";
 import { dataCorruption } from "../storage-errors.js";
-import { Turns } from "../turns.js";
+import { SerialQueue } from "../turns.js";
 import { readBatch } from "./batch-reader.js";
 import type { LogContext } from "./log-context.js";
 import type { LogMap, RunSlice } from "./log-map.js";
@@ -14,26 +14,32 @@ import type { Segment } from "./segment.js";
 import { readBuffer, SegmentReader } from "./segment-reader.js";
 
 /**
- * Reads entries back: durable ones from segments, checksums verified, the others from the queue.
- * One read after the other, so that all share one buffer and a purge can wait for them. Commands
- * are copies, so that keeping one does not keep the buffer.
+ * Reads durable entries from segments, verifying checksums, and pending entries from the queue.
+ * Reads run one at a time, so they can share a buffer and a purge can wait for them. Commands are
+ * copied, so retaining one does not pin the buffer.
  */
 export class LogReader {
   readonly #context: LogContext;
   readonly #map: LogMap;
   readonly #pending: PendingWrites;
   readonly #slab = new Slab(slabBytes);
-  /** Made by the first read: most logs are never read after the start. */
+  /** Allocated on the first read, because most logs are never read after startup. */
   #buffer: Uint8Array | undefined;
   #segment: Segment | undefined;
   #reader: SegmentReader | undefined;
-  /** The batch in the buffer that was checked last: readers come for it piece by piece. */
+  /**
+   * The most recently verified batch in the buffer, cached because readers often fetch a batch in
+   * pieces.
+   */
   #checked:
     | { readonly segment: Segment; readonly bytes: Uint8Array; readonly offset: number }
     | undefined;
-  /** Where in a run the last read has ended, so that the next one does not walk there again. */
+  /**
+   * Where the last read stopped within a run, so that the next read need not scan from the run's
+   * start.
+   */
   readonly #mark = { segment: undefined as Segment | undefined, run: 0, index: 0, at: 0 };
-  readonly #turns = new Turns();
+  readonly #tasks = new SerialQueue();
 
   constructor(context: LogContext, map: LogMap, pending: PendingWrites) {
     this.#context = context;
@@ -41,17 +47,17 @@ export class LogReader {
     this.#pending = pending;
   }
 
-  /** Entries `[from, to)` as they are at the time of the call; see `LogStore.read`. */
+  /** Reads entries `[from, to)` as of the time of the call. See `LogStore.read`. */
   async read(from: LogIndex, to: LogIndex, bytesMax: number): Promise<readonly Entry[]> {
     this.#checkRange(from, to);
     const pendingFrom = this.#pending.firstIndex();
     const durableTo = Math.min(to, pendingFrom) as LogIndex;
     const unread = from < durableTo ? this.#map.unreadAt(from) : undefined;
     if (unread !== undefined) {
-      await this.exclusively(() => this.#survey(unread));
+      await this.exclusively(() => this.#indexSegment(unread));
       return this.read(from, to, bytesMax);
     }
-    // Both parts are fixed here and now; what is written or purged meanwhile changes neither.
+    // Capture both parts synchronously, so that later writes and purges cannot affect them.
     const slices = from < durableTo ? this.#map.slices(from, durableTo, bytesMax) : [];
     const restFrom = Math.max(from, durableTo) as LogIndex;
     const pending = restFrom < to ? this.#pending.entries(restFrom, to, bytesMax) : [];
@@ -60,11 +66,11 @@ export class LogReader {
   }
 
   /**
-   * Runs `task` while nothing is read, after the reads that were asked for before. Without any it
-   * begins before this returns, so that a caller who has something to do has it read meanwhile.
+   * Runs `task` after all earlier reads and with no read in progress. If the reader is idle, the
+   * task starts synchronously, so its I/O overlaps with the caller's work.
    */
   exclusively<T>(task: () => Promise<T>): Promise<T> {
-    return this.#turns.take(task);
+    return this.#tasks.take(task);
   }
 
   #checkRange(from: LogIndex, to: LogIndex): void {
@@ -74,7 +80,7 @@ export class LogReader {
     if (from >= first && from < to && to <= end) return;
     throw new EngineError(
       "INVALID_REQUEST",
-      `log entries [${from}, ${to}) asked for, [${first}, ${end}) are retained`,
+      `requested log entries [${from}, ${to}), but only [${first}, ${end}) are retained`,
     );
   }
 
@@ -84,8 +90,8 @@ export class LogReader {
     durableTo: LogIndex,
     bytesMax: number,
   ): Promise<readonly Entry[]> {
-    // Who reads on and on from memory would keep the event loop from turning.
-    if (!(await this.#loadAtOnce(slices))) {
+    // Yield, because a long series of cached reads would starve the event loop.
+    if (!(await this.#preload(slices))) {
       await new Promise<void>((resolve) => this.#context.clock.defer(resolve));
     }
     const entries: Entry[] = [];
@@ -107,10 +113,10 @@ export class LogReader {
   }
 
   /**
-   * Finds out what stands where in a segment that the start has left unread, and checks all of it. What
-   * is damaged there is in a snapshot: the log gives it up with the next purge.
+   * Indexes and verifies a segment that startup left unread. Damaged data there is also in a
+   * snapshot, so the next purge simply drops the segment.
    */
-  async #survey(segment: Segment): Promise<void> {
+  async #indexSegment(segment: Segment): Promise<void> {
     const { unreadTo, bytes, path, nonce } = segment;
     if (unreadTo === undefined || !this.#map.segments.includes(segment)) return;
     const reader = new SegmentReader(path, segment.file, () => bytes, readBuffer(bytes));
@@ -131,10 +137,10 @@ export class LogReader {
   }
 
   /**
-   * One read for all batches in the segment of the first, as far as they fit; false when they are in
-   * memory already.
+   * Loads all needed batches from the first slice's segment in one read, as far as they fit.
+   * Returns `false` if they were already in memory.
    */
-  async #loadAtOnce(slices: readonly RunSlice[]): Promise<boolean> {
+  async #preload(slices: readonly RunSlice[]): Promise<boolean> {
     const { segment, place } = slices[0]!;
     const last = slices.filter((slice) => slice.segment === segment).at(-1)!.place;
     const bytes = last.batchOffset + last.batchBytes - place.batchOffset;
@@ -177,8 +183,8 @@ export class LogReader {
   }
 
   /**
-   * Adds the entries of `slice` while they fit into `room` bytes, and one in any case if there is none yet.
-   * Returns the room that is left, which is negative when no more may follow.
+   * Adds entries from `slice` while they fit in `room` bytes, always allowing the first entry of a
+   * read. Returns the remaining bytes, which are negative once no more entries fit.
    */
   #take(slice: RunSlice, batch: Uint8Array, entries: Entry[], room: number): number {
     const { segment, place, from, to } = slice;
@@ -194,7 +200,8 @@ export class LogReader {
       const start = at + ENTRY_LENGTH_BYTES;
       const end = start + getUint32(batch, at);
       let entry = plainEntry(batch, start, end, this.#slab);
-      // A start reads most runs before V8 has optimized anything, so plain entries take a shortcut.
+      // Startup reads most runs before V8 has optimized anything, so plain entries take a fast
+      // path.
       if (entry?.index !== index || entry.term !== term) {
         const stored = { path: segment.path, offset: place.batchOffset, bytes: batch };
         entry = new RunDecoder(stored, place.runOffset).decode(index, start, end, this.#slab);
@@ -209,6 +216,6 @@ export class LogReader {
   }
 }
 
-/** Holds the batches of one read of a mebibyte. */
+/** Large enough for the batches of a 1 MiB read. */
 const bufferBytes = 1536 * 1024;
 const slabBytes = 64 * 1024;

@@ -21,7 +21,7 @@ import { type HeldSegment, Segment } from "./segment.js";
 import type { SegmentHead } from "./segment-heads.js";
 import type { SegmentReader } from "./segment-reader.js";
 
-/** The newest valid batch, and where it stands. */
+/** The newest valid batch and its position. */
 export interface NewestBatch {
   readonly kind: BatchKind;
   readonly sequence: number;
@@ -33,16 +33,16 @@ export interface NewestBatch {
 export type SegmentEnd =
   /** The segment is complete; the next one follows. */
   | { readonly kind: "roll" }
-  /** No valid batch stands at `offset`; `looksTorn` when there are signs of one. */
+  /** There is no valid batch at `offset`. `looksTorn` is true if there are traces of one. */
   | { readonly kind: "tail"; readonly offset: number; readonly looksTorn: boolean };
 
 /** An additional check of each data batch before it takes effect. Throws `FileDamage`. */
 export type BatchCheck = (batch: StoredBatch, changes: readonly LogChange[]) => void;
 
 /**
- * Rebuilds what the log says from its batches, in order (rule R9). A run of entries replaces what
- * is there from its first index on, also at or below the base; a reset makes all of it void.
- * A batch that breaks a rule of `log-rules.ts` is refused as a whole, before it has any effect.
+ * Rebuilds the log from its batches, in order (rule: log-replay). A run replaces all entries from
+ * its first index on, even at or below the base, and a reset discards all entries. A batch that
+ * breaks a rule in `log-rules.ts` is rejected before any of it takes effect.
  */
 export class LogReplay {
   readonly #context: LogContext;
@@ -51,7 +51,7 @@ export class LogReplay {
   #hardState: HardState | undefined;
   #commitIndex = 0 as LogIndex;
   #newest: NewestBatch | undefined;
-  /** Whether it is known which entries the map holds: not at first behind damage. */
+  /** Whether the log's position is known. It is unknown right after resuming past damage. */
   #isPlaced = true;
   #knowsHardState = false;
 
@@ -60,7 +60,7 @@ export class LogReplay {
     this.#checkBatch = checkBatch;
   }
 
-  /** `undefined` until a segment was replayed. */
+  /** `undefined` until a segment has been replayed. */
   get map(): LogMap | undefined {
     return this.#map;
   }
@@ -69,17 +69,20 @@ export class LogReplay {
     return this.#hardState;
   }
 
-  /** Whether `hardState` is the newest one there was: anything of it may stand in lost bytes. */
+  /**
+   * Whether `hardState` is known to be the latest. If not, a newer one may have been in the lost
+   * bytes.
+   */
   get knowsHardState(): boolean {
     return this.#knowsHardState;
   }
 
-  /** Whether a record has said where the log stands; without one there is no entry in the map. */
+  /** Whether a record has established the log's position. Until then, the map has no entries. */
   get isPlaced(): boolean {
     return this.#isPlaced;
   }
 
-  /** The newest one that a batch names; may exceed the last entry. */
+  /** The highest commit index in any batch. It may exceed the last entry's index. */
   get commitIndex(): LogIndex {
     return this.#commitIndex;
   }
@@ -93,7 +96,7 @@ export class LogReplay {
     return this.#newest === undefined ? undefined : this.#newest.sequence + 1;
   }
 
-  /** Replays one segment, the one after those before. */
+  /** Replays the next segment. */
   async replay(
     file: HeldSegment,
     reader: SegmentReader,
@@ -106,8 +109,8 @@ export class LogReplay {
   }
 
   /**
-   * Takes a plain segment in by its first batch and that of its successor. False, and nothing done,
-   * when it is not the one that the segment before announced.
+   * Adds a plain segment using only its first batch and its successor's. Returns `false`, and does
+   * nothing, if its nonce is not the one that the previous segment announced.
    */
   pass(file: HeldSegment, head: SegmentHead, next: SegmentHead): boolean {
     const expected = this.#map?.current.nextNonce ?? head.header.nonce;
@@ -120,14 +123,14 @@ export class LogReplay {
     this.#map.addUnread(segment, next.record.position);
     this.#hardState = hardState;
     this.#knowsHardState = true;
-    // The next batch is known by its nonce: its number is that of a batch which was not read.
+    // Identify the next batch by nonce alone, because the previous sequence number was never read.
     this.#newest = undefined;
     return true;
   }
 
   /**
-   * Begins in the middle of a file, behind damage: with the batch at the end of `segment`, which is
-   * valid. Entries count from the first record on that says where the log stands.
+   * Resumes in the middle of a file, after damage, at the valid batch at `segment.end`. Entries
+   * count only from the first record that establishes the log's position.
    */
   resume(
     segment: Segment,
@@ -185,14 +188,17 @@ export class LogReplay {
     const { nextNonce, position } = record;
     const segment = new Segment(file, { nonce: header.nonce, nextNonce, position });
     this.#map.segments.push(segment);
-    // The newest one known: it covers what stood in segments that are purged by now.
+    // This is the latest hard state, including any that was stored in segments since purged.
     this.#hardState = record.hardState;
     this.#knowsHardState = true;
     this.#advance(segment, batch);
     return segment;
   }
 
-  /** A file that was copied, renamed or cut is not the segment that its name promises. */
+  /**
+   * Detects a file that was copied, renamed or truncated, and so is not the segment its name
+   * claims.
+   */
   #checkRecord(file: HeldSegment, { header, record }: SegmentHead): void {
     if (record.ordinal !== file.ordinal) {
       throw dataCorruption(file.path, 0, `it holds segment ${record.ordinal}`);
@@ -211,14 +217,14 @@ export class LogReplay {
     if (last === undefined) return;
     const { index, term } = record.position;
     if (index === last.index && term === last.term) return;
-    const positions = `(${index}, ${term}), the log before it at (${last.index}, ${last.term})`;
+    const positions = `(${index}, ${term}), but the log before it ends at (${last.index}, ${last.term})`;
     throw logConflict(file.path, 0, `it begins at index and term ${positions}`);
   }
 
   #apply(segment: Segment, batch: CheckedBatch): void {
     const offset = segment.end;
     if (batch.header.kind === "segment") {
-      throw dataCorruption(segment.path, offset, "a second beginning of the segment");
+      throw dataCorruption(segment.path, offset, "it has a second segment header");
     }
     if (batch.header.kind === "data") {
       const { changes, hardState } = this.#checkedRecords(segment.path, offset, batch);
@@ -258,7 +264,7 @@ export class LogReplay {
     this.#map!.apply(change, place);
   }
 
-  /** Behind damage: what comes next follows the entry at `position`. */
+  /** After damage, establishes that the next entry follows `position`. */
   #place(position: LogId): void {
     if (this.#isPlaced) return;
     this.#map?.apply({ kind: "reset", base: position }, { offset: 0, bytes: 0 });

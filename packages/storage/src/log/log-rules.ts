@@ -8,7 +8,10 @@ import type { LogMap } from "./log-map.js";
  * what some process wrote. Each function describes the first violation, or returns `undefined`.
  */
 
-/** Whether a batch just adds entries of the last term, as nearly all do. That breaks no rule. */
+/**
+ * Whether a batch only appends entries of the last term, as nearly all do. Such a batch cannot
+ * break a rule.
+ */
 export function onlyAppends(changes: readonly LogChange[], log: LogMap | undefined): boolean {
   const change = changes[0];
   if (log === undefined || changes.length !== 1 || change?.kind !== "run") return false;
@@ -79,7 +82,10 @@ export function conflictIn(
   return undefined;
 }
 
-/** The term of entry `first - 1` once `count` of the changes are applied to `log`, if it is known. */
+/**
+ * Returns the term of entry `first - 1` after applying the first `count` changes to `log`, if
+ * known.
+ */
 function termBefore(
   first: LogIndex,
   changes: readonly LogChange[],
@@ -108,5 +114,5 @@ function termGoesDown(index: LogIndex, term: number, previousTerm: number): stri
   return `entry ${index} of term ${term} follows an entry of term ${previousTerm}`;
 }
 
-/** Leaves terms, indexes and sequence numbers room to grow before they exceed 2^53. */
+/** Leaves headroom below 2^53 for terms, indexes and sequence numbers. */
 const counterMax = Number.MAX_SAFE_INTEGER - 2 ** 32;

@@ -19,12 +19,12 @@ interface WriterParts {
 }
 
 /**
- * Drives the writing: at most one write is under way, and what is queued meanwhile goes out
- * together in the next one (group commit, rule R8).
+ * Drives the log's writes. At most one write is in flight, and everything queued in the meantime
+ * goes into the next one (group commit; rule: one-write-per-batch).
  *
- * The first failure is final: the listener hears of it once, and nothing is written or
- * acknowledged after it. A retried sync may succeed without the bytes being on the disk, as the
- * page cache forgets what it failed to write.
+ * The first failure is final: the listener is notified once, and nothing is written or acknowledged
+ * afterward. Retrying is unsafe, because the page cache drops data that it failed to write, so a
+ * second sync can succeed without the bytes being on disk.
  */
 export class LogWriter {
   readonly #parts: WriterParts;
@@ -32,7 +32,7 @@ export class LogWriter {
   #state: "open" | "closing" | "failed" = "open";
   #failure: Error | undefined;
   #isRunning = false;
-  /** Ends with the newest loop of `#run`. */
+  /** Resolves when the latest write loop ends. */
   #run: Promise<void> = Promise.resolve();
   #sealTimer: Timer | undefined;
   #sealDue = false;
@@ -43,14 +43,14 @@ export class LogWriter {
   }
 
   start(listener: LogStoreListener): void {
-    invariant(this.#listener === undefined, "a log store is started once");
+    invariant(this.#listener === undefined, "the log store was already started");
     this.#listener = listener;
     this.#reportFailure();
   }
 
   /**
-   * Queues a write. After a failure it is dropped; the listener knows. Throws `CLOSED` after
-   * `close`, and what `BatchQueue.push` throws.
+   * Queues a write. After a failure, which the listener already knows about, the write is dropped.
+   * Throws `CLOSED` after `close`, and rethrows errors from `BatchQueue.push`.
    */
   write(write: LogWrite): void {
     invariant(this.#listener !== undefined, "write before start");
@@ -60,7 +60,7 @@ export class LogWriter {
     this.#wake();
   }
 
-  /** Ends the writing for good. The listener hears of it in a turn of its own. */
+  /** Stops writing permanently. The listener is notified asynchronously. */
   fail(error: unknown): void {
     if (this.#state === "failed") return;
     this.#state = "failed";
@@ -75,7 +75,7 @@ export class LogWriter {
     this.#parts.context.clock.defer(() => listener.failed(failure));
   }
 
-  /** Writes what is queued and a seal. After that, and after a failure, there is nothing to do. */
+  /** Flushes the queue and writes a seal. Does nothing if already closed or failed. */
   async close(): Promise<void> {
     this.#sealTimer?.cancel();
     if (this.#state === "open") {
@@ -97,8 +97,8 @@ export class LogWriter {
     try {
       let landed: FilledBatch | undefined;
       for (;;) {
-        // The next write is under way before anyone hears of the last: what the listener does
-        // with the news overlaps with it.
+        // Start the next write before reporting the previous one, so that the listener's work
+        // overlaps with the I/O.
         const flight = this.#launch();
         if (landed !== undefined) this.#report(landed);
         if (flight === undefined && landed === undefined) break;
@@ -106,7 +106,7 @@ export class LogWriter {
         if (this.#state === "failed") break;
       }
     } catch (error) {
-      this.#failUnlessRoomIsMissing(error);
+      this.#failUnlessDiskFull(error);
     }
     this.#isRunning = false;
     this.#scheduleSeal();
@@ -136,13 +136,16 @@ export class LogWriter {
     if (landed.batch !== undefined) this.#listener?.persisted(landed.batch);
   }
 
-  /** A log that is closed while it waits for room did not write, so it has not failed. */
-  #failUnlessRoomIsMissing(error: unknown): void {
+  /** Closing while waiting for disk space is not a failure, because no write was attempted. */
+  #failUnlessDiskFull(error: unknown): void {
     if (this.#state === "closing" && isEngineError(error, "DISK_FULL")) return;
     this.fail(error);
   }
 
-  /** One timer looks every `sealAfterMs` whether the log went idle; a timer a write costs more. */
+  /**
+   * A single timer checks every `sealAfterMs` whether the log is idle, which is cheaper than a
+   * timer per write.
+   */
   #scheduleSeal(): void {
     const { clock, sealAfterMs } = this.#parts.context;
     this.#lastWriteMs = clock.nowMs();

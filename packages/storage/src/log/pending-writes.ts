@@ -8,14 +8,14 @@ import {
 } from "@d-engine/core";
 
 /**
- * Writes that are not durable yet, in the order in which they were handed over: those under way
- * and those that wait. The newest one that holds an index decides what stands there.
+ * Writes that are not yet durable, both in flight and queued, in submission order. If several
+ * contain the same index, the newest wins.
  */
 export class PendingWrites {
   #writes: LogWrite[] = [];
-  /** Last index after all of them. */
+  /** The log's last index once all pending writes are applied. */
   #last: LogIndex;
-  /** The newest reset among them, and how many of them come before it. */
+  /** The newest pending reset, and the number of pending writes before it. */
   #reset: { readonly base: LogId; before: number } | undefined;
 
   constructor(last: LogIndex) {
@@ -30,7 +30,7 @@ export class PendingWrites {
     return this.#last;
   }
 
-  /** Where the newest reset among them puts the log; nothing durable is part of it any more. */
+  /** The base set by the newest pending reset, which supersedes all durable entries. */
   get resetTo(): LogId | undefined {
     return this.#reset?.base;
   }
@@ -51,15 +51,21 @@ export class PendingWrites {
     }
     const first = write.entries[0];
     if (first !== undefined) {
-      invariant(first.index <= this.#last + 1, () => `gap: ${first.index} after ${this.#last}`);
+      invariant(
+        first.index <= this.#last + 1,
+        () => `entry ${first.index} leaves a gap after ${this.#last}`,
+      );
       const base = this.#reset?.base.index ?? 0;
-      invariant(first.index > base, () => `${first.index} written, the log was reset to ${base}`);
+      invariant(
+        first.index > base,
+        () => `entry ${first.index} was written after the log was reset to ${base}`,
+      );
       this.#last = (first.index + write.entries.length - 1) as LogIndex;
     }
     this.#writes.push(write);
   }
 
-  /** Forgets the oldest `count` writes: they are durable. */
+  /** Removes the oldest `count` writes, which are now durable. */
   shift(count: number): void {
     this.#writes.splice(0, count);
     if (this.#reset === undefined) return;
@@ -68,8 +74,8 @@ export class PendingWrites {
   }
 
   /**
-   * The lowest index that stands in a pending write and is not void; one past the end of the log
-   * if none does.
+   * Returns the lowest live index in a pending write, or one past the end of the log if there is
+   * none.
    */
   firstIndex(): LogIndex {
     if (this.#reset !== undefined) return (this.#reset.base.index + 1) as LogIndex;
@@ -81,7 +87,7 @@ export class PendingWrites {
     return first as LogIndex;
   }
 
-  /** Entries `[from, to)`, all of them pending: at least one, otherwise at most `bytesMax` bytes. */
+  /** Returns pending entries in `[from, to)`, up to `bytesMax` bytes but always at least one. */
   entries(from: LogIndex, to: LogIndex, bytesMax: number): readonly Entry[] {
     const found: Entry[] = [];
     let bytes = 0;

@@ -25,9 +25,9 @@ import { settled } from "../testing/simulated-storage.js";
 const tuning = { segmentBytes: 8192, batchBytesMax: 2048, spareSegmentsMax: 1 };
 
 /**
- * A follower that lives through crashes. `content` is what the log must hold at least; `written`
- * what was handed over since the last start, in order; `committed` what its leader has committed,
- * whether it is in this log or not: it is sent again until it is.
+ * A follower that crashes repeatedly. `content` is the minimum that the log must hold. `written`
+ * lists the writes submitted since the last start. `committed` holds the leader's committed
+ * entries, which are resent until this log has them.
  */
 class CrashingNode {
   readonly disk: SimulatedDisk;
@@ -49,7 +49,7 @@ class CrashingNode {
     this.disk = new SimulatedDisk({ random: this.#random, schedule: (_, run) => this.#step(run) });
   }
 
-  /** One life: start, check, write at random, end in the middle of some operation. */
+  /** Starts, checks the log, writes at random, and crashes in the middle of some operation. */
   async live(operations: number): Promise<void> {
     this.#hasCrashed = false;
     this.#operationsLeft = Math.floor(this.#random.next() * operations);
@@ -67,7 +67,7 @@ class CrashingNode {
     this.#written = this.#written.slice(persisted);
   }
 
-  /** A last start without a crash. */
+  /** Starts one last time, without crashing. */
   async end(): Promise<void> {
     this.#operationsLeft = Number.POSITIVE_INFINITY;
     this.#hasCrashed = false;
@@ -88,7 +88,7 @@ class CrashingNode {
     this.#onCrash();
   }
 
-  /** `undefined` when it crashed while it started. */
+  /** Returns `undefined` if the node crashed during startup. */
   async #open(): Promise<LogSession | undefined> {
     const storage = new FileStorage({
       ...tuning,
@@ -104,7 +104,7 @@ class CrashingNode {
     return opened === undefined ? undefined : new LogSession(opened);
   }
 
-  /** Ends when the process does: what it waits for never comes. */
+  /** Resolves when the process crashes, after which its pending operations never complete. */
   #crashed(): Promise<undefined> {
     if (this.#hasCrashed) return Promise.resolve(undefined);
     return new Promise((resolve) => {
@@ -120,13 +120,13 @@ class CrashingNode {
   }
 
   #purge(session: LogSession, twin: MemoryLogContent): void {
-    // Only what is durable and committed may be purged: here, what was when this life began.
+    // Only durable, committed entries may be purged, so use those that were durable at this start.
     const durable = Math.min(this.#matching(this.content), this.#matching(twin));
     const index = Math.min(this.#purgedTo + 10, durable) as LogIndex;
     const entry = twin.entries[index - 1];
     if (entry === undefined) return;
     this.#purgedTo = Math.max(this.#purgedTo, index);
-    // It may never end: the process dies in the middle of it.
+    // Do not await this, because the process may crash before it completes.
     void session
       .cover(index, entry.term)
       .then(() => session.log.purge({ index, term: entry.term }));
@@ -147,7 +147,10 @@ class CrashingNode {
     this.#written.push(write);
   }
 
-  /** What is committed and missing here, if anything is; else entries of a new or the same term. */
+  /**
+   * Returns missing committed entries if there are any, or else new entries in the same or a new
+   * term.
+   */
   #entriesFor(twin: MemoryLogContent): readonly Entry[] {
     const matching = this.#matching(twin);
     const count = Math.floor(this.#random.next() * 6);
@@ -163,7 +166,7 @@ class CrashingNode {
     return commandEntries(first, first + count, this.#term, text);
   }
 
-  /** Commits a part of what this log holds, if it holds all that is committed. */
+  /** Commits some of this log's entries, provided that it has all committed entries. */
   #commitSome(after: MemoryLogContent): void {
     if (this.#matching(after) < this.#committed.length || this.#random.next() < 0.5) return;
     const more = Math.floor(
@@ -173,7 +176,7 @@ class CrashingNode {
     this.#committed.push(...after.entries.slice(from, from + more));
   }
 
-  /** Up to which index a log holds what is committed. */
+  /** Returns the index up to which `content` matches the committed entries. */
   #matching(content: MemoryLogContent): number {
     const differs = this.#committed.findIndex((entry, i) => {
       const other = content.entries[i];
@@ -182,7 +185,10 @@ class CrashingNode {
     return differs < 0 ? this.#committed.length : differs;
   }
 
-  /** What was recovered is what was durable plus a prefix of what was not acknowledged. */
+  /**
+   * Checks that the recovered log is the durable content plus a prefix of the unacknowledged
+   * writes.
+   */
   #check(session: LogSession): void {
     const { hardState, last, base, commitIndex } = session.log.recovered;
     expect(base.index).toBeLessThanOrEqual(this.#purgedTo);
@@ -199,9 +205,7 @@ class CrashingNode {
     ).toBeDefined();
     this.content = found!;
     this.#written = [];
-    expect(commitIndex, "what it takes for committed is").toBeLessThanOrEqual(
-      this.#matching(this.content),
-    );
+    expect(commitIndex, "recovered commit index").toBeLessThanOrEqual(this.#matching(this.content));
   }
 
   async #checkEntries(session: LogSession): Promise<void> {
@@ -216,7 +220,7 @@ class CrashingNode {
   }
 }
 
-/** The content after each prefix of the writes, parts of a write that was divided included. */
+/** Returns the content after each prefix of the writes, including prefixes of a split write. */
 function possibleContents(
   content: MemoryLogContent,
   writes: readonly LogWrite[],
@@ -243,36 +247,29 @@ function sameHardState(a: HardState | undefined, b: HardState | undefined): bool
   return a?.term === b?.term && a?.votedFor === b?.votedFor;
 }
 
-/** Crashes that once lost something, each found by this test or the simulator. */
+/** Regression cases that once lost data, found by this test or the simulator. */
 const pinned: [seed: number, operations: number][] = [
-  // A name that only the page cache knew was relied on after a restart: a segment, the identity.
+  // A restart relied on a segment or identity file whose name was only in the page cache.
   [2147483632, 126],
   [-1097160242, 105],
-  // A commit index was on the disk before the entries it spoke about: at a roll, in a part.
+  // A commit index reached the disk before its entries, at a roll or in a split write.
   [-2067566773, 128],
   [-28, 66],
   [-1310383123, 111],
 ];
 
-describe("a log that lives through crashes", () => {
+describe("a log under repeated crashes", () => {
   it.each([
     { name: "power losses", powerLossShare: 1 },
     { name: "kills and power losses", powerLossShare: 0.4 },
-  ])(
-    "scenario 51: keeps every persisted batch, invents none: $name",
-    async ({ powerLossShare }) => {
-      await fc.assert(
-        fc.asyncProperty(
-          fc.integer(),
-          fc.integer({ min: 5, max: 150 }),
-          async (seed, operations) => {
-            const node = new CrashingNode(seed, powerLossShare);
-            for (let life = 0; life < 8; life++) await node.live(operations);
-            await node.end();
-          },
-        ),
-        { numRuns: 60, examples: pinned },
-      );
-    },
-  );
+  ])("keeps every persisted batch and invents none: $name", async ({ powerLossShare }) => {
+    await fc.assert(
+      fc.asyncProperty(fc.integer(), fc.integer({ min: 5, max: 150 }), async (seed, operations) => {
+        const node = new CrashingNode(seed, powerLossShare);
+        for (let life = 0; life < 8; life++) await node.live(operations);
+        await node.end();
+      }),
+      { numRuns: 60, examples: pinned },
+    );
+  });
 });

@@ -10,13 +10,13 @@ import { segmentName } from "./segment-name.js";
 import { READ_BUFFER_BYTES, readBuffer, SegmentReader } from "./segment-reader.js";
 import { findLaterBatch } from "./segment-scan.js";
 
-/** What a start found in a log directory. */
+/** The result of recovering a log directory. */
 export interface RecoveredState {
   readonly replay: LogReplay;
   readonly newest: NewestBatch;
-  /** Whether a torn batch stands where the next one goes. */
+  /** Whether a torn batch lies at the next write position. */
   readonly wasCut: boolean;
-  /** The segment that stands ready to be the next, if there is one of the right size. */
+  /** The prepared next segment, if there is one of the right size. */
   readonly held: HeldSegment | undefined;
   readonly spares: readonly number[];
 }
@@ -24,11 +24,11 @@ export interface RecoveredState {
 export type RecoveryReports = Pick<OpenStorageOptions, "onProgress" | "onNotice">;
 
 /**
- * Reads a log back (rules R8 and R9). Throws `DATA_CORRUPTION` when what was once durable is
- * damaged or missing. Closes what it opened when it throws.
+ * Recovers a log (rule: log-replay). Throws `DATA_CORRUPTION` if data that was once durable is
+ * damaged or missing, and closes its files before throwing.
  *
- * `covered`: the last entry that a complete snapshot holds. Segments that are kept for followers alone
- * are not read before one needs them.
+ * `covered` is the last index in a complete snapshot. Segments that are kept only for followers are
+ * not read until a follower needs them.
  */
 export async function recoverLog(
   context: LogContext,
@@ -45,7 +45,7 @@ export async function recoverLog(
     const { unused, ...replayed } = await recovery.run();
     let held: HeldSegment | undefined;
     for (const file of unused) {
-      // From a run with other settings: made anew, under the same name, when it is needed.
+      // A file of another size is from a run with different settings, and is recreated when needed.
       if (file.bytes === context.segmentBytes) held = file;
       else await file.file.close();
     }
@@ -56,7 +56,7 @@ export async function recoverLog(
   }
 }
 
-/** Opens one for reading, and for writing as well unless nothing is to be changed. */
+/** Opens a segment, for writing too unless `access` is `read`. */
 export async function openSegment(
   context: LogContext,
   ordinal: number,
@@ -72,13 +72,13 @@ export async function openSegment(
   return { ordinal, path, file, bytes: status?.bytes ?? 0 };
 }
 
-/** What `LogRecovery` finds of a log. */
+/** The result of `LogRecovery`. */
 export interface ReplayedLog extends Omit<RecoveredState, "held" | "spares"> {
   /** The files after the last segment of the log, still open. */
   readonly unused: readonly HeldSegment[];
 }
 
-/** Replays segments, and judges where they end: torn, which is no loss, or damaged. */
+/** Replays segments and decides whether the log ends in a harmless torn write or in damage. */
 export class LogRecovery {
   readonly #context: LogContext;
   readonly #files: readonly HeldSegment[];
@@ -100,19 +100,19 @@ export class LogRecovery {
     this.#buffer = readBuffer(Math.max(0, ...files.map((file) => file.bytes)));
   }
 
-  /** What was replayed, also when `run` has thrown. */
+  /** The replay state, which is available even if `run` has thrown. */
   get replay(): LogReplay {
     return this.#replay;
   }
 
-  /** Has `run` leave unread what only followers may still need; see `findUnneeded`. */
+  /** Makes `run` skip segments that only followers may still need. See `findUnneeded`. */
   async leaveUnneeded(covered: LogIndex): Promise<void> {
     this.#unneeded = await findUnneeded(this.#context, this.#files, covered);
   }
 
   /**
-   * Begins with the first of the files, or in the middle of it, where `segment` ends. Throws
-   * `FileDamage` at the first place that was durable once and is not what was written.
+   * Replays from the start of the first file, or from the end of `segment` if given. Throws
+   * `FileDamage` at the first data that was once durable and is now damaged.
    */
   async run(segment?: Segment): Promise<ReplayedLog> {
     for (const [i, file] of this.#files.entries()) {
@@ -128,28 +128,29 @@ export class LogRecovery {
           ? await this.#replay.resume(segment, reader, progress)
           : await this.#replay.replay(file, reader, progress);
       if (end.kind === "roll") continue;
-      if (this.#replay.map === undefined) throw this.#noBeginning(file);
+      if (this.#replay.map === undefined) throw this.#missingFirstBatch(file);
       await this.#refuseIfDamaged(i, end.offset, reader);
-      if (end.looksTorn) this.#tellCut(file, end.offset);
+      if (end.looksTorn) this.#reportTornBatch(file, end.offset);
       this.#progress(i)(file.bytes);
       return this.#finish(end.offset === 0 ? i : i + 1, end.looksTorn);
     }
-    // Every file ended with a roll, so another one followed the last.
+    // Every file ended with a roll, so the next file is missing.
     const next = (this.#files.at(-1)?.ordinal ?? 0) + 1;
     const path = `${this.#context.directory}/${segmentName(next)}`;
-    throw dataCorruption(path, 0, "the file is missing, though the log goes on in it");
+    throw dataCorruption(path, 0, "the file is missing, though the log continues in it");
   }
 
-  /** `nextFile`: number of the first file that is not part of the log. */
+  /** `nextFile` is the index of the first file that is not part of the log. */
   #finish(nextFile: number, wasCut: boolean): ReplayedLog {
     const newest = this.#replay.newest;
-    invariant(newest !== undefined, "a replayed log without a batch");
+    invariant(newest !== undefined, "the replayed log has no batches");
     return { replay: this.#replay, newest, wasCut, unused: this.#files.slice(nextFile) };
   }
 
   /**
-   * Tells a torn tail from damage: a batch that anything valid follows was durable once. So was
-   * one in a segment whose successor has a successor, which is made only after the former began.
+   * Distinguishes a torn tail from damage. A bad batch was once durable if any valid batch follows
+   * it. The same holds if two more segments exist, because the second is created only after the
+   * first is in use.
    */
   async #refuseIfDamaged(i: number, offset: number, reader: SegmentReader): Promise<void> {
     const file = this.#files[i]!;
@@ -157,8 +158,8 @@ export class LogRecovery {
     const sequence = this.#replay.nextSequence!;
     const isBegun = map.current.ordinal === file.ordinal;
     const nonce = isBegun ? map.current.nonce : map.current.nextNonce;
-    // Side by side, since reading their unused parts is most of what opening a short log takes. Both must have
-    // ended before their files are closed.
+    // Scan both files concurrently, because reading their unused space dominates the time to open a
+    // short log. Both scans must finish before their files are closed.
     const scans = await Promise.allSettled([
       this.#refuseIfFollowed(file, offset, reader, { nonce, sequence }, offset),
       this.#refuseIfContinued(i, offset, isBegun),
@@ -166,7 +167,7 @@ export class LogRecovery {
     for (const scan of scans) if (scan.status === "rejected") throw scan.reason;
   }
 
-  /** Looks for more of the log in the files behind number `i`, which seems to end at `offset`. */
+  /** Looks for more of the log in the files after file `i`, which appears to end at `offset`. */
   async #refuseIfContinued(i: number, offset: number, isBegun: boolean): Promise<void> {
     const file = this.#files[i]!;
     const sequence = this.#replay.nextSequence!;
@@ -198,12 +199,12 @@ export class LogRecovery {
     throw dataCorruption(bad.path, badOffset, what);
   }
 
-  /** Nothing announces the oldest segment, so its beginning must be readable. */
-  #noBeginning(file: HeldSegment): Error {
+  /** No predecessor announces the oldest segment's nonce, so its first batch must be readable. */
+  #missingFirstBatch(file: HeldSegment): Error {
     return dataCorruption(file.path, 0, "the first batch of the oldest segment is not valid");
   }
 
-  #tellCut(file: HeldSegment, offset: number): void {
+  #reportTornBatch(file: HeldSegment, offset: number): void {
     this.#reports.onNotice?.(
       `${file.path}: cut an incomplete batch at byte ${offset}; it was never acknowledged`,
     );
@@ -213,7 +214,10 @@ export class LogRecovery {
     return new SegmentReader(file.path, file.file, () => file.bytes, buffer);
   }
 
-  /** Reports bytes of file number `i`, at most once per buffer and at its end. */
+  /**
+   * Returns a progress callback for file `i` that reports at most once per buffer, and at the end
+   * of the file.
+   */
   #progress(i: number): (offset: number) => void {
     const total = sum(this.#files);
     const before = sum(this.#files.slice(0, i));

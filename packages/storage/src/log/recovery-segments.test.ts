@@ -25,8 +25,8 @@ function usedSegments(storage: SimulatedStorage): string[] {
     .filter((path) => batchOffsets(storage.disk.contentOf(path)).length > 0);
 }
 
-describe("recovery over several segments", () => {
-  /** Three segments and some, sealed and closed. */
+describe("recovery across several segments", () => {
+  /** Creates a sealed, closed log of a little over three segments. */
   async function rolledLog(seed: number): Promise<SimulatedStorage> {
     const storage = new SimulatedStorage(seed, { segmentBytes: 8192, batchBytesMax: 2048 });
     const session = await storage.open();
@@ -41,7 +41,7 @@ describe("recovery over several segments", () => {
     return storage;
   }
 
-  it("scenario 54: refuses a flip at any byte of a segment's first batch", async () => {
+  it("detects a bit flip in any byte of a segment's first batch", async () => {
     const storage = await rolledLog(7);
     for (const path of [first, second, third]) {
       const image = storage.disk.contentOf(path);
@@ -58,16 +58,20 @@ describe("recovery over several segments", () => {
   });
 
   it.each([
-    { name: "the oldest zeroed", path: first, content: (image: Uint8Array) => image.fill(0) },
-    { name: "a middle one zeroed", path: second, content: (image: Uint8Array) => image.fill(0) },
+    { name: "a zeroed oldest segment", path: first, content: (image: Uint8Array) => image.fill(0) },
     {
-      name: "a middle one cut",
+      name: "a zeroed middle segment",
+      path: second,
+      content: (image: Uint8Array) => image.fill(0),
+    },
+    {
+      name: "a truncated middle segment",
       path: second,
       content: (image: Uint8Array) => image.slice(0, 4096),
     },
-    { name: "one grown", path: third, content: (image: Uint8Array) => grown(image) },
-    { name: "one emptied", path: third, content: () => new Uint8Array(0) },
-  ])("refuses a log with $name", async ({ path, content }) => {
+    { name: "an enlarged segment", path: third, content: (image: Uint8Array) => grown(image) },
+    { name: "an empty segment", path: third, content: () => new Uint8Array(0) },
+  ])("rejects a log with $name", async ({ path, content }) => {
     const storage = await rolledLog(8);
     storage.disk.replace(path, content(storage.disk.contentOf(path)));
     await expect(storage.open()).rejects.toMatchObject({
@@ -76,7 +80,7 @@ describe("recovery over several segments", () => {
     });
   });
 
-  it("refuses a log with a missing segment, also when it is the last", async () => {
+  it("rejects a log with a missing segment, even the last one", async () => {
     const storage = await rolledLog(9);
     const logs = storage.disk.paths().filter((path) => path.endsWith(".log"));
     const inUse = usedSegments(storage);
@@ -98,7 +102,7 @@ describe("recovery over several segments", () => {
     }
   });
 
-  it("refuses a segment that is a copy of another", async () => {
+  it("rejects a segment that is a copy of another", async () => {
     const storage = await rolledLog(10);
     storage.disk.replace(second, storage.disk.contentOf(first));
     await expect(storage.open()).rejects.toMatchObject({ code: "DATA_CORRUPTION" });
@@ -107,7 +111,7 @@ describe("recovery over several segments", () => {
     await expect(oldest.open()).rejects.toThrow(/it holds segment 2/);
   });
 
-  it("refuses a segment that does not begin where the one before ended", async () => {
+  it("rejects a segment that does not start where the previous one ended", async () => {
     const storage = await rolledLog(20);
     const content = storage.disk.contentOf(second);
     const header = parseBatchHeader(content, 0, tableCrc32)!;
@@ -122,7 +126,7 @@ describe("recovery over several segments", () => {
     });
   });
 
-  it("refuses a damaged tail of a segment that another one follows", async () => {
+  it("rejects a damaged tail in a segment that has a successor", async () => {
     const storage = await rolledLog(11);
     const offsets = batchOffsets(storage.disk.contentOf(first));
     for (const offset of offsets.slice(-2)) {
@@ -135,11 +139,11 @@ describe("recovery over several segments", () => {
     }
   });
 
-  it("refuses a damaged roll that only the beginning of the next segment follows", async () => {
+  it("rejects a damaged roll that is followed only by the next segment's header", async () => {
     const storage = await rolledLog(16);
     const [last, before] = usedSegments(storage).reverse() as [string, string];
     for (const path of storage.disk.paths()) if (path > last) storage.disk.remove(path);
-    // As after a crash before anything but its beginning was written.
+    // Simulate a crash right after the segment's first batch was written.
     const content = storage.disk.contentOf(last);
     storage.disk.replace(last, content.fill(0, SECTOR_BYTES));
     const roll = batchOffsets(storage.disk.contentOf(before)).at(-1)!;
@@ -150,7 +154,7 @@ describe("recovery over several segments", () => {
     });
   });
 
-  it("goes on when it died between the end of a segment and the next beginning", async () => {
+  it("recovers from a crash between ending one segment and starting the next", async () => {
     const storage = await rolledLog(17);
     const [last] = usedSegments(storage).reverse() as [string];
     for (const path of storage.disk.paths()) if (path > last) storage.disk.remove(path);
@@ -163,7 +167,7 @@ describe("recovery over several segments", () => {
     expect(again.log.recovered.last.index).toBe(index + 1);
   });
 
-  it("uses segments of another size side by side", async () => {
+  it("supports segments of different sizes in one log", async () => {
     const storage = await rolledLog(18);
     const larger = { segmentBytes: 32 * 1024, batchBytesMax: 4096 };
     const session = await storage.open({}, larger);
@@ -176,7 +180,7 @@ describe("recovery over several segments", () => {
     expect(await again.readAll()).toHaveLength(200);
   });
 
-  it("reports its progress in bytes, up to all of them", async () => {
+  it("reports progress in bytes, never exceeding the total", async () => {
     const storage = await rolledLog(12);
     const progress: { done: number; total: number }[] = [];
     await storage.open({ onProgress: (step) => progress.push(step) });
@@ -189,7 +193,7 @@ describe("recovery over several segments", () => {
 });
 
 describe("recovery of recycled segments", () => {
-  it("scenario 54: never reads an old generation of a file as new", async () => {
+  it("never mistakes a file's old contents for new batches", async () => {
     const storage = new SimulatedStorage(13, { segmentBytes: 8192, batchBytesMax: 2048 });
     let session = await storage.open();
     for (let index = 1; index <= 200; index++) {
@@ -214,7 +218,7 @@ describe("recovery of recycled segments", () => {
     expect(storage.disk.paths().length).toBeLessThan(15);
   });
 
-  it("draws a new nonce for each use of a file", async () => {
+  it("uses a new nonce each time a file is reused", async () => {
     const storage = new SimulatedStorage(19, { segmentBytes: 8192, batchBytesMax: 2048 });
     const session = await storage.open();
     const nonces = new Set<bigint>();
@@ -228,7 +232,7 @@ describe("recovery of recycled segments", () => {
     expect(nonces.size).toBeGreaterThan(20);
   });
 
-  it("scenario 48: an overwritten suffix around the base does not come back", async () => {
+  it("does not resurrect overwritten entries near the base", async () => {
     const storage = new SimulatedStorage(14, { segmentBytes: 8192, batchBytesMax: 2048 });
     let session = await storage.open();
     for (let index = 1; index <= 20; index++) {

@@ -9,7 +9,7 @@ import { SimulatedStorage, settled } from "../testing/simulated-storage.js";
 
 const first = "/data/log/0000000000000001.log";
 
-/** A log of a segment batch, the first seal, and two data batches, the second unsealed. */
+/** Creates a log with a segment batch, the first seal and two data batches, the second unsealed. */
 async function killedAfterTwoBatches(): Promise<SimulatedStorage> {
   const storage = new SimulatedStorage(1);
   const session = await storage.open();
@@ -20,7 +20,7 @@ async function killedAfterTwoBatches(): Promise<SimulatedStorage> {
   return storage;
 }
 
-/** The same, sealed; then opened and closed: nothing changes any more. */
+/** Creates a log with three data batches that is sealed by a clean close. */
 async function closedAfterThreeBatches(): Promise<SimulatedStorage> {
   const storage = new SimulatedStorage(2);
   const session = await storage.open();
@@ -36,7 +36,7 @@ describe("recovery of a torn tail", () => {
   it.each([
     { name: "zeros", filler: 0 },
     { name: "old bytes", filler: 0xa5 },
-  ])("scenario 52: cuts the last batch torn at any byte, over $name", async ({ filler }) => {
+  ])("discards a last batch torn at any byte, over $name", async ({ filler }) => {
     const storage = await killedAfterTwoBatches();
     const image = storage.disk.contentOf(first);
     const last = batchOffsets(image).at(-1)!;
@@ -53,12 +53,12 @@ describe("recovery of a torn tail", () => {
     }
   });
 
-  it("takes no batch for its own that another directory has sealed, though its number fits", async () => {
+  it("ignores a batch with the right sequence number but another log's nonce", async () => {
     const storage = await killedAfterTwoBatches();
     const image = storage.disk.contentOf(first).slice();
     const last = batchOffsets(image).at(-1)!;
     const header = parseBatchHeader(image, last, tableCrc32)!;
-    // Such bytes get there within a value, whose own batch was torn.
+    // Such bytes can come from a user value in a batch that was torn.
     const foreign = new Uint8Array(SECTOR_BYTES);
     const nonce = header.nonce ^ 1n;
     const seal = { kind: "seal", nonce, sequence: header.sequence + 1, commitIndex: 6 as LogIndex };
@@ -69,7 +69,7 @@ describe("recovery of a torn tail", () => {
     expect(recovered).toMatchObject({ last: { index: 6 }, commitIndex: 0 });
   });
 
-  it("tells of a cut", async () => {
+  it("logs a notice when it discards a batch", async () => {
     const storage = await killedAfterTwoBatches();
     const last = batchOffsets(storage.disk.contentOf(first)).at(-1)!;
     storage.disk.flip(first, last + 100);
@@ -79,7 +79,7 @@ describe("recovery of a torn tail", () => {
     ]);
   });
 
-  it("overwrites the header of a cut batch before anything else happens", async () => {
+  it("overwrites the header of a discarded batch before any other write", async () => {
     const storage = new SimulatedStorage(15);
     const session = await storage.open();
     await session.persist({ entries: commandEntries(1, 3) });
@@ -93,11 +93,11 @@ describe("recovery of a torn tail", () => {
     expect(header).toMatchObject({ kind: "seal" });
   });
 
-  it("R8: nothing of a cut batch comes back, wherever the next start is cut short", async () => {
+  it("never resurrects part of a discarded batch, wherever the next start crashes", async () => {
     const storage = new SimulatedStorage(3);
     const session = await storage.open();
     await session.persist({ entries: commandEntries(1, 3) });
-    // Several sectors, the first of which is lost: what remains must never be read.
+    // Write a batch of several sectors and damage one. The remaining sectors must never be read.
     await session.persist({ entries: commandEntries(3, 9, 7, "torn ".repeat(60)) });
     storage.disk.kill();
     const last = batchOffsets(storage.disk.contentOf(first)).at(-1)!;
@@ -113,7 +113,7 @@ describe("recovery of a torn tail", () => {
     expect(torn.length).toBe(storage.disk.contentOf(first).length);
   });
 
-  it("makes what it recovers durable, also where a failed write left it in the cache", async () => {
+  it("makes recovered data durable, even if a failed write left it only in the page cache", async () => {
     const storage = new SimulatedStorage(4);
     const session = await storage.open();
     await session.persist({ entries: commandEntries(1, 3) });
@@ -131,7 +131,7 @@ describe("recovery of a torn tail", () => {
 });
 
 describe("recovery of a damaged log", () => {
-  it("scenario 53: refuses a flip at any byte that was sealed, and names file and byte", async () => {
+  it("detects a bit flip in any sealed byte and names the file and offset", async () => {
     const storage = await closedAfterThreeBatches();
     const image = storage.disk.contentOf(first);
     const offsets = batchOffsets(image);
@@ -150,7 +150,7 @@ describe("recovery of a damaged log", () => {
     expect(await session.readAll()).toEqual(commandEntries(1, 10));
   });
 
-  it("loses nothing by a flip in the last seal", async () => {
+  it("loses no data when the last seal is damaged", async () => {
     const storage = await closedAfterThreeBatches();
     const image = storage.disk.contentOf(first);
     const sealed = batchOffsets(image).at(-1)!;
@@ -163,7 +163,7 @@ describe("recovery of a damaged log", () => {
     }
   });
 
-  it("refuses a valid batch that a misdirected write put in the place of another (rule R8)", async () => {
+  it("rejects a valid batch that a misdirected write put in the wrong position", async () => {
     const storage = await closedAfterThreeBatches();
     const image = storage.disk.contentOf(first);
     const data = batchOffsets(image).slice(-4, -1);
@@ -176,7 +176,7 @@ describe("recovery of a damaged log", () => {
     });
   });
 
-  it("R8: seals an idle log, so that its last batch cannot be lost silently", async () => {
+  it("seals an idle log so that its last batch cannot be lost silently", async () => {
     const storage = new SimulatedStorage(5);
     const session = await storage.open();
     await session.persist({ entries: commandEntries(1, 4) });
@@ -192,7 +192,7 @@ describe("recovery of a damaged log", () => {
     await expect(storage.open()).rejects.toMatchObject({ code: "DATA_CORRUPTION" });
   });
 
-  it("seals once, and again only after another write", async () => {
+  it("seals only once until the next write", async () => {
     const storage = new SimulatedStorage(6);
     const session = await storage.open();
     await session.persist({ entries: commandEntries(1, 4) });
@@ -205,7 +205,7 @@ describe("recovery of a damaged log", () => {
 });
 
 describe("recovery of a newer format", () => {
-  it("refuses a batch of a newer version, and leaves it unharmed", async () => {
+  it("rejects a batch from a newer version without modifying it", async () => {
     const storage = await closedAfterThreeBatches();
     const content = storage.disk.contentOf(first);
     const sector = content.slice(512, 1024);

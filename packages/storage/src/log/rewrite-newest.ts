@@ -7,12 +7,11 @@ import type { LogMap } from "./log-map.js";
 import type { RecoveredState } from "./recover-log.js";
 
 /**
- * Makes the end of a recovered log durable and unambiguous, before anything rests on it.
+ * Makes the tail of a recovered log durable and unambiguous before anything relies on it.
  *
- * The newest batch may have been read from the page cache and be on no disk: its writer may have
- * been killed between write and sync, or its sync may have failed. So it is written once more, the
- * same bytes in the same place. Then a seal makes it the one before the last, and overwrites the
- * header of what was cut.
+ * The newest batch may exist only in the page cache, if its writer was killed before the sync or
+ * the sync failed. So this rewrites the same bytes in place. It then appends a seal, which also
+ * overwrites the header of any discarded batch.
  */
 export async function rewriteNewest(
   context: LogContext,
@@ -20,13 +19,13 @@ export async function rewriteNewest(
 ): Promise<{ readonly map: LogMap; readonly appender: BatchAppender }> {
   const { replay, newest } = state;
   const map = replay.map;
-  invariant(map !== undefined, "a recovered log without a segment");
+  invariant(map !== undefined, "the recovered log has no segments");
   const segment = map.current;
   const bytes = new Uint8Array(newest.bytes);
   await naming("rewriting", segment.path, async () => {
     const count = await segment.file.read(bytes, 0, bytes.length, newest.offset);
     if (count !== bytes.length) {
-      throw dataCorruption(segment.path, newest.offset, `only ${count} bytes can be read again`);
+      throw dataCorruption(segment.path, newest.offset, `only ${count} bytes could be reread`);
     }
     await segment.file.write(bytes, 0, bytes.length, newest.offset);
   });

@@ -24,7 +24,7 @@ export class RunDecoder {
   readonly #lastIndex: number;
   readonly #end: number;
 
-  /** `runOffset` is that of the run's head within the batch. */
+  /** `runOffset` is the offset of the run's head within the batch. */
   constructor(batch: StoredBatch, runOffset: number) {
     const { first, count, term, byteLength } = getRunHead(batch.bytes, runOffset);
     this.#batch = batch;

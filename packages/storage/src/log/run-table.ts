@@ -1,18 +1,19 @@
 import type { LogIndex } from "@d-engine/core";
 
-/** Where a run of entries stands within its segment. */
+/** The position of a run of entries within its segment. */
 export interface RunPlace {
   readonly first: LogIndex;
-  /** Start of the batch, from the start of the segment. */
+  /** Offset of the batch within the segment. */
   readonly batchOffset: number;
   readonly batchBytes: number;
-  /** The run's head, from the start of the batch. */
+  /** Offset of the run's head within the batch. */
   readonly runOffset: number;
 }
 
 /**
- * The runs of one segment in ascending order, 20 bytes each: an idle log has a batch per sector,
- * and a gigabyte of it two million. A run reaches up to the next one's first index.
+ * The runs of one segment in ascending order. Each run extends to the first index of the next. Runs
+ * take only 20 bytes each, because a mostly idle log has one batch per sector, or two million per
+ * gigabyte.
  */
 export class RunTable {
   #first = new Float64Array(initialRuns);
@@ -53,7 +54,7 @@ export class RunTable {
     while (this.#length > 0 && this.#first[this.#length - 1]! >= index) this.#length--;
   }
 
-  /** The last run that begins at `index` or below; -1 when there is none. */
+  /** Returns the last run that starts at or below `index`, or -1 if there is none. */
   find(index: LogIndex): number {
     let low = 0;
     let high = this.#length;

@@ -7,17 +7,17 @@ import type { LogContext } from "./log-context.js";
 import type { HeldSegment } from "./segment.js";
 import { SegmentReader } from "./segment-reader.js";
 
-/** What the first sector of a segment says. */
+/** The contents of a segment's first sector. */
 export interface SegmentHead {
   readonly header: BatchHeader;
   readonly record: SegmentRecord;
 }
 
 /**
- * Tells which segments a start may leave unread, by their numbers in `files`: plain ones of which a
- * snapshot up to `covered` holds everything (rule R7 keeps them for followers), and whose successor
- * stands as they announced it. The successor says what must be known of them: the hard state, the
- * position and the commit index (rule R9). Whatever is not as it should be is read, and judged then.
+ * Finds the segments that startup can leave unread, keyed by their index in `files`. Such a segment
+ * is plain, is fully covered by the snapshot up to `covered` and kept only for followers, and has a
+ * successor with the announced nonce. The successor supplies its hard state, position and commit
+ * index (rule: log-replay). Any segment that looks wrong is read and checked normally.
  */
 export async function findUnneeded(
   context: LogContext,
@@ -42,7 +42,9 @@ function isUnneeded(head: SegmentHead, next: SegmentHead, covered: LogIndex): bo
   return to.index <= covered && to.index >= from.index && to.term >= from.term;
 }
 
-/** `undefined` for anything but the first batch of the segment that the file is named after. */
+/**
+ * Returns `undefined` unless the file starts with the first batch of the segment it is named after.
+ */
 async function readHead(
   { crc32 }: LogContext,
   { ordinal, path, file, bytes }: HeldSegment,

@@ -1,8 +1,9 @@
 /**
  * Names in the log directory:
  *
- * - `0000000000000007.log`: the segment with ordinal 7, in the log or held ready to be the next;
- * - `0000000000000007.spare`: a purged segment that will be used again under another ordinal;
+ * - `0000000000000007.log`: the segment with ordinal 7, either in the log or prepared as the next
+ *   one;
+ * - `0000000000000007.spare`: a purged segment that will be reused under another ordinal;
  * - `prepare.tmp`: a file being filled with zeros.
  */
 export type SegmentFileName =
@@ -27,7 +28,7 @@ export function parseSegmentName(name: string): SegmentFileName {
   return { kind: match[2] === "log" ? "segment" : "spare", ordinal: Number(match[1]) };
 }
 
-/** Sixteen digits hold every integer that a number holds exactly. */
+/** Sixteen digits are enough for any safe integer. */
 function digits(ordinal: number): string {
   return String(ordinal).padStart(16, "0");
 }

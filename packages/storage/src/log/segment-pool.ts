@@ -5,30 +5,32 @@ import type { HeldSegment } from "./segment.js";
 import { PREPARE_NAME, segmentName, spareName } from "./segment-name.js";
 import { zeroFill } from "./zero-fill.js";
 
-/** Hears about what happens to the supply of segments. */
+/** Receives events about the supply of segments. */
 export interface SegmentPoolListener {
-  /** A disk without space was met (`false`), or has room again (`true`). */
+  /** Called with `false` when the disk is full, and with `true` when space is available again. */
   room(available: boolean): void;
   /** The disk failed for another reason. */
   failed(error: Error): void;
 }
 
 /**
- * Keeps one segment ready for when the current one is full, so that a roll does not wait and a
- * full disk is noticed a whole segment ahead (rule R10). Purged segments are kept as spares, up to
- * a bound, and spare the zero-filling; what exceeds the bound is deleted.
+ * Keeps the next segment ready, so that a roll does not wait and a full disk is noticed one segment
+ * early (rule: disk-full). A limited number of purged segments are kept as spares to avoid
+ * zero-filling, and the rest are deleted.
  */
 export class SegmentPool {
   readonly #context: LogContext;
   #listener: SegmentPoolListener | undefined;
-  /** Ordinals of purged files, oldest first; their content is any. */
+  /** Ordinals of purged files, oldest first. Their contents are arbitrary. */
   #spares: number[];
   #held: HeldSegment | undefined;
   #preparing: Promise<void> | undefined;
   #taker: { resolve(held: HeldSegment): void; reject(error: Error): void } | undefined;
-  /** The segment whose file has its name already, if an attempt failed after that step. */
+  /**
+   * The segment whose file already has its final name, in case an attempt failed after the rename.
+   */
   #named: number | undefined;
-  #hasRoom = true;
+  #hasSpace = true;
   /** The last attempt ran out of descriptors or memory. Writes wait, as they do for a slow disk. */
   #isShortOfResources = false;
   #draining = false;
@@ -41,33 +43,33 @@ export class SegmentPool {
     this.#spares = [...spares];
   }
 
-  /** Names who hears of what happens, and tells what has happened already. Called once. */
+  /** Sets the listener and reports any earlier events to it. Call only once. */
   start(listener: SegmentPoolListener): void {
     this.#listener = listener;
-    if (!this.#hasRoom) listener.room(false);
+    if (!this.#hasSpace) listener.room(false);
     if (this.#failure !== undefined) listener.failed(this.#failure);
   }
 
-  /** The segment that stands ready. */
+  /** The prepared next segment. */
   get held(): HeldSegment | undefined {
     return this.#held;
   }
 
-  /** Takes over a segment that an earlier run left ready. */
+  /** Adopts a segment that was prepared before the last restart. */
   adopt(held: HeldSegment): void {
     this.#held = held;
   }
 
   /**
-   * Has the segment `ordinal` ready when the promise resolves. Unlike `prepare` it does not wait
-   * for a full disk to get room.
+   * Prepares segment `ordinal` and resolves when it is ready. Unlike `prepare`, it fails instead of
+   * waiting if the disk is full.
    */
   async provide(ordinal: number): Promise<void> {
     if (this.#held !== undefined) return;
     this.#held = await naming("preparing a segment in", this.#directory, () => this.#make(ordinal));
   }
 
-  /** Starts making the segment `ordinal` ready, unless it is. */
+  /** Starts preparing segment `ordinal`, unless it is already prepared. */
   prepare(ordinal: number): void {
     if (this.#held !== undefined || this.#preparing !== undefined || this.#closed) return;
     this.#preparing = this.#prepareUntilDone(ordinal).finally(() => {
@@ -76,9 +78,9 @@ export class SegmentPool {
   }
 
   /**
-   * Hands out the segment that `prepare` was called for, when it is ready: after as long as the
-   * disk has no room for it. Rejects with `DISK_FULL` when that must not be waited for any more,
-   * and with what `failed` was told when there will be none.
+   * Returns the segment requested by `prepare` once it is ready, waiting for disk space if
+   * necessary. Rejects with `DISK_FULL` if the pool is draining or closed and cannot wait, or with
+   * the pool's error if it has failed.
    */
   take(): Promise<HeldSegment> {
     const held = this.#held;
@@ -87,7 +89,8 @@ export class SegmentPool {
       return Promise.resolve(held);
     }
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
-    if (this.#closed || (this.#draining && this.#isStuck)) return Promise.reject(this.#noRoom());
+    if (this.#closed || (this.#draining && this.#isStuck))
+      return Promise.reject(this.#diskFullError());
     return new Promise((resolve, reject) => {
       this.#taker = { resolve, reject };
     });
@@ -100,7 +103,7 @@ export class SegmentPool {
     await naming("purging", segment.path, async () => {
       await segment.file.close();
       const spare = `${directory}/${spareName(segment.ordinal)}`;
-      // The file is gone already if an earlier attempt failed at the sync.
+      // The file is already gone if an earlier attempt failed at the sync.
       await ifExists(
         keep ? fileSystem.rename(segment.path, spare) : fileSystem.unlink(segment.path),
       );
@@ -110,17 +113,17 @@ export class SegmentPool {
     this.#wake?.();
   }
 
-  /** From now on nobody is kept waiting for a full disk to get room. */
+  /** Stops callers from waiting for disk space from now on. */
   drain(): void {
     this.#draining = true;
     if (this.#isStuck) this.#rejectTaker();
   }
 
   get #isStuck(): boolean {
-    return !this.#hasRoom || this.#isShortOfResources;
+    return !this.#hasSpace || this.#isShortOfResources;
   }
 
-  /** Stops preparing and closes what is held; the files stay. */
+  /** Stops preparing and closes the prepared segment. No files are deleted. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#wake?.();
@@ -144,9 +147,9 @@ export class SegmentPool {
           return;
         }
       }
-      if (!this.#isShortOfResources) this.#tellRoom(false);
+      if (!this.#isShortOfResources) this.#reportSpace(false);
       if (this.#draining) this.#rejectTaker();
-      // A spare helps against a full disk, but only before a file has been named.
+      // A spare solves a full disk, but only if this segment's file has not been created yet.
       const hasRemedy = !this.#isShortOfResources && this.#named !== ordinal;
       if (!hasRemedy || this.#spares.length === 0) await this.#pause(delayMs);
       delayMs = Math.min(delayMs * 2, retryMaxMs);
@@ -158,21 +161,21 @@ export class SegmentPool {
     const taker = this.#taker;
     this.#taker = undefined;
     if (taker !== undefined) {
-      // Used at once, so whether there is room shows with the one after it.
+      // This segment is used immediately, so only the next one shows whether there is free space.
       taker.resolve(held);
       return;
     }
     this.#held = held;
-    this.#tellRoom(true);
+    this.#reportSpace(true);
   }
 
-  /** `undefined` when the pool was closed meanwhile. */
+  /** Returns `undefined` if the pool was closed in the meantime. */
   async #make(ordinal: number): Promise<HeldSegment | undefined> {
     const { directory, fileSystem, segmentBytes } = this.#context;
     const path = `${directory}/${segmentName(ordinal)}`;
     if (this.#named !== ordinal && !(await this.#createFile(path))) return undefined;
     this.#named = ordinal;
-    // Before the first use: a crash must not take away the name of a file that holds entries.
+    // Sync before first use, so that a crash cannot lose the name of a file that holds entries.
     await fileSystem.syncDirectory(directory);
     const file = await fileSystem.open(path, { access: "readWrite", durable: true });
     return { ordinal, path, file, bytes: segmentBytes };
@@ -182,7 +185,7 @@ export class SegmentPool {
   async #createFile(path: string): Promise<boolean> {
     const { directory, fileSystem, counters } = this.#context;
     for (let spare = this.#spares[0]; spare !== undefined; spare = this.#spares[0]) {
-      // Spares hold no data, so a cleaner of old files may have deleted them without harm.
+      // Spares hold no data, so it is harmless if a cleanup job has deleted them.
       const isReused = await ifExists(fileSystem.rename(`${directory}/${spareName(spare)}`, path));
       this.#spares.shift();
       if (!isReused) continue;
@@ -194,7 +197,7 @@ export class SegmentPool {
     return isFilled;
   }
 
-  /** Makes a new file of zeros at `path`. Leaves nothing behind when there is no space for it. */
+  /** Creates a zero-filled file at `path`. Leaves nothing behind if the disk is full. */
   async #fill(temporary: string, path: string): Promise<boolean> {
     const { fileSystem, segmentBytes } = this.#context;
     try {
@@ -203,7 +206,7 @@ export class SegmentPool {
       await fileSystem.rename(temporary, path);
       return true;
     } catch (error) {
-      // A partial segment must not take up space that others need.
+      // Free the space taken by the partial segment.
       if (isNoSpace(error)) await ifExists(fileSystem.unlink(temporary));
       throw error;
     }
@@ -216,13 +219,13 @@ export class SegmentPool {
     this.#listener?.failed(error);
   }
 
-  #tellRoom(available: boolean): void {
-    if (this.#hasRoom === available) return;
-    this.#hasRoom = available;
+  #reportSpace(available: boolean): void {
+    if (this.#hasSpace === available) return;
+    this.#hasSpace = available;
     this.#listener?.room(available);
   }
 
-  /** Ends after `delayMs`, or at once when a spare arrives or the pool is closed. */
+  /** Waits for `delayMs`, or until a spare arrives or the pool closes. */
   #pause(delayMs: number): Promise<void> {
     if (this.#closed) return Promise.resolve();
     return new Promise((resolve) => {
@@ -236,11 +239,11 @@ export class SegmentPool {
   }
 
   #rejectTaker(): void {
-    this.#taker?.reject(this.#noRoom());
+    this.#taker?.reject(this.#diskFullError());
     this.#taker = undefined;
   }
 
-  #noRoom(): EngineError {
+  #diskFullError(): EngineError {
     return new EngineError(
       "DISK_FULL",
       `no space left for another log segment of ${this.#context.segmentBytes} bytes in ${this.#directory}`,

@@ -3,8 +3,8 @@ import { SECTOR_BYTES } from "../format/log-format.js";
 import { naming } from "../storage-errors.js";
 
 /**
- * Reads a file front to back through a buffer of its own, which is reused: what `view` returns is
- * valid until the next `load`.
+ * Reads a file sequentially through a reused buffer. The result of `view` is valid only until the
+ * next `load`.
  */
 export class SegmentReader {
   readonly path: string;
@@ -15,8 +15,8 @@ export class SegmentReader {
   #length = 0;
 
   /**
-   * `end` says how far the file may be read now: what lies beyond may still be written, and would
-   * be remembered as it was before. `buffer` may be shared by readers used one after the other.
+   * `end` returns how far the file may be read now. Bytes beyond it may still be written, so
+   * buffering them would cache stale data. Readers that are used one at a time may share `buffer`.
    */
   constructor(path: string, file: FileHandle, end: () => number, buffer: Uint8Array) {
     this.path = path;
@@ -25,7 +25,7 @@ export class SegmentReader {
     this.#buffer = buffer;
   }
 
-  /** Whether `view` may be called for these bytes. */
+  /** Whether these bytes are loaded, so that `view` can be called. */
   has(offset: number, length: number): boolean {
     return offset >= this.#start && offset + length <= this.#start + this.#length;
   }
@@ -41,7 +41,10 @@ export class SegmentReader {
     return Math.max(0, this.#start + this.#length - offset);
   }
 
-  /** Loads `length` bytes at `offset`, which lie before the end, and as many more as fit. */
+  /**
+   * Loads `length` bytes at `offset`, which must lie before the end, plus as many more as fit in
+   * the buffer.
+   */
   async load(offset: number, length: number): Promise<void> {
     if (length > this.#buffer.length) this.#buffer = new Uint8Array(length);
     const wanted = Math.min(this.#buffer.length, this.#end() - offset);
@@ -56,7 +59,7 @@ export class SegmentReader {
           rest,
           offset + this.#length,
         );
-        // A file that is shorter than `stat` said: what is missing reads as zeros.
+        // If the file is shorter than `stat` reported, treat the missing bytes as zeros.
         if (count === 0) this.#buffer.fill(0, this.#length, wanted);
         this.#length += count === 0 ? rest : count;
       }
@@ -64,15 +67,15 @@ export class SegmentReader {
   }
 }
 
-/** Large enough that reading costs less than checking what was read. */
+/** Large enough that reading costs less than verifying the data. */
 export const READ_BUFFER_BYTES = 4 * 1024 * 1024;
 
-/** Enough for the batches that a busy node writes. A larger one gets a buffer of its size. */
+/** Enough for the batches that a busy node writes. A larger batch gets its own buffer. */
 const readBufferBytesMin = 1024 * 1024;
 
 /**
- * A buffer for reading files of up to `fileBytes` bytes. It is a small part of the file, because touching new
- * memory takes several times as long as reading into memory that was used before.
+ * Allocates a buffer for reading files of up to `fileBytes` bytes. It is much smaller than the
+ * file, because touching fresh memory is several times slower than reusing memory.
  */
 export function readBuffer(fileBytes: number): Uint8Array {
   const part = Math.min(READ_BUFFER_BYTES, Math.max(readBufferBytesMin, Math.ceil(fileBytes / 16)));

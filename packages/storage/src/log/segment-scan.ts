@@ -15,8 +15,8 @@ export interface FoundBatch {
 }
 
 /**
- * Looks at every boundary from `from` to `to` for the header of a batch with a sequence number
- * above `sequence` and, unless that is `undefined`, this nonce. Finds the first, if any (rule R8).
+ * Scans each sector boundary from `from` to `to` and returns the first header with a sequence
+ * number above `sequence` and, if given, a matching nonce.
  */
 export async function findLaterBatch(
   reader: SegmentReader,

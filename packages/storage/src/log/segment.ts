@@ -4,7 +4,7 @@ import type { Nonce } from "../format/batch-header.js";
 import { SECTOR_BYTES } from "../format/log-format.js";
 import { RunTable } from "./run-table.js";
 
-/** A segment file that is prepared, synced and named, but holds no batch of its own yet. */
+/** A segment file that is prepared, synced and named, but has no batches yet. */
 export interface HeldSegment {
   readonly ordinal: number;
   readonly path: string;
@@ -20,19 +20,25 @@ export class Segment {
   /** Size of the file. */
   readonly bytes: number;
   readonly nonce: Nonce;
-  /** Announces the nonce of the segment that will follow. */
+  /** The nonce that the next segment will use. */
   readonly nextNonce: Nonce;
-  /** The last entry before this segment, as its first batch says. */
+  /** The last entry before this segment, as recorded in its first batch. */
   readonly position: LogId;
   /** The runs of entries in this segment that no later run replaced. */
   readonly runs = new RunTable();
-  /** Where the next batch goes; everything before is durable. */
+  /** Offset of the next batch. Everything before it is durable. */
   end = 0;
-  /** It holds exactly the entries behind `position`, each written once and all of one term. */
+  /**
+   * Whether the segment holds exactly the entries after `position`, each written once and all of
+   * one term.
+   */
   isPlain?: boolean = true;
-  /** The last entry in it, while nothing but its ends was read; `runs` is one run without a place. */
+  /**
+   * The segment's last entry, set while the segment is unread. `runs` then holds one placeholder
+   * run.
+   */
   unreadTo?: LogId | undefined;
-  /** Something in it cannot be read back. */
+  /** Whether part of the segment is unreadable. */
   isDamaged?: boolean = false;
 
   constructor(held: HeldSegment, identity: Pick<Segment, "nonce" | "nextNonce" | "position">) {
@@ -45,7 +51,7 @@ export class Segment {
     this.position = identity.position;
   }
 
-  /** Whether a batch fits and leaves the last sector to the roll. */
+  /** Whether a batch fits while leaving the last sector free for the roll. */
   hasRoomFor(batchBytes: number): boolean {
     return this.end + batchBytes + SECTOR_BYTES <= this.bytes;
   }

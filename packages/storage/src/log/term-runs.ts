@@ -1,8 +1,8 @@
 import { invariant, LOG_ORIGIN, type LogId, type LogIndex, type Term } from "@d-engine/core";
 
 /**
- * The term of every position of a log, from its base on, as the first position of each term.
- * Invariant: ascending in index and term, all above `base`.
+ * Tracks the term of every index from the log's base on, by storing the first position of each
+ * term. Invariant: positions ascend in index and term, and all are above `base`.
  */
 export class TermRuns {
   #base: LogId;
@@ -22,23 +22,26 @@ export class TermRuns {
     return [...this.#runs];
   }
 
-  /** The term at `index`, which must be the base or above it and in the log. */
+  /** Returns the term at `index`, which must be the base or an index in the log. */
   termAt(index: LogIndex): Term {
     for (let i = this.#runs.length - 1; i >= 0; i--) {
       const run = this.#runs[i]!;
       if (run.index <= index) return run.term;
     }
-    invariant(index === this.#base.index, `term of ${index} asked for, base ${this.#base.index}`);
+    invariant(
+      index === this.#base.index,
+      `requested the term of index ${index}, but the base is ${this.#base.index}`,
+    );
     return this.#base.term;
   }
 
-  /** Entries of `term` from `first` on replace everything there was from `first` on. */
+  /** Replaces everything from `first` on with entries of `term`. */
   replaceFrom(first: LogIndex, term: Term): void {
     while (this.#runs.length > 0 && this.#runs.at(-1)!.index >= first) this.#runs.pop();
     if (this.#runs.at(-1)?.term !== term) this.#runs.push({ index: first, term });
   }
 
-  /** Forgets the positions up to `base`, which is in the log; an older one changes nothing. */
+  /** Drops the positions up to `base`, which must be in the log. An older base has no effect. */
   dropUpTo(base: LogId): void {
     if (base.index < this.#base.index) return;
     let covering = -1;
@@ -52,7 +55,7 @@ export class TermRuns {
     this.#runs = [head, ...this.#runs.slice(covering + 1)];
   }
 
-  /** Forgets every position and begins anew after `base`. */
+  /** Drops all positions and restarts after `base`. */
   restart(base: LogId): void {
     this.#base = base;
     this.#runs = [];

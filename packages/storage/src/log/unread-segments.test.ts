@@ -9,7 +9,7 @@ import { SimulatedStorage, settled } from "../testing/simulated-storage.js";
 
 const second = "/data/log/0000000000000002.log";
 
-/** A log of several segments in terms that change now and then, with a snapshot up to `covered`. */
+/** Creates a log of several segments, with the given terms and a snapshot up to `covered`. */
 async function coveredLog(
   covered: number,
   terms = (_index: number) => 1,
@@ -28,8 +28,8 @@ async function coveredLog(
   return storage;
 }
 
-describe("segments that are kept for followers alone", () => {
-  it("are not checked at a start, and read as they were when they are asked for (R7)", async () => {
+describe("segments kept only for followers", () => {
+  it("skips them at startup and reads them on demand", async () => {
     const storage = await coveredLog(80);
     const expected = commandEntries(1, 101, 1, "u".repeat(300)).map(entryText);
     const image = storage.disk.contentOf(second);
@@ -42,7 +42,7 @@ describe("segments that are kept for followers alone", () => {
     expect((await session.readAll()).map(entryText)).toEqual(expected);
   });
 
-  it("are given up when they turn out to be damaged, with all before them", async () => {
+  it("purges a damaged one along with all earlier segments", async () => {
     const storage = await coveredLog(80);
     storage.disk.flip(second, 1024);
     const session = await storage.open();
@@ -61,7 +61,7 @@ describe("segments that are kept for followers alone", () => {
     expect(rest.at(-1)?.index).toBe(100);
   });
 
-  it("are read at a start when the term goes down between their ends", async () => {
+  it("reads one at startup if the term decreases across it", async () => {
     const storage = await coveredLog(80, () => 2);
     const third = "/data/log/0000000000000003.log";
     const bytes = storage.disk.contentOf(third);
@@ -74,7 +74,7 @@ describe("segments that are kept for followers alone", () => {
     await expect(storage.open()).rejects.toMatchObject({ code: "DATA_CORRUPTION", path: third });
   });
 
-  it("are read at a start when no snapshot covers them, or entries of several terms are in them", async () => {
+  it("reads them at startup if no snapshot covers them or they span several terms", async () => {
     const bare = await coveredLog(0);
     bare.disk.flip(second, 1024);
     await expect(bare.open()).rejects.toMatchObject({ code: "DATA_CORRUPTION" });

@@ -1,10 +1,10 @@
 import type { FileSystem } from "../file-system.js";
 
 /**
- * Writes a file of `bytes` zeros and syncs it. Synced piece by piece: one sync of a whole segment
- * would hold up the log's own small writes on the same disk for as long as it takes.
+ * Writes and syncs a file of `bytes` zeros. It syncs in pieces, because one sync of a whole segment
+ * would stall the log's small writes on the same disk.
  *
- * Answers `false`, with a partial file left behind, when `isCanceled` became true meanwhile.
+ * Returns `false`, leaving a partial file, if `isCanceled` becomes true.
  */
 export async function zeroFill(
   fileSystem: FileSystem,
@@ -29,7 +29,7 @@ export async function zeroFill(
 
 const pieceBytes = 1024 * 1024;
 /**
- * Newer versions of Linux cache a file in units as large as the writes that made it. Each later write of the log
- * goes through all blocks of its unit, which takes 256 steps in a mebibyte.
+ * Recent Linux kernels cache a file in units as large as the writes that created it. Every later
+ * log write walks all blocks of its unit, which would be 256 blocks for 1 MiB.
  */
 const writeBytes = 64 * 1024;

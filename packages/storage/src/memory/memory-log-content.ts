@@ -10,7 +10,7 @@ import {
 } from "@d-engine/core";
 import { isInLog, refuseGap, withTerm } from "../log/lay-snapshot.js";
 
-/** A log as an array: the obvious twin of the one on disk. */
+/** A log stored as an array: the simple counterpart of the on-disk log. */
 export interface MemoryLogContent {
   hardState: HardState | undefined;
   base: LogId;
@@ -22,13 +22,13 @@ export function newMemoryLogContent(): MemoryLogContent {
   return { hardState: undefined, base: LOG_ORIGIN, entries: [], commitIndex: 0 as LogIndex };
 }
 
-/** The position of the last entry; the base when there is none. */
+/** Returns the position of the last entry, or the base if the log is empty. */
 export function lastOf(content: MemoryLogContent): LogId {
   const entry = content.entries.at(-1);
   return entry === undefined ? content.base : { index: entry.index, term: entry.term };
 }
 
-/** Does what a persisted write does. */
+/** Applies a write as if it had been persisted. */
 export function applyWrite(content: MemoryLogContent, write: LogWrite): void {
   content.hardState = write.hardState ?? content.hardState;
   if (write.commitIndex > content.commitIndex) content.commitIndex = write.commitIndex;
@@ -42,8 +42,8 @@ export function applyWrite(content: MemoryLogContent, write: LogWrite): void {
   for (const entry of write.entries) content.entries.push(entry);
 }
 
-/** Lays a snapshot over the log, as `laySnapshot` does on disk (rule R9). */
-export function layOver(content: MemoryLogContent, covered: LogId | undefined): void {
+/** Reconciles the log with a snapshot, as `laySnapshot` does on disk (rule: log-replay). */
+export function reconcileContent(content: MemoryLogContent, covered: LogId | undefined): void {
   refuseGap("memory", content.base, covered);
   if (covered === undefined) return;
   if (covered.index > content.commitIndex) content.commitIndex = covered.index;
@@ -72,7 +72,7 @@ export function purgePointOf(
   return last === undefined ? undefined : { index: last.index, term: last.term };
 }
 
-/** Gives up the entries at or below `upTo` that are there. */
+/** Removes the entries at or below `upTo`. */
 export function purgeContent(content: MemoryLogContent, upTo: LogIndex): void {
   const count = Math.min(upTo - content.base.index, content.entries.length);
   if (count <= 0) return;

@@ -21,7 +21,10 @@ import {
   termRunsOf,
 } from "./memory-log-content.js";
 
-/** The log of a `MemoryStorage`. Persists what is queued in a deferred turn, as one. */
+/**
+ * The log of a `MemoryStorage`. Persists all queued writes together in a later event-loop
+ * iteration.
+ */
 export class MemoryLogStore implements LogStore {
   readonly recovered: RecoveredLog;
   readonly #clock: Clock;
@@ -47,7 +50,7 @@ export class MemoryLogStore implements LogStore {
   }
 
   start(listener: LogStoreListener): void {
-    invariant(this.#listener === undefined, "a log store is started once");
+    invariant(this.#listener === undefined, "the log store was already started");
     this.#listener = listener;
   }
 
@@ -67,7 +70,7 @@ export class MemoryLogStore implements LogStore {
     if (from < first || from >= to || to > end) {
       throw new EngineError(
         "INVALID_REQUEST",
-        `log entries [${from}, ${to}) asked for, [${first}, ${end}) are retained`,
+        `requested log entries [${from}, ${to}), but only [${first}, ${end}) are retained`,
       );
     }
     const durableTo = Math.min(to, this.#pending.firstIndex());
@@ -87,7 +90,7 @@ export class MemoryLogStore implements LogStore {
 
   close(): Promise<void> {
     if (this.#state === "open") this.#state = "closing";
-    // Queued behind the persisting of what was written, if any was.
+    // This runs after any pending writes have been persisted.
     return new Promise((resolve) => {
       this.#clock.defer(() => {
         this.#state = "closed";
@@ -96,7 +99,7 @@ export class MemoryLogStore implements LogStore {
     });
   }
 
-  /** Loses what is not persisted; nobody hears of it. */
+  /** Drops unpersisted writes without notifying the listener. */
   crash(): void {
     this.#state = "closed";
     this.#pending.shift(this.#pending.length);
@@ -113,7 +116,7 @@ export class MemoryLogStore implements LogStore {
   }
 }
 
-/** The first entries, at least one, that come to at most `bytesMax` bytes. */
+/** Returns the leading entries that fit in `bytesMax` bytes, but always at least one. */
 function within(entries: readonly Entry[], bytesMax: number): readonly Entry[] {
   let bytes = 0;
   let count = 0;

@@ -19,11 +19,11 @@ import {
 interface StoredSnapshot {
   readonly label: SnapshotLabel;
   readonly content: Uint8Array;
-  /** How often it is open. */
+  /** Number of open readers. */
   holds: number;
 }
 
-/** Snapshots as arrays: what outlives the stores that are opened on it. */
+/** In-memory snapshot data, which outlives the stores opened on it. */
 export interface MemorySnapshotContent {
   /** Oldest first. */
   complete: StoredSnapshot[];
@@ -96,13 +96,13 @@ export class MemorySnapshotStore implements SnapshotStore {
     });
   }
 
-  /** Ends what is being written; what was received so far is kept. Idempotent. */
+  /** Stops all writers, keeping any partially received snapshot. Idempotent. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#receiver?.suspend();
   }
 
-  /** Loses what is being written. */
+  /** Discards snapshots that are still being written. */
   crash(): void {
     this.#isClosed = true;
     this.#hasCrashed = true;
@@ -124,11 +124,11 @@ export class MemorySnapshotStore implements SnapshotStore {
   #checkReceived(label: SnapshotLabel, content: Uint8Array): void {
     const path = "the snapshot in memory";
     if (content.length !== label.bytes) {
-      const what = `it has ${content.length} bytes, announced were ${label.bytes}`;
+      const what = `it has ${content.length} bytes, expected ${label.bytes}`;
       throw transferCorruption(path, what);
     }
     if (sameBytes(this.#hashOf(content), label.checksum)) return;
-    throw transferCorruption(path, "its SHA-256 is not the announced one");
+    throw transferCorruption(path, "its SHA-256 does not match the announced checksum");
   }
 
   #hashOf(content: Uint8Array): Uint8Array {

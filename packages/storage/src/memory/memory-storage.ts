@@ -9,7 +9,11 @@ import {
 } from "@d-engine/core";
 import { nodeSha256 } from "../node/node-sha256.js";
 import type { NewSha256 } from "../sha256.js";
-import { layOver, type MemoryLogContent, newMemoryLogContent } from "./memory-log-content.js";
+import {
+  type MemoryLogContent,
+  newMemoryLogContent,
+  reconcileContent,
+} from "./memory-log-content.js";
 import { MemoryLogStore } from "./memory-log-store.js";
 import {
   type MemorySnapshotContent,
@@ -18,19 +22,19 @@ import {
 } from "./memory-snapshot-store.js";
 
 export interface MemoryStorageOptions {
-  /** @defaultValue that of Node */
+  /** @defaultValue Node's implementation */
   readonly sha256?: NewSha256;
   /**
-   * Complete snapshots that are kept.
+   * Number of complete snapshots to keep.
    * @defaultValue 2
    */
   readonly snapshotsKept?: number;
 }
 
 /**
- * A storage without a disk, for tests and simulation: same contract, same numbered asynchronous
- * persistence (a write is "durable" in a turn of its own), nothing survives the object. `open`
- * after `close` or `crash` finds what was persisted.
+ * In-memory storage for tests and simulation. It follows the same contract as file storage,
+ * including numbered asynchronous writes, which become "durable" in a later event-loop iteration.
+ * Data lasts as long as the object, so `open` after `close` or `crash` recovers what was persisted.
  */
 export class MemoryStorage implements StorageEngine {
   readonly #clock: Clock;
@@ -46,15 +50,18 @@ export class MemoryStorage implements StorageEngine {
     this.#options = { sha256: nodeSha256, snapshotsKept: 2, ...options };
   }
 
-  /** Rejects with `DATA_DIR_LOCKED` while it is open. */
+  /** Rejects with `DATA_DIR_LOCKED` if the storage is already open. */
   async open(options: OpenStorageOptions): Promise<OpenedStorage> {
     if (this.#log !== undefined) {
-      throw new EngineError("DATA_DIR_LOCKED", "this memory storage is open: close it first");
+      throw new EngineError(
+        "DATA_DIR_LOCKED",
+        "this memory storage is already open: close it first",
+      );
     }
     this.#identity ??= await options.createIdentity();
     const { sha256, snapshotsKept } = this.#options;
     const snapshots = new MemorySnapshotStore(this.#snapshotContent, sha256, snapshotsKept);
-    layOver(this.#content, snapshots.newest?.lastIncluded);
+    reconcileContent(this.#content, snapshots.newest?.lastIncluded);
     const log = new MemoryLogStore(this.#clock, this.#content);
     this.#log = log;
     this.#snapshots = snapshots;
@@ -69,9 +76,9 @@ export class MemoryStorage implements StorageEngine {
     return { identity: this.#identity, log, snapshots, close };
   }
 
-  /** Ends the open log at once: what is not persisted is lost, nobody hears of it. */
+  /** Simulates a crash: unpersisted writes are lost, and no listener is notified. */
   crash(): void {
-    invariant(this.#log !== undefined, "crash of a storage that is not open");
+    invariant(this.#log !== undefined, "cannot crash a storage that is not open");
     this.#log.crash();
     this.#snapshots?.crash();
     this.#end(this.#log);

@@ -4,8 +4,8 @@ import { errnoOf } from "../storage-errors.js";
 const tasks = new Set<() => void>();
 
 /**
- * Runs a synchronous task if the process exits before the returned function is called. It is not run
- * when a signal kills the process, so nothing but tidiness may depend on it.
+ * Runs a synchronous task if the process exits before the returned function is called. The task
+ * does not run if a signal kills the process, so use it only for optional cleanup.
  */
 export function atExit(task: () => void): () => void {
   if (tasks.size === 0) process.on("exit", runTasks);
@@ -20,7 +20,7 @@ function runTasks(): void {
   for (const task of tasks) bestEffort(task);
 }
 
-/** Runs file operations that only help other programs. A failed one is skipped; a bug is not. */
+/** Runs optional file operations. Ignores I/O failures, but rethrows bugs. */
 export function bestEffort(task: () => void): void {
   try {
     task();

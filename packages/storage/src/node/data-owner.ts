@@ -7,11 +7,12 @@ export interface DataOwner {
 }
 
 /**
- * The user to whom root must give what it creates: the owner of the first of `paths` that exists.
- * `undefined` if this process is not root, or root is the owner.
+ * Returns the user who should own files that root creates: the owner of the first existing path in
+ * `paths`. Returns `undefined` if this process is not root, or if root is the owner.
  *
- * Files are private to their owner, so one file left by a script run with sudo would lock the service's
- * own user out. Refusing root is no option: containers often run as root on another user's volume.
+ * Files are private to their owner, so a single file left by a script run with sudo would lock out
+ * the service's own user. Refusing to run as root is not an option, because containers often run as
+ * root on another user's volume.
  */
 export function ownerBesidesRoot(...paths: readonly string[]): DataOwner | undefined {
   if (process.geteuid?.() !== 0) return undefined;
@@ -23,7 +24,10 @@ export function ownerBesidesRoot(...paths: readonly string[]): DataOwner | undef
   return undefined;
 }
 
-/** Never follows a link, which the owner could have put there. Some file systems have no owners. */
+/**
+ * Changes a file's owner without following symlinks, which the owner could have planted. Failures
+ * are ignored, because some file systems have no owners.
+ */
 export function giveTo(owner: DataOwner | undefined, path: string): void {
   if (owner !== undefined) bestEffort(() => lchownSync(path, owner.uid, owner.gid));
 }

@@ -12,7 +12,7 @@ import { judgeContender } from "./lock-contender.js";
 import { awaitHeartbeat, LockHeartbeat } from "./lock-heartbeat.js";
 import { thisMachine } from "./this-machine.js";
 
-/** Another process that holds the lock, as far as its socket shows. */
+/** A process that simulates a lock holder by listening on its socket. */
 const holderScript = `
   const server = require("net").createServer((s) => s.write(process.pid + "\\nheld\\n"));
   server.listen(process.argv[1], () => console.log("listening"));
@@ -57,12 +57,12 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
     await exited;
   }
 
-  it("scenario 59: is held once in a process, and names it", async () => {
+  it("refuses a second lock in the same process and names the holder", async () => {
     expect(await take()).toBe("locked");
     expect(await take()).toBe(`process ${process.pid}`);
   });
 
-  it("is free after a release, and leaves nothing behind", async () => {
+  it("is free after a release and leaves no files behind", async () => {
     for (let round = 0; round < 3; round++) {
       expect(await take()).toBe("locked");
       await locks[round]!.release();
@@ -74,13 +74,13 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
   it.each([
     { name: "a lower", id: "0000000000000000" },
     { name: "a higher", id: "ffffffffffffffff" },
-  ])("scenario 59: is refused while another process with $name id has it", async ({ id }) => {
+  ])("is refused while another process with $name ID holds it", async ({ id }) => {
     const child = await otherProcess(id);
     expect(await take()).toBe(`process ${child.pid}`);
     expect(await fs.readdir(directory)).toEqual([id]);
   });
 
-  it("scenario 49: is free after kill -9 of its holder", async () => {
+  it("is free after its holder is killed with SIGKILL", async () => {
     const child = await otherProcess();
     expect(await take()).not.toBe("locked");
     await kill(child);
@@ -89,7 +89,7 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
     expect(await sockets()).toHaveLength(1);
   });
 
-  it("scenario 60: is refused while its holder is stopped", async () => {
+  it("is refused while its holder is stopped", async () => {
     const child = await otherProcess();
     child.kill("SIGSTOP");
     expect(await take()).not.toBe("locked");
@@ -102,7 +102,7 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
     await once(server.listen(path.join(directory, name)), "listening");
   }
 
-  it("is refused while its holder closes connections without a word, as it does at EMFILE", async () => {
+  it("is refused while its holder drops connections silently, as it does on EMFILE", async () => {
     await listen("f".repeat(16), (socket) => socket.destroy());
     expect(await take()).toBeUndefined();
     expect(await sockets()).toEqual(["f".repeat(16)]);
@@ -112,7 +112,7 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
     { when: "its process exists", exists: true, flock: false, ageMs: 0, kind: "held" },
     { when: "its process is gone", exists: false, flock: false, ageMs: 0, kind: "locked" },
     {
-      when: "it had the flock that we have now",
+      when: "it held the flock that we now hold",
       exists: true,
       flock: true,
       ageMs: 0,
@@ -143,12 +143,12 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
       return outcome.kind;
     }
 
-    it("passes to an engine, but not to another temporary holder", async () => {
+    it("yields to an engine, but not to another temporary holder", async () => {
       expect([await takeTemporarily(), await takeTemporarily()]).toEqual(["locked", "held"]);
       expect(await take()).toBe("locked");
     });
 
-    it("passes to an older version, which expects the connection to close without a greeting", async () => {
+    it("yields to an older version, which expects the connection to close without a handshake", async () => {
       await takeTemporarily();
       const [holder = ""] = await sockets();
       await listen("0".repeat(16), () => undefined);
@@ -158,7 +158,7 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
     });
   });
 
-  it("has exactly one winner when many try at once, over remains of dead ones", async () => {
+  it("has exactly one winner among concurrent contenders, despite files left by dead ones", async () => {
     await kill(await otherProcess("0123456789abcdef"));
     await fs.writeFile(path.join(directory, "fedcba9876543210.tmp"), "");
     for (let round = 0; round < 40; round++) {
@@ -169,14 +169,14 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
     }
   });
 
-  it("is refused at once, whatever ids are drawn", { timeout: 4_000 }, async () => {
+  it("is refused promptly, whichever random IDs are chosen", { timeout: 4_000 }, async () => {
     expect(await take()).toBe("locked");
     for (let attempt = 0; attempt < 12; attempt++) {
       expect(await take()).toBe(`process ${process.pid}`);
     }
   });
 
-  it("works at the end of a path that is longer than a socket's may be", async () => {
+  it("works in a directory whose path exceeds the socket path limit", async () => {
     const deep = path.join(directory, "x".repeat(120), "y".repeat(120));
     await fs.mkdir(deep, { recursive: true });
     const outcome = await lockDirectory(deep);
@@ -185,18 +185,18 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
     expect((await lockDirectory(deep)).kind).toBe("held");
   });
 
-  it("rejects with the system's error for a directory that is not there", async () => {
+  it("rejects with the system error if the directory does not exist", async () => {
     await expect(lockDirectory(path.join(directory, "absent"))).rejects.toMatchObject({
       code: "ENOENT",
     });
   });
 
-  it("names another machine that has the volume, as long as that lives", async () => {
+  it("names another machine that holds the volume while that machine is alive", async () => {
     const [here, there] = ["db-1", "db-2"].map((name) => ({ id: `boot of ${name}`, name }));
     const first = await lockDirectory(directory, { machine: here });
-    if (first.kind !== "locked") throw new Error("an empty directory is locked");
+    if (first.kind !== "locked") throw new Error("failed to lock an empty directory");
     locks.push(first.lock);
-    // To the other machine a socket of this one looks dead.
+    // From another machine, this machine's socket looks dead.
     for (const name of await fs.readdir(directory)) {
       if (name !== "holder") await fs.rename(path.join(directory, name), `${directory}.socket`);
     }
@@ -207,7 +207,7 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
     await fs.rm(`${directory}.socket`);
   });
 
-  it("takes over from a machine that has shown no sign of life for long", async () => {
+  it("takes over from a machine whose heartbeat stopped long ago", async () => {
     const mark = path.join(directory, "holder.json");
     await fs.writeFile(mark, JSON.stringify({ id: "an earlier boot", name: "db-1", beats: 7 }));
     const longAgo = new Date(Date.now() - 60_000);
@@ -215,12 +215,12 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
     expect(await take()).toBe("locked");
   });
 
-  it("waits for a silent machine no longer because its clock was ahead", async () => {
+  it("does not wait longer for a silent machine whose clock was ahead", async () => {
     const [nowMs, tomorrowMs] = [Date.now(), Date.now() + 86_400_000];
     expect(await awaitHeartbeat(directory, { nowMs, lastMs: tomorrowMs }, 1)).toBeUndefined();
   });
 
-  describe("in a directory that can hold no socket", () => {
+  describe("in a directory that does not support sockets", () => {
     const elsewhere = () => lockDirectory(directory, { takesSockets: false });
 
     async function takeElsewhere(): Promise<"locked" | string | undefined> {
@@ -230,7 +230,9 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
       return "locked";
     }
 
-    /** What another process left, with its socket or without. */
+    /**
+     * Writes a pointer file as another process would leave it. The socket it names may not exist.
+     */
     async function pointer(to: string, changedMs = Date.now()): Promise<void> {
       const file = path.join(directory, "0123456789abcdef");
       await fs.writeFile(file, `${to}\n`);
@@ -249,7 +251,7 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
       await expect(fs.lstat(path.dirname(socket))).rejects.toMatchObject({ code: "ENOENT" });
     });
 
-    it("has exactly one winner when many try at once", async () => {
+    it("has exactly one winner among concurrent contenders", async () => {
       for (let round = 0; round < 10; round++) {
         const outcomes = await Promise.all(Array.from({ length: 8 }, () => takeElsewhere()));
         expect(outcomes.filter((outcome) => outcome === "locked")).toHaveLength(1);
@@ -257,7 +259,7 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
       }
     });
 
-    it("is free at once after kill -9 of its holder", async () => {
+    it("is free immediately after its holder is killed with SIGKILL", async () => {
       const folder = await fs.mkdtemp(path.join(os.tmpdir(), "d-engine-"));
       const child = spawn(process.execPath, ["-e", holderScript, path.join(folder, "lock")]);
       children.push(child);
@@ -269,7 +271,7 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
       await expect(fs.lstat(folder)).rejects.toMatchObject({ code: "ENOENT" });
     });
 
-    it("believes a holder whose socket it cannot see, as long as that shows a sign of life", async () => {
+    it("respects a holder with an invisible socket while its heartbeat continues", async () => {
       const here = await thisMachine();
       const mark = await LockHeartbeat.start(directory, {
         machine: here,
@@ -283,7 +285,7 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
       expect(await takeElsewhere()).toBe("locked");
     });
 
-    it("does not take a read error for proof that a hidden holder is gone", async () => {
+    it("does not treat a read error as proof that a hidden holder is gone", async () => {
       await pointer("/absent/lock");
       const failure = Object.assign(new Error("lstat"), { code: "EIO" });
       let lookups = 0;

@@ -16,35 +16,46 @@ import { unfinishedSocket } from "./named-socket.js";
 import { type Machine, thisMachine } from "./this-machine.js";
 
 export interface LockOptions {
-  /** By default the one that this process runs on. */
+  /** Defaults to the machine that this process runs on. */
   readonly machine?: Machine | undefined;
-  /** False for a directory that is known to hold no sockets. */
+  /** False if the directory is known not to support sockets. */
   readonly takesSockets?: boolean;
   readonly system?: LocalSystem;
-  /** Tries to take the kernel's lock on the data directory. Without it, the sockets decide alone. */
+  /**
+   * Tries to take the kernel lock on the data directory. If omitted, only the socket protocol is
+   * used.
+   */
   readonly takeKernelLock?: (() => Promise<KernelLock | "held">) | undefined;
-  /** Makes this a temporary holder, as commands are. Called when an engine is waiting for the lock. */
+  /**
+   * Makes this a temporary holder, as CLI commands are. Called when an engine is waiting for the
+   * lock.
+   */
   readonly onYield?: (() => void) | undefined;
 }
 
-/** 2.5 s in all, which is enough for a holder to notice that its files are gone and restore them. */
+/**
+ * These add up to 2.5 s, which is enough for a holder to notice that its files are gone and restore
+ * them.
+ */
 const retryDelaysMs = [5, 10, 20, 40, 75, 150, 200, 250, 250, 250, 250, 250, 250, 250, 250];
 
 /**
- * Takes a lock directory in two steps. The kernel's lock (`kernel-lock.ts`) excludes processes of this
- * version, whatever happens to the files. The socket protocol excludes older versions and stands in where the
- * system has no such lock. Its sockets also let others ask who the holder is, and wait for it to exit.
+ * Locks a directory in two steps. The kernel lock (`kernel-lock.ts`) excludes processes of this
+ * version, whatever happens to the files. The socket protocol excludes older versions, and is the
+ * fallback on systems without a kernel lock. Its sockets also let other processes identify the
+ * holder and wait for it to exit.
  *
- * Each contender listens under a random name that is never used again, and *then* looks for others, so a
- * dead one's name can be removed without a race. Of two that start at once, the later one sees the earlier
- * one. If both see each other, the higher name withdraws:
+ * Each contender listens under a random name and *then* looks for other contenders. Names are never
+ * reused, so a dead contender's socket can be removed without a race. When two start concurrently,
+ * the later one sees the earlier one. If both see each other, the higher name withdraws:
  *
  *     1. listen as `<any>.new`, and rename that to `<id>`
- *     2. ask every other `<id>`, and remove those that are proven dead
+ *     2. probe every other `<id>`, and remove those that are proven dead
  *     3. if a lower id is alive, withdraw; if a higher one is, wait until it holds the lock or withdraws
  *     4. if no other is alive, the lock is ours
  *
- * Where the directory can hold no socket, `<id>` is a file that points to one (`lock-pointer.ts`).
+ * If the directory does not support sockets, `<id>` is a file that points to one
+ * (`lock-pointer.ts`).
  */
 export async function lockDirectory(
   directory: string,
@@ -59,7 +70,8 @@ export async function lockDirectory(
     if (held !== undefined) return held;
     const kernelLock = await options.takeKernelLock?.();
     if (kernelLock !== "held") return await contend(attempt, kernelLock);
-    // Its holder is about to publish a socket or to release the lock, or has lost its socket.
+    // The kernel lock's holder is about to publish a socket or release the lock, or has lost its
+    // socket.
     await sleep(delayMs, system);
   }
   return heldBy(undefined);
@@ -72,7 +84,10 @@ interface Attempt extends LockOptions {
   readonly evicts: boolean;
 }
 
-/** The common case, which changes nothing. A socket that answers is on this machine, whatever its record says. */
+/**
+ * Checks for a live holder, which is the common case, without changing any files. A socket that
+ * responds is on this machine, whatever its record says.
+ */
 async function findLiveContender(attempt: Attempt): Promise<Held | undefined> {
   const { directory, machine, evicts, system } = attempt;
   const names = await listContenders(directory, system);
@@ -113,8 +128,8 @@ async function contend(attempt: Attempt, kernelLock?: KernelLock): Promise<LockO
 }
 
 /**
- * Removes unfinished files, which a live owner creates again, and the last host's socket, which in a copied
- * directory may lead to the host of the original.
+ * Removes unfinished files, which a live owner will recreate. Also removes the previous host's
+ * socket, which in a copied directory may lead to the original's host.
  */
 async function removeLeftovers(directory: string, { files }: LocalSystem): Promise<void> {
   for (const name of await files.readdir(directory)) {
@@ -124,7 +139,10 @@ async function removeLeftovers(directory: string, { files }: LocalSystem): Promi
   }
 }
 
-/** Windows ends a named pipe with its process, and lets one process alone have the name. */
+/**
+ * On Windows, only one process can own a named pipe, and the pipe disappears when that process
+ * exits.
+ */
 async function lockPipe(directory: string): Promise<LockOutcome> {
   const real = (await fs.realpath(directory)).toLowerCase();
   const name = createHash("sha256").update(real).digest("hex").slice(0, 32);

@@ -11,7 +11,9 @@ import { lostError, type PinnedDirectory } from "./pinned-directory.js";
 import type { PinnedFileSystem } from "./pinned-file-system.js";
 import { PinnedStore } from "./pinned-store.js";
 
-/** Half of the two seconds within which an engine stops after its directory is deleted or moved. */
+/**
+ * Half of the two-second deadline for an engine to stop after its directory is deleted or moved.
+ */
 export const DIRECTORY_CHECK_MS = 1_000;
 
 export interface MonitorSetup {
@@ -24,12 +26,12 @@ export interface MonitorSetup {
 }
 
 /**
- * The lock of a pinned directory, together with a check once a second. If a file that a restart needs is gone,
- * the store is stopped. If only files of the lock are gone, they are restored.
+ * Holds the lock of a pinned directory and checks the directory once a second. If a file needed for
+ * a restart is gone, it stops the store. If only lock files are gone, it restores them.
  */
 export class DirectoryMonitor implements DirectoryLock {
   readonly #setup: MonitorSetup;
-  /** Windows locks a pipe, which has no files. */
+  /** `undefined` on Windows, where the lock is a pipe and has no files. */
   readonly #lock: HeldLock | undefined;
   readonly #repairs = new Set<() => Promise<unknown>>();
   readonly #cancelExit: (() => void) | undefined;
@@ -82,7 +84,7 @@ export class DirectoryMonitor implements DirectoryLock {
     return this.#hasLegacyGuest;
   }
 
-  /** Stops the store, and with `DATA_DIR_LOST` its guests too. */
+  /** Stops the store. A `DATA_DIR_LOST` error also stops its guests. */
   fail(error: Error): void {
     if (this.#failure !== undefined) return;
     this.#failure = error;
@@ -97,7 +99,8 @@ export class DirectoryMonitor implements DirectoryLock {
 
   async #release(): Promise<void> {
     this.#timer?.cancel();
-    // The host may be closing before its next check, and a guest must not take over what is left.
+    // Check one last time, so that a guest does not take over a store that was lost since the last
+    // check.
     this.#check();
     this.#identity?.close();
     try {
@@ -113,7 +116,7 @@ export class DirectoryMonitor implements DirectoryLock {
       this.#check();
       if (this.#failure !== undefined) return;
       this.#schedule();
-      // A guest that waits for a long start has not connected yet.
+      // A guest that is waiting for a slow start has not connected yet.
       if (this.#hasLegacyGuest || this.#store === undefined) this.guestConnected();
       this.#repairing ??= this.#repair().finally(() => {
         this.#repairing = undefined;
@@ -158,7 +161,7 @@ export class DirectoryMonitor implements DirectoryLock {
     }
   }
 
-  /** Logs the first failure of a series. The next check tries again. */
+  /** Logs only the first of consecutive failures. The next check retries. */
   #warn(message: string, error: unknown): void {
     if (this.#hasWarned || this.#released !== undefined) return;
     this.#hasWarned = true;

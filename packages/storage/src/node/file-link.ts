@@ -1,15 +1,15 @@
 import { type BigIntStats, fstatSync, readlinkSync, statSync } from "node:fs";
 import { errnoOf, isMissing } from "../storage-errors.js";
 
-/** How a file has lost its path since it was opened. */
+/** Describes how an open file lost its path. */
 export type LinkBreak =
   | { readonly kind: "deleted" }
   /** `to` is known on Linux only. */
   | { readonly kind: "moved"; readonly to: string | undefined };
 
 /**
- * The connection between an open file or directory and its path. The check is synchronous because it
- * runs before every acknowledgment; it reads only what the kernel caches for an open file.
+ * Checks that a path still leads to an open file or directory. The check is synchronous because it
+ * runs before every acknowledgment, and it reads only data that the kernel caches for open files.
  */
 export class FileLink {
   /** Device and inode. No other file can have them while the descriptor is open. */
@@ -20,18 +20,21 @@ export class FileLink {
   /** The original target of `#procPath`, on Linux. */
   readonly #target: string | undefined;
 
-  /** `path` must not lead through a descriptor. Without `fd`, the file at `path` is meant. */
+  /**
+   * `path` must not go through a descriptor. Without `fd`, this tracks the file currently at
+   * `path`.
+   */
   constructor(fd: number | undefined, path: string) {
     this.#fd = fd;
     this.#path = path;
     this.#procPath = `/proc/self/fd/${fd}`;
     this.id = idOf(fd === undefined ? statSync(path, asBigInt) : fstatSync(fd, asBigInt));
     const target = fd !== undefined && process.platform === "linux" ? this.#read() : undefined;
-    // A file that is lost already must take the slow path.
+    // A file that is already lost must take the slow path.
     this.#target = target !== undefined && this.check() === undefined ? target : undefined;
   }
 
-  /** A path that leads to the file wherever it is moved, if the system has such paths. */
+  /** A path that follows the file wherever it is moved, on systems that have such paths. */
   get descriptorPath(): string | undefined {
     return this.#target === undefined ? undefined : this.#procPath;
   }
@@ -45,13 +48,13 @@ export class FileLink {
     return this.check();
   }
 
-  /** `undefined` if the path still leads to the file, or if that cannot be determined. */
+  /** Returns `undefined` if the path still leads to the file, or if that cannot be determined. */
   check(): LinkBreak | undefined {
     try {
       if (idOf(statSync(this.#path, asBigInt)) === this.id) return undefined;
     } catch (error) {
       if (errnoOf(error) === undefined) throw error;
-      // EACCES, say, after the program has dropped its privileges.
+      // For example, EACCES after the program has dropped its privileges.
       if (!isMissing(error)) return undefined;
     }
     const target = this.#target === undefined ? undefined : this.#read();

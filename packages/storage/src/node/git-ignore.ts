@@ -3,7 +3,7 @@ import { bestEffort } from "./at-exit.js";
 import type { PinnedDirectory } from "./pinned-directory.js";
 import { replaceFileSync } from "./replace-file.js";
 
-/** Lists our names instead of `*`, in case the directory also holds files of the user. */
+/** Lists our names instead of `*`, in case the directory also holds the user's files. */
 const content = `# Written by d-engine. The log and the snapshots hold every key and value.
 /.gitignore*
 /.pending-join*
@@ -17,7 +17,7 @@ const content = `# Written by d-engine. The log and the snapshots hold every key
 /snapshots/
 `;
 
-/** Keeps the data out of git. A file that is there already is the user's choice. */
+/** Keeps the data out of Git. An existing `.gitignore` is left alone. */
 export function ensureGitIgnore(directory: PinnedDirectory): void {
   const path = `${directory.path}/.gitignore`;
   bestEffort(() => {

@@ -9,7 +9,7 @@ import { askOwner } from "./lock-inquiry.js";
 import { removeSocketSync, socketBehind } from "./lock-pointer.js";
 import { type LockSocket, listContenders } from "./lock-socket.js";
 
-/** The socket in the lock directory at which the holder serves its guests. */
+/** The socket in the lock directory on which the holder serves its guests. */
 export const HOST_SOCKET_NAME = "node";
 
 interface HeldLockParts {
@@ -24,7 +24,9 @@ interface HeldLockParts {
 /** A directory lock that this process holds. */
 export class HeldLock implements DirectoryLock {
   readonly #parts: HeldLockParts;
-  /** The socket was missing, and we have not yet made sure that no other process took the lock meanwhile. */
+  /**
+   * Whether the socket was missing and we have yet to confirm that no other process took the lock.
+   */
   #isInDoubt = false;
   #released: Promise<void> | undefined;
 
@@ -38,8 +40,8 @@ export class HeldLock implements DirectoryLock {
   }
 
   /**
-   * Restores the lock's files if they were deleted. Until then, a process that does not see the kernel's lock
-   * can take the directory; `taken` names it.
+   * Restores the lock's files if they were deleted. Until then, a process that cannot see the
+   * kernel lock can take the directory, in which case `takenBy` is its pid.
    */
   async restore(): Promise<"intact" | "restored" | { readonly takenBy: number | undefined }> {
     const { directory, id, system, socket, heartbeat } = this.#parts;
@@ -56,7 +58,7 @@ export class HeldLock implements DirectoryLock {
     return "restored";
   }
 
-  /** Makes the guests that wait for this holder stop instead of taking over. */
+  /** Makes the guests that are waiting for this holder stop instead of taking over. */
   announceLoss(message: string): void {
     this.#parts.socket.announceLoss(message);
   }
@@ -72,8 +74,8 @@ export class HeldLock implements DirectoryLock {
 }
 
 /**
- * Removes the sockets of a holder whose process is exiting, because `fs.cp` refuses to copy sockets. If its
- * lock socket is gone, the directory has another holder, whose files stay.
+ * Removes an exiting holder's sockets, because `fs.cp` refuses to copy sockets. If its lock socket
+ * is already gone, the files belong to another holder and are left alone.
  */
 export function removeHolderSync(lockSocket: string): void {
   if (!existsSync(lockSocket)) return;

@@ -4,9 +4,10 @@ import type { LocalSystem } from "./local-system.js";
 import type { Machine } from "./this-machine.js";
 
 /*
- * The holder of a directory lock describes itself in `lock/holder`, one line of JSON that it replaces at
- * every heartbeat. Version 0.2.0 writes and reads `lock/holder.json` instead, which made file watchers
- * restart the program. We read both, and keep a copy of ours under the old name (`legacy-holder.ts`).
+ * The holder of a directory lock describes itself in `lock/holder`, one line of JSON that it
+ * replaces at every heartbeat. Version 0.2.0 uses `lock/holder.json` instead, which made file
+ * watchers restart the program. We read both, and keep a copy of our record under the old name
+ * (`legacy-holder.ts`).
  */
 export const HOLDER_NAME = "holder";
 export const LEGACY_HOLDER_NAME = "holder.json";
@@ -21,20 +22,22 @@ export interface HolderFields {
   readonly sinceMs: number;
   /** Makes each heartbeat differ from the last. */
   readonly beats: number;
-  /** `Machine.id`. This field and the following ones are missing in records of 0.2.0. */
+  /** `Machine.id`. Records from version 0.2.0 lack this field and the ones below. */
   readonly machine: string;
   /** The name of the holder's lock socket. */
   readonly lock: string;
-  /** The id of the data directory, which shows that a record was copied along with it. */
+  /**
+   * The ID of the data directory, used to detect a record that was copied from another directory.
+   */
   readonly directory: string | undefined;
   /** Whether the holder has a `flock(2)` on the data directory. */
   readonly flock: boolean;
 }
 
-/** A record as it was found. Any field may be missing, for example after a power loss. */
+/** A record as read from disk. Any field may be missing, for example after a power loss. */
 export interface HolderRecord extends Partial<HolderFields> {
   readonly text: string;
-  /** The time of the last heartbeat, by the clock of the file system. */
+  /** The time of the last heartbeat, on the file system's clock. */
   readonly changedMs: number;
 }
 
@@ -49,7 +52,10 @@ export async function readRecords(
   return [own, isOurCopy ? undefined : legacy].filter((record) => record !== undefined);
 }
 
-/** The record that may belong to the lock socket `name`. Version 0.2.0 does not name its socket. */
+/**
+ * Returns the record that may belong to the lock socket `name`. Records from 0.2.0 do not name
+ * their socket.
+ */
 export function recordFor(
   records: readonly HolderRecord[],
   name: string,
@@ -62,7 +68,7 @@ export function isFromMachine(record: HolderRecord, machine: Machine): boolean {
   return record.id === (machine.legacyId ?? machine.id);
 }
 
-/** Whether the record was written on this machine, but into another directory. */
+/** Whether the record was written on this machine, but for another directory. */
 export function isCopied(record: HolderRecord, machine: Machine, { pinned }: LocalSystem): boolean {
   if (pinned === undefined || record.directory === undefined) return false;
   return record.directory !== pinned.id && isFromMachine(record, machine);

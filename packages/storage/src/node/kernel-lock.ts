@@ -16,17 +16,17 @@ export interface KernelLock {
 type Attempt<T> = T | "held" | "unsupported";
 
 /**
- * Locks the data directory itself, so that the lock does not depend on any file in it or on its holder
- * answering. Node.js has no `flock`, and an add-on would not fit into a bundle, so this takes what the
- * system offers:
+ * Locks the data directory itself, so that the lock depends neither on any file in it nor on its
+ * holder responding. Node.js has no `flock`, and a native add-on cannot be bundled, so this uses
+ * what the system offers:
  *
  * - macOS and the BSDs lock a file as it is opened, with `O_EXLOCK`.
- * - Elsewhere the program `flock` locks a descriptor that it inherits. The lock belongs to the open file,
- *   so it stays with this process after the program has exited.
+ * - Elsewhere, the `flock` program locks a descriptor that it inherits. The lock belongs to the
+ *   open file, so it stays with this process after the program exits.
  * - Linux also has abstract sockets. They need no program, which distroless images lack, but exclude
  *   only processes in the same network namespace.
  *
- * If none of these works, the returned lock has no effect and the socket protocol decides alone.
+ * If none of these works, the returned lock has no effect and only the socket protocol applies.
  * Rejects if the process is out of descriptors.
  */
 export async function takeKernelLock(directory: PinnedDirectory): Promise<KernelLock | "held"> {
@@ -52,23 +52,23 @@ export async function takeKernelLock(directory: PinnedDirectory): Promise<Kernel
   };
 }
 
-/** Versions of Node.js differ in whether they pad a shorter name, so the name has the full length. */
+/** Node.js versions differ in whether they pad a shorter name, so always use the full length. */
 const abstractNameBytes = 108;
 
 function bindAbstract(id: string): Promise<Attempt<Server>> {
   const path = `\0d-engine-${id}-`.padEnd(abstractNameBytes, "_");
   const server = createServer((socket) => socket.destroy());
   return new Promise<Attempt<Server>>((resolve, reject) => {
-    // Stays attached: a failed accept must not end the process.
+    // Keep this listener attached, so that a failed accept does not crash the process.
     server.on("error", reject);
-    // Without `exclusive`, the primary of `node:cluster` would listen, and outlive its worker.
+    // Without `exclusive`, the `node:cluster` primary would own the socket and outlive the worker.
     server.listen({ path, exclusive: true }, () => resolve(server.unref()));
   }).catch((error: unknown) => (errnoOf(error) === "EADDRINUSE" ? "held" : unsupported(error)));
 }
 
 const openFile = promisify(open);
 const exlockPlatforms: ReadonlySet<string> = new Set(["darwin", "freebsd", "netbsd", "openbsd"]);
-/** The same on all of those systems; Node.js has no name for it. */
+/** The value is the same on all BSD-derived systems. Node.js has no constant for it. */
 const O_EXLOCK = 0x20;
 
 async function flock(path: string): Promise<Attempt<number>> {
@@ -83,7 +83,7 @@ async function exlock(path: string): Promise<Attempt<number>> {
     );
   const fd = await attempt();
   if (typeof fd !== "number") return fd;
-  // A file system may ignore the flag. The lock counts only if it keeps a second attempt out.
+  // A file system may ignore the flag, so trust the lock only if it blocks a second attempt.
   let second: Attempt<number> | undefined;
   try {
     second = await attempt();
@@ -94,7 +94,7 @@ async function exlock(path: string): Promise<Attempt<number>> {
   }
 }
 
-/** Where systems install `flock`. The caller's PATH could lead to any program. */
+/** Standard locations of `flock`. The caller's PATH is not trusted. */
 const systemPath = "/usr/bin:/bin:/usr/local/bin:/run/current-system/sw/bin";
 const programTimeoutMs = 10_000;
 
@@ -133,7 +133,7 @@ function runFlock(fd: number): Promise<Attempt<"locked">> {
   });
 }
 
-/** A shortage of descriptors passes, and must not permanently weaken the lock. */
+/** Rethrows a descriptor shortage, which is temporary and must not permanently weaken the lock. */
 function unsupported(error: unknown): "unsupported" {
   const errno = errnoOf(error);
   if (errno === "EMFILE" || errno === "ENFILE") throw error;

@@ -6,15 +6,15 @@ import type { PinnedDirectory } from "./pinned-directory.js";
 import { replaceFileSync } from "./replace-file.js";
 
 /*
- * Processes of version 0.2.0 read their host from `lock/holder.json`, and one with `mayHost: false` does not
- * even connect without that file. But nodemon restarts a program whenever a `.json` file changes. So the
- * file is written once and stays, and is kept current only while such a process is a guest.
+ * Version 0.2.0 reads its host from `lock/holder.json`, and with `mayHost: false` does not even
+ * connect without that file. But nodemon restarts a program whenever a `.json` file changes. So the
+ * file is written once and left in place, and is updated only while a 0.2.0 process is a guest.
  */
 
-/** Later versions put a letter in front. */
+/** Socket name of a 0.2.0 guest. Later versions add a leading letter. */
 const legacyGuest = /^[0-9a-f]{16}\.guest$/;
 
-/** Writes the file, unless one that this version wrote is there. */
+/** Writes `holder.json`, unless this version has already written it. */
 export function ensureLegacyHolder(directory: PinnedDirectory): void {
   bestEffort(() => {
     const path = directory.resolve(pathOf(directory, LEGACY_HOLDER_NAME));
@@ -23,7 +23,7 @@ export function ensureLegacyHolder(directory: PinnedDirectory): void {
   });
 }
 
-/** Brings the file up to date if there is a guest of version 0.2.0, and returns whether there is. */
+/** Updates `holder.json` if any guest runs version 0.2.0, and returns whether one does. */
 export function updateLegacyHolder(directory: PinnedDirectory): boolean {
   let hasLegacyGuest = false;
   bestEffort(() => {

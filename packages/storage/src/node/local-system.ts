@@ -6,8 +6,8 @@ import { errnoOf } from "../storage-errors.js";
 import { nodeClock } from "./node-clock.js";
 
 /**
- * Files, sockets, time and randomness, as seen by a process that shares a directory with others. Production
- * runs on `localSystem`; the handover tests run the same code on a model of several processes.
+ * Files, sockets, time and randomness for a process that shares a directory with others. Production
+ * uses `localSystem`; the handover tests run the same code on a model of several processes.
  */
 export interface LocalSystem {
   readonly pid: number;
@@ -38,11 +38,14 @@ export interface LocalSystem {
 
 /** Keeps sockets and synchronous calls within a pinned data directory. */
 export interface PinnedPaths {
-  /** Device and inode of the directory. A copy has another id. */
+  /** Device and inode of the directory. A copy has a different ID. */
   readonly id: string;
-  /** Maps a path in the data directory to the one to pass to the system. Use the result at once. */
+  /**
+   * Maps a path in the data directory to the path to pass to the system. Use the result
+   * immediately.
+   */
   resolve(path: string): string;
-  /** Gives a file that this process has just created to the owner of the data. */
+  /** Changes the owner of a newly created file to the owner of the data. */
   adopt(path: string): void;
 }
 
@@ -58,7 +61,9 @@ export function platformOf(system: LocalSystem): NodeJS.Platform {
   return system.platform ?? process.platform;
 }
 
-/** False only if there is certainly no such process. A reused pid counts as existing. */
+/**
+ * Returns `false` only if the process definitely does not exist. A reused pid counts as existing.
+ */
 export function processExists(pid: number, system: LocalSystem): boolean {
   if (system.processExists !== undefined) return system.processExists(pid);
   try {
@@ -69,7 +74,7 @@ export function processExists(pid: number, system: LocalSystem): boolean {
   }
 }
 
-/** Waits, and keeps the process alive meanwhile. */
+/** Waits while keeping the process alive. */
 export async function sleep(delayMs: number, { clock }: LocalSystem): Promise<void> {
   const process = clock.keepProcess?.();
   await new Promise<void>((resolve) => clock.setTimer(delayMs, resolve));

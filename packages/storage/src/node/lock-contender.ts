@@ -35,7 +35,10 @@ export function heldBy(pid: number | undefined): Held {
   return { kind: "held", holder: `process ${pid}`, isSelf: pid === process.pid };
 }
 
-/** Refuses the lock if a holder on another machine has a heartbeat. Its socket looks dead from here. */
+/**
+ * Refuses the lock if a holder on another machine is sending heartbeats, since its socket looks
+ * dead from here.
+ */
 export async function findRemoteHolder(contest: Contest): Promise<Held | undefined> {
   const remote = contest.records.filter((record) => !isFromMachine(record, contest.machine));
   if (remote.length === 0) return undefined;
@@ -55,8 +58,8 @@ export async function judgeContender(contest: Contest, name: string): Promise<He
   let held: Held | undefined;
   if (status.kind === "alive") {
     if (!isCopy || status.pid === undefined) return heldBy(status.pid);
-    // A copied pointer or a hard link leads to the holder of the original. It is running, so if this were its
-    // directory under another mount, its heartbeat would arrive here.
+    // A copied pointer or a hard link leads to the original directory's holder. That process is
+    // running, so if this were the same directory under another mount, we would see its heartbeat.
     held = await heldIfBeating(contest, record.changedMs, heartbeatTimeoutMs);
   } else if (status.kind === "refused") {
     if (!refusalProvesDeath(system) && !isCopy) {
@@ -76,9 +79,9 @@ export async function judgeContender(contest: Contest, name: string): Promise<He
 }
 
 /**
- * A pointer leads nowhere if its owner is in a container with its own temporary folder, or if a cleaner has
- * removed the socket. If two contenders cannot see each other, the one with the higher id waits twice as long,
- * and so sees the other's first heartbeat.
+ * A pointer dangles if its owner is in a container with its own temporary directory, or if a
+ * cleanup job removed the socket. If two contenders cannot see each other, the one with the higher
+ * ID waits twice as long, and so sees the other's first heartbeat.
  */
 async function heldIfHidden(contest: Contest, name: string): Promise<Held | undefined> {
   const { directory, id, system } = contest;
@@ -95,7 +98,7 @@ async function heldIfBeating(
   lastMs: number,
   timeoutMs: number,
 ): Promise<Held | undefined> {
-  // Our own socket is new, so its time is the present on the file system's clock.
+  // Our own socket was just created, so its mtime gives the file system's current time.
   const { mtimeMs: nowMs } = await system.files.lstat(`${directory}/${id}`);
   const machine = await awaitHeartbeat(directory, { nowMs, lastMs }, timeoutMs, system);
   return machine === undefined
@@ -103,7 +106,7 @@ async function heldIfBeating(
     : { kind: "held", holder: `a process on the machine ${machine}` };
 }
 
-/** The recorded holder had the `flock(2)` that we have now. */
+/** The recorded holder is dead if it held the `flock(2)` that we now hold. */
 function flockProvesDeath(contest: Contest, record: HolderRecord | undefined): boolean {
   const { hasFlock, machine, system } = contest;
   if (!hasFlock || record?.flock !== true) return false;
@@ -111,8 +114,9 @@ function flockProvesDeath(contest: Contest, record: HolderRecord | undefined): b
 }
 
 /**
- * For systems where a stopped process with a full backlog refuses connections. A socket without a record
- * belongs to version 0.1.0 or never held the lock. It has to count as dead, or no crash could be recovered from.
+ * Needed on systems where a stopped process with a full backlog also refuses connections. A socket
+ * without a record belongs to version 0.1.0 or never held the lock. It must count as dead, or crash
+ * recovery would be impossible.
  */
 function mayBeAlive(contest: Contest, record: HolderRecord | undefined): boolean {
   if (record?.pid === undefined || flockProvesDeath(contest, record)) return false;

@@ -6,7 +6,9 @@ import { type LocalSystem, localSystem, sleep } from "./local-system.js";
 import type { Machine } from "./this-machine.js";
 
 const beatMs = 2_000;
-/** A holder that cannot be asked directly counts as gone after this long without a heartbeat. */
+/**
+ * A holder that cannot be reached directly is considered dead after this long without a heartbeat.
+ */
 export const heartbeatTimeoutMs = 3 * beatMs;
 const pollMs = 250;
 
@@ -15,9 +17,10 @@ export interface HeartbeatSetup extends Pick<HolderFields, "lock" | "flock"> {
 }
 
 /**
- * Rewrites the holder's record every two seconds. This shows guests that their host is stopped, and guards
- * a volume that two machines have mounted, where each one's sockets look dead to the other. It guards
- * against an accident and is not a lock: a holder that is blocked for longer goes unnoticed.
+ * Rewrites the holder's record every two seconds. This lets guests detect a stopped host, and
+ * protects a volume mounted on two machines, where each machine's sockets look dead to the other.
+ * It is a safeguard against accidents, not a lock: a holder that is blocked for longer than the
+ * timeout looks dead.
  */
 export class LockHeartbeat {
   readonly #system: LocalSystem;
@@ -54,7 +57,10 @@ export class LockHeartbeat {
     return heartbeat;
   }
 
-  /** One write at a time, as a disk may hang. A disk that fails also fails the log, which reports it. */
+  /**
+   * Writes a heartbeat, one at a time in case the disk hangs. Errors are ignored, because the log
+   * reports a failing disk.
+   */
   beat(): Promise<void> {
     if (this.#writing !== undefined) return this.#writing;
     this.#beats += 1;
@@ -79,7 +85,7 @@ export class LockHeartbeat {
     });
   }
 
-  /** Atomic, because a torn record would look like one of another machine. */
+  /** Writes atomically, because a torn record would look like it came from another machine. */
   async #write(text: string): Promise<void> {
     const { files } = this.#system;
     const unfinished = `${this.#path}.tmp`;
@@ -88,7 +94,8 @@ export class LockHeartbeat {
       await files.rename(unfinished, this.#path);
     } catch (error) {
       if (!isNoSpace(error)) throw error;
-      // Reuse the space of the old record, which would otherwise name a holder that is gone or seems frozen.
+      // Overwrite the old record in place. Otherwise it would name a holder that is gone or appears
+      // frozen.
       const { size } = await files.lstat(this.#path);
       await files.writeFile(this.#path, text.padEnd(size), { flag: "r+" });
     }
@@ -96,9 +103,9 @@ export class LockHeartbeat {
 }
 
 /**
- * Waits for a heartbeat until the holder has been silent for `timeoutMs`. Returns the name of its machine,
- * or `undefined` if none came. `nowMs` and `lastMs`, the last other sign of life, are times of the file
- * system, whose clock may not be ours.
+ * Waits for a heartbeat until the holder has been silent for `timeoutMs`. Returns the name of the
+ * holder's machine, or `undefined` if no heartbeat came. `lastMs` is the last other sign of life.
+ * It and `nowMs` are file system times, which may differ from our clock.
  */
 export async function awaitHeartbeat(
   lockDirectory: string,
@@ -122,7 +129,7 @@ export async function awaitHeartbeat(
   return undefined;
 }
 
-/** The command line in short, such as `node app.mjs`. */
+/** Returns a short form of the command line, such as `node app.mjs`. */
 function programName(): string {
   return [process.argv0, ...process.argv.slice(1, 2)].map((part) => basename(part)).join(" ");
 }

@@ -11,21 +11,21 @@ import { thisMachine } from "./this-machine.js";
 /** The process that has a data directory open, according to its own record. */
 export interface LockHolder {
   readonly pid: number;
-  /** Its command line, in short. */
+  /** A short form of the process's command line. */
   readonly program: string;
-  /** The name of its machine. */
+  /** The name of the process's machine. */
   readonly machine: string;
-  /** Whether it runs on this machine. */
+  /** Whether the process runs on this machine. */
   readonly isHere: boolean;
-  /** When it took the directory, in milliseconds since 1970. */
+  /** When the process locked the directory, in milliseconds since the epoch. */
   readonly sinceMs: number;
-  /** Milliseconds since its last heartbeat; about two seconds at most while it runs. */
+  /** Milliseconds since the last heartbeat. At most about 2,000 while the process is running. */
   readonly silentMs: number;
-  /** Whether it holds the directory that this one was copied from. */
+  /** Whether the process holds the original directory that this one was copied from. */
   readonly isOfOriginal?: boolean;
 }
 
-/** Returns the holder of a directory's lock, or the last one if that was killed. */
+/** Returns the holder of a directory's lock, or the last holder if it was killed. */
 export async function lockHolder(
   lockDirectory: string,
   system: LocalSystem = localSystem,
@@ -49,8 +49,8 @@ export async function lockHolder(
 }
 
 /**
- * Asks the lock's sockets who holds it, which also works for version 0.1.0, which writes no record. Resolves to
- * text such as "process 12", or to `undefined` if none answers.
+ * Asks the lock's sockets who holds it. This also works for version 0.1.0, which writes no record.
+ * Resolves to text such as "process 12", or to `undefined` if no socket responds.
  */
 export async function askLockHolder(
   lockDirectory: string,
@@ -65,7 +65,7 @@ export async function askLockHolder(
 
 /** How the wait for a lock's holder ended. This is a hint: only taking the lock shows that it is free. */
 export type HolderExit =
-  /** The holder answered, and has closed the connection since. */
+  /** The holder responded and later closed the connection. */
   | { readonly kind: "left" }
   /** No socket accepted a connection. */
   | { readonly kind: "absent" }
@@ -73,10 +73,11 @@ export type HolderExit =
   | { readonly kind: "lost"; readonly message: string };
 
 /**
- * Resolves when every process that holds a directory's lock, or tries to take it, has closed its socket. The
- * kernel reports that however the process ends, so nothing is polled. Does not keep the process alive.
+ * Resolves when every process that holds or is contending for a directory's lock has closed its
+ * socket. The kernel reports this however the process exits, so there is no polling. Does not keep
+ * the process alive.
  *
- * Rejects with the signal's reason, and with `EACCES` if the socket belongs to another user.
+ * Rejects with the signal's reason, or with `EACCES` if the socket belongs to another user.
  */
 export async function awaitHolderExit(
   lockDirectory: string,
@@ -96,7 +97,7 @@ export async function awaitHolderExit(
   return first("lost") ?? first("left") ?? { kind: "absent" };
 }
 
-/** `awaitHolderExit` without the result. */
+/** Like `awaitHolderExit`, but discards the result. */
 export async function lockFreed(
   lockDirectory: string,
   signal: AbortSignal,
@@ -106,9 +107,12 @@ export async function lockFreed(
 }
 
 const reconnectMs = 50;
-const saidCharsMax = 16_384;
+const receivedCharsMax = 16_384;
 
-/** `undefined` if the connection ended without an answer, as it does when either side is out of descriptors. */
+/**
+ * Returns `undefined` if the connection closed without a response, as happens when either side is
+ * out of descriptors.
+ */
 function awaitClose(socket: Socket, signal: AbortSignal): Promise<HolderExit | undefined> {
   socket.unref();
   socket.setEncoding("utf8");
@@ -124,7 +128,7 @@ function awaitClose(socket: Socket, signal: AbortSignal): Promise<HolderExit | u
     const abort = (): void => end();
     signal.addEventListener("abort", abort);
     socket.on("data", (text: string) => {
-      if (said.length < saidCharsMax) said += text;
+      if (said.length < receivedCharsMax) said += text;
     });
     socket.on("error", end);
     socket.on("close", () => end());

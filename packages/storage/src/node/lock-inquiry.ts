@@ -8,7 +8,7 @@ export type OwnerStatus =
   /** The connection was refused; see `refusalProvesDeath`. */
   | { readonly kind: "refused" }
   | { readonly kind: "absent" }
-  /** The owner is alive, or may be. `pid` is missing if it did not answer. */
+  /** The owner is or may be alive. `pid` is `undefined` if it did not respond. */
   | { readonly kind: "alive"; readonly pid: number | undefined; readonly saidHeld: boolean };
 
 export interface Inquiry {
@@ -18,18 +18,18 @@ export interface Inquiry {
   readonly evicts: boolean;
 }
 
-const answerMs = 1_000;
+const responseMs = 1_000;
 const decisionMs = 5_000;
-/** A command closes its engine within seconds, but `repair` first finishes its work. */
+/** Most commands close their engine within seconds, but `repair` finishes its work first. */
 const yieldMs = 60_000;
-const answerCharsMax = 64;
+const responseCharsMax = 64;
 const hangUpsMax = 5;
 const hangUpDelayMs = 10;
 
 const silent: OwnerStatus = { kind: "alive", pid: undefined, saidHeld: false };
 
 /**
- * Asks the owner of a lock socket for its state. An owner that does not answer counts as alive.
+ * Asks the owner of a lock socket for its state. An owner that does not respond counts as alive.
  *
  * A closed connection proves nothing: libuv accepts and closes connections while its process is out of
  * descriptors. So we connect again. By then, an owner that withdrew is absent, and a dead one refuses.
@@ -53,12 +53,12 @@ function listen(
   { clock }: LocalSystem,
 ): Promise<OwnerStatus | "hungUp"> {
   return new Promise((resolve, reject) => {
-    let said = "";
+    let received = "";
     let isYielding = false;
     const close = (): void => {
       timer.cancel();
       socket.removeAllListeners();
-      // The answer is in, so a late error does not matter.
+      // We already have the response, so ignore late errors.
       socket.on("error", () => undefined);
       socket.destroy();
     };
@@ -67,21 +67,24 @@ function listen(
       resolve(status);
     };
     const finishAlive = (): void => {
-      const pid = /^(\d+)\n/.exec(said)?.[1];
+      const pid = /^(\d+)\n/.exec(received)?.[1];
       if (pid === undefined) finish(silent);
-      else finish({ kind: "alive", pid: Number(pid), saidHeld: said.includes("held\n") });
+      else finish({ kind: "alive", pid: Number(pid), saidHeld: received.includes("held\n") });
     };
-    let timer = clock.setTimer(awaitsDecision ? decisionMs : answerMs, finishAlive);
+    let timer = clock.setTimer(awaitsDecision ? decisionMs : responseMs, finishAlive);
     socket.setEncoding("latin1");
     socket.on("data", (text: string) => {
       if (isYielding) return;
-      said += text;
-      if (evicts && said.includes("\ntemporary\n")) {
+      received += text;
+      if (evicts && received.includes("\ntemporary\n")) {
         isYielding = true;
         timer.cancel();
         timer = clock.setTimer(yieldMs, finishAlive);
         socket.write("yield\n");
-      } else if (said.includes(awaitsDecision ? "held\n" : "\n") || said.length > answerCharsMax) {
+      } else if (
+        received.includes(awaitsDecision ? "held\n" : "\n") ||
+        received.length > responseCharsMax
+      ) {
         finishAlive();
       }
     });

@@ -5,19 +5,19 @@ import { expect, it, onTestFinished } from "vitest";
 import { listenElsewhere } from "./lock-pointer.js";
 import { fitsSocket } from "./socket-path.js";
 
-it("the path of a socket has 103 bytes at most, as on macOS", () => {
+it("limits socket paths to 103 bytes, as macOS does", () => {
   expect([fitsSocket("x".repeat(103)), fitsSocket("x".repeat(104))]).toEqual([true, false]);
   expect(fitsSocket("ü".repeat(52))).toBe(false);
 });
 
-it("where no folder takes a socket it is said what is needed, and nothing is left", async () => {
+it("explains the fix and leaves no files when no directory supports sockets", async () => {
   const directory = await mkdtemp(join(tmpdir(), "pointer-"));
   onTestFinished(() => rm(directory, { recursive: true }));
   const refused = Object.assign(new Error("listen"), { code: "ENOTSUP" });
   const listening = listenElsewhere(join(directory, "a"), () => Promise.reject(refused), refused);
   await expect(listening).rejects.toMatchObject({
     code: "INVALID_REQUEST",
-    message: expect.stringMatching(/no Unix socket \(ENOTSUP\).*TMPDIR/),
+    message: expect.stringMatching(/cannot create a Unix socket .*\(ENOTSUP\).*TMPDIR/),
   });
   expect(await readdir(directory)).toEqual([]);
 });

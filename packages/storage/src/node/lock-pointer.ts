@@ -7,23 +7,24 @@ import { type LocalSystem, localSystem } from "./local-system.js";
 import { fitsSocket } from "./socket-path.js";
 
 /*
- * Some directories can hold no Unix socket: on exFAT, on /mnt/c of WSL, in folders of Windows and macOS
- * that are mounted into containers, and at the end of paths of some 80 bytes or more on macOS. There the
- * socket lies in a folder of the system's, and a file in its place says where.
+ * Some directories cannot hold a Unix socket: those on exFAT, under /mnt/c in WSL, in Windows and
+ * macOS folders mounted into containers, and on macOS those with paths of about 80 bytes or more.
+ * In these cases the socket is created in a temporary directory, and a pointer file in the lock
+ * directory holds its path.
  */
 
-/** A socket beside the directory that it locks. */
+/** A socket outside the directory that it locks. */
 export interface SocketElsewhere {
   readonly socket: string;
-  /** Removes what is left of it. */
+  /** Removes the socket and its temporary directory. */
   remove(): Promise<void>;
 }
 
 /**
- * Listens in a folder for temporary files, and writes into `pointer` where. `cause` is why it cannot be
- * done beside that.
+ * Listens in a temporary directory and writes the socket's path to `pointer`. `cause` is the reason
+ * the socket could not be created in the lock directory.
  *
- * @throws EngineError `INVALID_REQUEST` when there is no place for a socket
+ * @throws EngineError `INVALID_REQUEST` if no directory can hold the socket
  */
 export async function listenElsewhere(
   pointer: string,
@@ -32,7 +33,7 @@ export async function listenElsewhere(
   system: LocalSystem = localSystem,
 ): Promise<SocketElsewhere> {
   const fs = system.files;
-  // What is wrong with the directory itself is told first.
+  // Create the pointer first, so that problems with the lock directory itself are reported first.
   await fs.writeFile(pointer, "");
   for (const folder of new Set([tmpdir(), "/tmp"])) {
     const own = await listenIn(folder, listen, system);
@@ -43,8 +44,8 @@ export async function listenElsewhere(
   await fs.rm(pointer, { force: true });
   throw new EngineError(
     "INVALID_REQUEST",
-    `the data directory can hold no Unix socket (${errnoOf(cause)}), and neither can ${tmpdir()}: choose a ` +
-      "directory on a disk of this system, or let TMPDIR name a folder there",
+    `cannot create a Unix socket in the data directory (${errnoOf(cause)}) or in ` +
+      `${tmpdir()}: choose a data directory on a local disk, or set TMPDIR to one`,
     { cause },
   );
 }
@@ -71,7 +72,9 @@ async function listenIn(
   }
 }
 
-/** Where the socket is that a name in a lock directory stands for: in its place, unless a file is there. */
+/**
+ * Resolves a name in a lock directory to its socket path, following a pointer file if there is one.
+ */
 export async function socketBehind(
   name: string,
   { files }: LocalSystem = localSystem,
@@ -85,7 +88,7 @@ export async function socketBehind(
   }
 }
 
-/** Removes a socket of this process as it exits: the name, and what a pointer file there leads to. */
+/** Removes one of this process's sockets at exit, including the target of a pointer file. */
 export function removeSocketSync(name: string): void {
   const isPointer = lstatSync(name, { throwIfNoEntry: false })?.isFile() === true;
   const socket = isPointer ? readFileSync(name, "utf8").trimEnd() : "";
@@ -95,15 +98,15 @@ export function removeSocketSync(name: string): void {
   rmdirSync(path.dirname(socket));
 }
 
-/** A pointer file may hold any text, and root may be the one who follows it. */
+/** Validate the path, because a pointer file can contain anything and we may be running as root. */
 function isOurSocket(socket: string): boolean {
   return /\/d-engine-\w+\/lock$/.test(socket);
 }
 
-/** With the folder that was made for it. */
+/** Removes a socket and the temporary directory that was created for it. */
 export async function removeSocket(socket: string, { files }: LocalSystem): Promise<void> {
   if (!isOurSocket(socket)) return;
   await files.rm(socket, { force: true });
-  // Of somebody else's folder, or one that is gone, nothing is to be removed.
+  // Ignore errors, because the directory may belong to another user or be gone already.
   await files.rmdir(path.dirname(socket)).catch(() => undefined);
 }

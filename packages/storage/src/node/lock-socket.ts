@@ -5,7 +5,7 @@ import { NamedSocket, type SocketOptions } from "./named-socket.js";
 /*
  * A lock socket sends these lines:
  *
- *     1234          its pid, at once
+ *     1234          its pid, on connect
  *     temporary     with the pid, if it is a command that yields to an engine
  *     held          when it has the lock
  *     lost "TEXT"   before it closes, if the store is gone and its guests must stop too
@@ -15,7 +15,9 @@ import { NamedSocket, type SocketOptions } from "./named-socket.js";
 
 const lockSocketName = /^[0-9a-f]{16}$/;
 
-/** The names of all processes that hold the lock or try to take it, dead ones included. */
+/**
+ * Lists the socket names of all processes that hold or contend for the lock, including dead ones.
+ */
 export async function listContenders(
   lockDirectory: string,
   { files }: LocalSystem,
@@ -58,7 +60,7 @@ export class LockSocket {
     return own;
   }
 
-  /** Announces that the lock is taken, now and to later connections. */
+  /** Announces to current and future connections that we hold the lock. */
   hold(): void {
     this.#isHeld = true;
     this.#announce("held");
@@ -68,7 +70,7 @@ export class LockSocket {
     this.#announce(`lost ${JSON.stringify(message)}`);
   }
 
-  /** As `NamedSocket.restore`. */
+  /** See `NamedSocket.restore`. */
   restore(): Promise<boolean> {
     return this.#socket!.restore();
   }
@@ -88,20 +90,20 @@ export class LockSocket {
     this.#connections.set(socket, false);
     socket.on("error", () => socket.destroy());
     socket.on("close", () => this.#connections.delete(socket));
-    if (this.#onYield === undefined) this.#greet(socket, "");
+    if (this.#onYield === undefined) this.#sendHandshake(socket, "");
     else void this.#acceptAsTemporary(socket, this.#onYield);
   }
 
   async #acceptAsTemporary(socket: Socket, onYield: () => void): Promise<void> {
     socket.on("data", onYield);
-    // Older versions cannot ask us to yield. They publish a socket, wait a second for our greeting, and proceed
-    // if the connection closes first.
+    // Older versions cannot ask us to yield. They publish a socket, wait a second for our
+    // handshake, and proceed if the connection closes first.
     const names = await listContenders(this.#directory, this.#system).catch(() => []);
     if (this.#isHeld && names.some((name) => name !== this.#id)) onYield();
-    else if (this.#connections.has(socket)) this.#greet(socket, "temporary\n");
+    else if (this.#connections.has(socket)) this.#sendHandshake(socket, "temporary\n");
   }
 
-  #greet(socket: Socket, role: string): void {
+  #sendHandshake(socket: Socket, role: string): void {
     this.#connections.set(socket, true);
     socket.write(`${this.#system.pid}\n${role}`);
     if (this.#isHeld) socket.write("held\n");

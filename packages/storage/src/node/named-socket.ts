@@ -4,14 +4,14 @@ import { type LocalSystem, localSystem } from "./local-system.js";
 import { listenElsewhere, type SocketElsewhere } from "./lock-pointer.js";
 import { isShortEnough, withSocketPath } from "./socket-path.js";
 
-/** The suffix of a socket that cannot be reached yet. Leftovers of a crash are harmless. */
+/** Suffix of a socket that is not yet published. Any left by a crash are harmless. */
 export const unfinishedSocket = ".new";
 
-/** An attempt fails when another process has just taken the lock. */
+/** Retry limit. An attempt fails if another process has just taken the lock. */
 const attemptsMax = 20;
 
 export interface SocketOptions {
-  /** False for a directory that is known to hold no sockets. */
+  /** False if the directory is known not to support sockets. */
   readonly takesSockets?: boolean;
   readonly system?: LocalSystem;
 }
@@ -36,7 +36,7 @@ export class NamedSocket {
     this.#server = server;
     this.#system = options.system ?? localSystem;
     this.#takesSockets = options.takesSockets ?? true;
-    // A failed accept concerns the process that connected, which tries again.
+    // Ignore failed accepts, because the connecting process retries.
     if (server.listenerCount("error") === 0) server.on("error", () => undefined);
   }
 
@@ -57,7 +57,10 @@ export class NamedSocket {
     return `${this.#directory}/${name}`;
   }
 
-  /** Publishes the socket again if it was deleted, and resolves to whether it was. Connections stay open. */
+  /**
+   * Republishes the socket if it was deleted, and resolves to whether it did. Existing connections
+   * stay open.
+   */
   restore(): Promise<boolean> {
     if (this.#isFinal) return Promise.resolve(false);
     this.#restoring ??= this.#restore().finally(() => {
@@ -66,13 +69,16 @@ export class NamedSocket {
     return this.#restoring;
   }
 
-  /** Removes the name and stops restoring it. It must still be ours. */
+  /** Removes the name and stops restoring it. The name must still be ours. */
   async removeName(): Promise<void> {
     await this.#stopRestoring();
     await this.#system.files.rm(this.pathOf(this.#name), { force: true });
   }
 
-  /** Stops listening, and resolves when all connections have ended. The name may be another's by now, and stays. */
+  /**
+   * Stops listening and resolves when all connections have ended. Leaves the name, which may belong
+   * to another process by now.
+   */
   async close(): Promise<void> {
     if (this.#restoring !== undefined) await this.#stopRestoring();
     this.#isFinal = true;
@@ -84,7 +90,7 @@ export class NamedSocket {
 
   async #stopRestoring(): Promise<void> {
     this.#isFinal = true;
-    // Its failure is reported to the caller of `restore`.
+    // A failure is reported to the caller of `restore`.
     await this.#restoring?.catch(() => undefined);
   }
 
@@ -109,7 +115,8 @@ export class NamedSocket {
   async #publish(): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       try {
-        // A socket looks dead between bind and listen, and libuv unlinks the bound path when it closes.
+        // Bind under a temporary name: a socket looks dead between bind and listen, and libuv
+        // unlinks the bound path on close.
         const unfinished = this.pathOf(`${this.#system.drawName()}${unfinishedSocket}`);
         await this.#listenFor(unfinished);
         await this.#system.files.rename(unfinished, this.pathOf(this.#name));
@@ -160,7 +167,8 @@ export class NamedSocket {
         reject(error);
       };
       server.once("error", onError);
-      // Without `exclusive`, the primary of `node:cluster` would listen, and outlive its worker.
+      // Without `exclusive`, the `node:cluster` primary would own the socket and outlive the
+      // worker.
       server.listen({ path, exclusive: true }, onListening);
     });
   }

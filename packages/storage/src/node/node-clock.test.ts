@@ -10,7 +10,7 @@ afterEach(() => void vi.useRealTimers());
 test.each([
   ["a node", nodeClock],
   ["a client", systemClock],
-])("a timer of %s may be set for months", (_whose, clock) => {
+])("supports timers of several months on the clock of %s", (_whose, clock) => {
   const callback = vi.fn();
   clock.setTimer(60 * dayMs, callback);
   vi.advanceTimersByTime(60 * dayMs - 1);
@@ -19,7 +19,7 @@ test.each([
   expect(callback).toHaveBeenCalledOnce();
 });
 
-test("the clock of a node goes on while somebody sets the machine's time back (scenario 41)", () => {
+test("keeps a node's clock monotonic when the system time is set back", () => {
   vi.useRealTimers();
   const startMs = nodeClock.nowMs();
   vi.spyOn(Date, "now").mockReturnValue(0);

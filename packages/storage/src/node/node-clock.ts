@@ -1,6 +1,6 @@
 import { type Clock, startLongTimer, type Timer } from "@d-engine/core";
 
-/** The clocks of this process. Its timers do not keep the process alive. */
+/** The real clock of this process. Its timers do not keep the process alive. */
 export const nodeClock: Clock = {
   nowMs: () => performance.now(),
   wallMs: () => Date.now(),
@@ -10,7 +10,7 @@ export const nodeClock: Clock = {
   },
   soon: (callback) => process.nextTick(callback),
   keepProcess() {
-    // The interval exists for its reference alone.
+    // The interval exists only to keep the event loop alive.
     const interval = setInterval(() => undefined, intervalMs);
     return { cancel: () => clearInterval(interval) };
   },

@@ -59,7 +59,7 @@ describe.each([
     },
   );
 
-  it("empties an existing file when it is created again", async () => {
+  it("truncates an existing file when it is created again", async () => {
     const { fileSystem, root } = place;
     for (const bytes of [100, 0]) {
       const file = await fileSystem.open(`${root}/a`, { access: "create", durable: false });
@@ -69,7 +69,7 @@ describe.each([
     }
   });
 
-  it("renames over an existing file, and unlinks", async () => {
+  it("renames over an existing file and unlinks files", async () => {
     const { fileSystem, root } = place;
     for (const name of ["a", "b"]) {
       const file = await fileSystem.open(`${root}/${name}`, { access: "create", durable: false });
@@ -88,7 +88,7 @@ describe.each([
     expect(await fileSystem.readdir(root)).toEqual([]);
   });
 
-  it("makes directories with their parents, and again", async () => {
+  it("creates directories and their parents idempotently", async () => {
     const { fileSystem, root } = place;
     for (let round = 0; round < 2; round++) {
       await fileSystem.mkdir(`${root}/x/y/z`);
@@ -97,7 +97,7 @@ describe.each([
     }
   });
 
-  it("rejects with ENOENT for what is not there", async () => {
+  it("rejects with ENOENT for missing paths", async () => {
     const { fileSystem, root } = place;
     const absent = `${root}/absent`;
     const noEntry = { code: "ENOENT" };
@@ -116,7 +116,7 @@ describe.each([
 
 describe("nodeFileSystem.mkdir", () => {
   it.runIf(process.platform === "linux")(
-    "rejects where the system lets nothing be made, instead of trying for ever",
+    "rejects instead of looping forever where no directory can be created",
     async () => {
       const noPlace = "/proc/d-engine-test";
       await expect(nodeFileSystem.mkdir(noPlace)).rejects.toMatchObject({ code: "ENOENT" });
@@ -128,7 +128,7 @@ describe("nodeFileSystem.mkdir", () => {
 
   it.each([
     { name: "a file", below: "", code: "EEXIST" },
-    { name: "a path below a file", below: "/data", code: "ENOTDIR" },
+    { name: "a path under a file", below: "/data", code: "ENOTDIR" },
   ])("rejects $name", async ({ below, code }) => {
     const { root, remove } = await realPlace();
     await fs.writeFile(`${root}/file`, "");
@@ -138,7 +138,7 @@ describe("nodeFileSystem.mkdir", () => {
 });
 
 describe("nodeFileSystem", () => {
-  it("makes files for their owner alone: they hold every key", async () => {
+  it("makes files readable only by their owner, because they hold every key", async () => {
     const { root, remove } = await realPlace();
     const file = await nodeFileSystem.open(`${root}/a`, { access: "create", durable: false });
     await file.close();
@@ -148,13 +148,13 @@ describe("nodeFileSystem", () => {
 });
 
 it.runIf(process.platform === "linux")(
-  "nodeFileSystem takes a directory that cannot be synced for one that needs no sync",
+  "nodeFileSystem ignores a directory that does not support sync",
   async () => {
     await expect(nodeFileSystem.syncDirectory("/proc")).resolves.toBeUndefined();
   },
 );
 
-describe("what has to reach the medium", () => {
+describe("durability", () => {
   let folder: string;
 
   beforeEach(async () => {
@@ -167,19 +167,16 @@ describe("what has to reach the medium", () => {
     await fs.rm(folder, { recursive: true });
   });
 
-  it.runIf(process.platform === "linux")(
-    "does so with each write to a durable file, and to no other",
-    async () => {
-      for (const durable of [true, false]) {
-        const name = path.join(folder, `durable-${durable}`);
-        const file = await nodeFileSystem.open(name, { access: "create", durable });
-        expect((openFlags(name) & constants.O_DSYNC) !== 0).toBe(durable);
-        await file.close();
-      }
-    },
-  );
+  it.runIf(process.platform === "linux")("opens only durable files with O_DSYNC", async () => {
+    for (const durable of [true, false]) {
+      const name = path.join(folder, `durable-${durable}`);
+      const file = await nodeFileSystem.open(name, { access: "create", durable });
+      expect((openFlags(name) & constants.O_DSYNC) !== 0).toBe(durable);
+      await file.close();
+    }
+  });
 
-  it("does so with a sync of a file", async () => {
+  it("calls fsync to sync a file", async () => {
     const fsync = vi.spyOn(nodeFs, "fsync");
     syncBuiltinESMExports();
     const name = path.join(folder, "snapshot");
@@ -189,7 +186,7 @@ describe("what has to reach the medium", () => {
     expect(fsync).toHaveBeenCalledOnce();
   });
 
-  it("does so with a sync of a directory", async () => {
+  it("calls fsync to sync a directory", async () => {
     const fsync = vi.spyOn(nodeFs, "fsync");
     syncBuiltinESMExports();
     await nodeFileSystem.syncDirectory(folder);
@@ -197,7 +194,7 @@ describe("what has to reach the medium", () => {
   });
 });
 
-/** How the system sees a file that this process has open. */
+/** Returns the flags with which this process has a file open, as the kernel reports them. */
 function openFlags(name: string): number {
   const { dev, ino } = statSync(name);
   for (const descriptor of readdirSync("/proc/self/fd")) {

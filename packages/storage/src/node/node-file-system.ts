@@ -5,7 +5,7 @@ import type { FileHandle, FileStatus, FileSystem, OpenFileOptions } from "../fil
 import { errnoOf } from "../storage-errors.js";
 import { lockDirectory } from "./directory-lock.js";
 
-/** The file system of this machine. Without state; one for the process is enough. */
+/** The real file system. It is stateless, so one instance serves the whole process. */
 export const nodeFileSystem: FileSystem = {
   open: openNodeFile,
   rename: (from, to) => fs.promises.rename(from, to),
@@ -43,8 +43,8 @@ export async function openNodeFile(
 }
 
 /**
- * Set where the flag makes each write reach the medium. macOS has no such promise behind it, and
- * Windows no such flag: there each write is followed by a sync.
+ * Set on systems where the flag makes each write durable. macOS does not guarantee that and Windows
+ * has no such flag, so there each write is followed by a sync.
  */
 const dataSyncFlag: number | undefined =
   process.platform === "darwin" || process.platform === "win32" ? undefined : fs.constants.O_DSYNC;
@@ -55,25 +55,26 @@ const accessFlags = {
   create: fs.constants.O_RDWR | fs.constants.O_CREAT | fs.constants.O_TRUNC,
 };
 
-/** Whoever reads a log or a snapshot reads every key, and the key that signs tokens. */
+/** Logs and snapshots contain every key, including the token signing key. */
 const ownerOnly = 0o600;
 
-/** Each new name is durable once the directory that holds it is synced. */
+/** Creates a directory and syncs the parent of each new directory, which makes it durable. */
 async function makeDirectory(directory: string): Promise<void> {
   const full = path.resolve(directory);
   if (await makeMissing(full)) return;
   try {
-    // Whoever made it may have been killed before it synced that.
+    // The process that created it may have been killed before syncing the parent.
     await syncDirectory(path.dirname(full));
   } catch (error) {
-    // Made by someone with more rights, who alone can look after its name.
+    // A more privileged user created it, and only that user can sync the parent.
     if (errnoOf(error) !== "EACCES") throw error;
   }
 }
 
 /**
- * Makes `full` and what is missing above it; false when it was there. Not by the recursive mkdir
- * of Node, which never returns where the system says ENOENT below a directory that exists (/proc).
+ * Creates `full` and any missing parents, and returns `false` if it already existed. Node's
+ * recursive mkdir is avoided because it never returns if the system reports ENOENT under an
+ * existing directory, as in /proc.
  */
 async function makeMissing(full: string): Promise<boolean> {
   const parent = path.dirname(full);
@@ -82,13 +83,13 @@ async function makeMissing(full: string): Promise<boolean> {
   } catch (error) {
     if (errnoOf(error) !== "ENOENT" || parent === full) throw error;
     await makeMissing(parent);
-    await makeOne(full); // once more, and no further: the parent may not let anything be made
+    await makeOne(full); // retry only once, because the parent may not allow any new entries
   }
   await syncDirectory(parent);
   return true;
 }
 
-/** False when the directory was there. */
+/** Returns `false` if the directory already existed. */
 async function makeOne(full: string): Promise<boolean> {
   try {
     await fs.promises.mkdir(full);
@@ -101,28 +102,31 @@ async function makeOne(full: string): Promise<boolean> {
 }
 
 async function syncDirectory(directory: string): Promise<void> {
-  // Windows cannot open a directory, and makes names durable by itself.
+  // Windows cannot open a directory, and makes names durable without a sync.
   if (process.platform === "win32") return;
-  // A bare descriptor here, too: the handles that Yarn puts in place of those of Node cannot sync.
+  // Use a raw descriptor, because the handles that Yarn substitutes for Node's cannot sync.
   const handle = new NodeFileHandle(await open(directory, fs.constants.O_RDONLY), false);
   try {
     await handle.sync();
   } catch (error) {
-    // Some folders that a virtual machine shares know no such thing; none that keeps names itself says so.
+    // Some virtual machine shared folders do not support directory sync. Real file systems never
+    // return EINVAL here.
     if (errnoOf(error) !== "EINVAL") throw error;
   } finally {
     await handle.close();
   }
 }
 
-/** Ties a log file to its name. */
+/** Checks that a log file is still at its path. */
 interface FileGuard {
   /** Throws if the file is no longer at its path. */
   assertLinked(): void;
   onClose(): void;
 }
 
-/** A bare descriptor and callbacks: per write, a `FileHandle` of Node costs more than it gives. */
+/**
+ * Uses a raw descriptor and callbacks, because Node's `FileHandle` adds overhead to every write.
+ */
 export class NodeFileHandle implements FileHandle {
   #fd: number | undefined;
   #guard: FileGuard | undefined;
@@ -142,7 +146,9 @@ export class NodeFileHandle implements FileHandle {
     return fs.fstatSync(this.#open()).nlink > 1;
   }
 
-  /** From now on, a write succeeds only if the file still has its name once the bytes are durable. */
+  /**
+   * From now on, a write succeeds only if the file is still at its path once the bytes are durable.
+   */
   guard(guard: FileGuard): void {
     this.#guard = guard;
   }
@@ -186,7 +192,7 @@ export class NodeFileHandle implements FileHandle {
   async sync(): Promise<void> {
     const fd = this.#open();
     return new Promise((resolve, reject) => {
-      // The whole of it, not the data alone: only that reaches the medium on macOS.
+      // Use fsync rather than fdatasync, because only fsync reaches the disk on macOS.
       fs.fsync(fd, (error) => (error === null ? resolve() : reject(error)));
     });
   }
@@ -208,5 +214,5 @@ export class NodeFileHandle implements FileHandle {
 }
 
 function noProgress(): Error {
-  return Object.assign(new Error("a write wrote nothing"), { code: "EIO" });
+  return Object.assign(new Error("the write made no progress"), { code: "EIO" });
 }

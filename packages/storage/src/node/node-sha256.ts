@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import type { Sha256 } from "../sha256.js";
 
-/** SHA-256 as this platform has it. */
+/** SHA-256 from `node:crypto`. */
 export function nodeSha256(): Sha256 {
   const hash = createHash("sha256");
   return {

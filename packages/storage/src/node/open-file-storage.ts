@@ -12,13 +12,16 @@ import { nodeSha256 } from "./node-sha256.js";
 import { OwnedDirectory } from "./owned-directory.js";
 
 export interface NodeFileStorageOptions extends FileStorageTuning {
-  /** @defaultValue the clocks of this process */
+  /** @defaultValue the real clock */
   readonly clock?: Clock;
-  /** @defaultValue the file system of this machine, bound to the directory while it is open */
+  /** @defaultValue the real file system, pinned to the directory while it is open */
   readonly fileSystem?: FileSystem;
 }
 
-/** A `FileStorage` on this machine's file system; `directory` may be relative. Does no I/O. */
+/**
+ * Creates a `FileStorage` on the real file system, without doing any I/O. `directory` may be
+ * relative.
+ */
 export function nodeFileStorage(
   directory: string,
   options: NodeFileStorageOptions = {},
@@ -26,18 +29,18 @@ export function nodeFileStorage(
   return new FileStorage(storageOptions(directory, options));
 }
 
-/** Takes a data directory that may be damaged; rejects as `DirectoryRepair.open` does. */
+/** Opens a possibly damaged data directory for repair. Rejects like `DirectoryRepair.open`. */
 export function openDirectoryRepair(
   directory: string,
   options: NodeFileStorageOptions = {},
 ): Promise<DirectoryRepair> {
-  // An engine that starts meanwhile waits until the repair is done, instead of failing.
+  // An engine that starts during the repair waits for it to finish instead of failing.
   const { fileSystem = new OwnedDirectory(directory, { onYield: () => undefined }).fileSystem } =
     options;
   return DirectoryRepair.open(storageOptions(directory, { ...options, fileSystem }));
 }
 
-/** Puts a data directory in a place that has none, as `fillDirectory` does. */
+/** Atomically creates a data directory at an empty path. See `fillDirectory`. */
 export function fillDataDirectory(
   directory: string,
   make: (directory: string) => Promise<void>,
@@ -58,7 +61,7 @@ function storageOptions(directory: string, options: NodeFileStorageOptions): Fil
 }
 
 /**
- * Opens a data directory, or makes it. Rejects as `FileStorage.open` does.
+ * Opens a data directory, creating it if needed. Rejects like `FileStorage.open`.
  *
  * @example
  * const storage = await openFileStorage("./data", { createIdentity });

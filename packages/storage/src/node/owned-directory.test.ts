@@ -39,7 +39,7 @@ describe.skipIf(process.platform !== "linux")("OwnedDirectory", () => {
     await expect(open()).rejects.toMatchObject({ code: "DATA_DIR_LOCKED" });
   });
 
-  it("fails a write whose file has been deleted, and tells those who wait for the lock", async () => {
+  it("fails a write to a deleted file and notifies processes waiting for the lock", async () => {
     const { session } = await open();
     const exit = awaitHolderExit(join(path, "lock"), new AbortController().signal);
     await expect(open()).rejects.toMatchObject({ code: "DATA_DIR_LOCKED" });
@@ -50,7 +50,7 @@ describe.skipIf(process.platform !== "linux")("OwnedDirectory", () => {
     expect(await exit).toEqual({ kind: "lost", message: session.failures[0]?.message });
   });
 
-  it("leaves a log that opens when the next file has been deleted", async () => {
+  it("leaves a recoverable log when the prepared next segment is deleted", async () => {
     const { session } = await open();
     rmSync(join(path, "log", "0000000000000002.log"));
     const fill = async (): Promise<never> => {
@@ -62,7 +62,7 @@ describe.skipIf(process.platform !== "linux")("OwnedDirectory", () => {
     expect((await open()).session.log.recovered.last.index).toBe(session.persistedTo);
   });
 
-  it("creates nothing in a directory that has taken its place", async () => {
+  it("creates no files in a directory that has replaced it", async () => {
     const { fileSystem } = await open();
     renameSync(path, `${path}.old`);
     mkdirSync(path);
@@ -70,7 +70,7 @@ describe.skipIf(process.platform !== "linux")("OwnedDirectory", () => {
     expect(readdirSync(path)).toEqual([]);
   });
 
-  it("creates no store where one is expected", async () => {
+  it("does not create a store when an existing one is expected", async () => {
     mkdirSync(path);
     await expect(open({ needsStore: true })).rejects.toMatchObject(lost);
     expect(readdirSync(path)).toEqual(["lock"]);

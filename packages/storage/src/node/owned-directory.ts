@@ -12,13 +12,19 @@ import { nodeFileSystem } from "./node-file-system.js";
 import { type DirectoryRef, PinnedDirectory } from "./pinned-directory.js";
 import { PinnedFileSystem } from "./pinned-file-system.js";
 
-/** How an engine takes its data directory. */
+/** Options for how an engine claims its data directory. */
 export interface DirectoryClaim {
-  /** The directory that this process has been using. No other is opened, and none is created. */
+  /**
+   * The directory that this process has been using. If set, no other directory is opened or
+   * created.
+   */
   readonly directory?: DirectoryRef | undefined;
-  /** Whether the directory must hold a store already. */
+  /** Whether the directory must already hold a store. */
   readonly needsStore?: boolean | undefined;
-  /** Makes this a temporary holder, as commands are. Called when an engine is waiting for the lock. */
+  /**
+   * Makes this a temporary holder, as CLI commands are. Called when an engine is waiting for the
+   * lock.
+   */
   readonly onYield?: (() => void) | undefined;
 }
 
@@ -28,11 +34,11 @@ interface Pinned {
 }
 
 /**
- * A data directory on this machine, from the side of the process that opens it. `fileSystem` is pinned to
- * the directory while it is locked, or for longer if the caller pins it. Constructing does no I/O.
+ * A local data directory, as seen by the process that opens it. `fileSystem` is pinned to the
+ * directory while it is locked, or for longer if the caller pins it. The constructor does no I/O.
  */
 export class OwnedDirectory {
-  /** Absolute, with symbolic links as the user gave them. */
+  /** The absolute path, with symbolic links unresolved. */
   readonly path: string;
   readonly fileSystem: FileSystem;
   readonly #claim: DirectoryClaim;
@@ -98,7 +104,10 @@ export class OwnedDirectory {
     }
   }
 
-  /** A late operation must not touch whatever is at the path after the directory was given up. */
+  /**
+   * Throws after the directory is released, so that a late operation cannot touch whatever is now
+   * at the path.
+   */
   #pinnedFiles(): PinnedFileSystem {
     if (this.#pinned === undefined) throw new EngineError("CLOSED", `${this.path} is closed`);
     return this.#pinned.files;
@@ -110,7 +119,10 @@ export class OwnedDirectory {
     return { directory, files };
   }
 
-  /** A directory that root creates in another user's folder is given to that user. */
+  /**
+   * Creates the directory. If root creates it inside another user's directory, that user becomes
+   * its owner.
+   */
   async #create(path: string): Promise<void> {
     if (this.#claim.directory !== undefined) return;
     const missing: string[] = [];
@@ -129,7 +141,8 @@ export class OwnedDirectory {
     const { system } = directory;
     let monitor: DirectoryMonitor | undefined;
     try {
-      // A repair builds its result in a directory inside this one, under this one's lock.
+      // A repair builds its result in a subdirectory, which the outer directory's lock already
+      // covers.
       if (path !== `${this.path}/${LOCK_NAME}`) return await lockDirectory(path, { system });
       const { onYield, needsStore = false } = this.#claim;
       const options = { system, onYield, takeKernelLock: () => takeKernelLock(directory) };

@@ -9,19 +9,22 @@ import { type DataOwner, giveTo, ownerBesidesRoot } from "./data-owner.js";
 import { FileLink, type LinkBreak } from "./file-link.js";
 import { type LocalSystem, localSystem, type PinnedPaths } from "./local-system.js";
 
-/** Names a directory that this process has pinned, in a form that can be sent to another thread. */
+/**
+ * Identifies a directory that this process has pinned, in a form that can be sent to another
+ * thread.
+ */
 export interface DirectoryRef {
   readonly realPath: string;
   readonly id: string;
 }
 
 /**
- * A data directory that is known by its inode instead of its path. Callers go on using paths below
- * `path`, which people recognize in messages, and this class maps them.
+ * A data directory identified by its inode instead of its path. Callers keep using paths under
+ * `path`, which users recognize in messages, and this class maps them.
  *
- * On Linux they go through the open descriptor (`/proc/self/fd/N/log`), so no operation can reach a
- * directory that has taken this one's place. Node.js has no `openat` elsewhere, so there each operation
- * first checks that the real path still leads here.
+ * On Linux, paths go through the open descriptor (`/proc/self/fd/N/log`), so no operation can reach
+ * a directory that has replaced this one. Node.js has no `openat`, so on other systems each
+ * operation first checks that the real path still leads here.
  */
 export class PinnedDirectory implements PinnedPaths, DirectoryRef {
   /** The absolute path that the user gave. */
@@ -33,7 +36,10 @@ export class PinnedDirectory implements PinnedPaths, DirectoryRef {
   #fd: number | undefined;
   readonly #link: FileLink;
   readonly #owner: DataOwner | undefined;
-  /** Operations in flight. The descriptor's number must not be reused under them. */
+  /**
+   * Number of operations in flight. The descriptor must stay open, so that its number is not
+   * reused, until they finish.
+   */
   #operations = 0;
   #isClosed = false;
 
@@ -48,8 +54,9 @@ export class PinnedDirectory implements PinnedPaths, DirectoryRef {
   }
 
   /**
-   * Pins the directory at `path`, or the `expected` one whatever `path` leads to by now. Rejects with the
-   * system's error, or with `DATA_DIR_LOST` if the expected directory is no longer in its place.
+   * Pins the directory at `path`, or the `expected` directory regardless of where `path` now leads.
+   * Rejects with the system error, or with `DATA_DIR_LOST` if the expected directory has been moved
+   * or deleted.
    */
   static async open(path: string, expected?: DirectoryRef): Promise<PinnedDirectory> {
     const lost = () => lostError(`the data directory ${path}`, { kind: "moved", to: undefined });
@@ -80,12 +87,15 @@ export class PinnedDirectory implements PinnedPaths, DirectoryRef {
     throw lostError(path, broken);
   }
 
-  /** Starts to track a file that was opened at `path`. */
+  /** Starts tracking a file that was opened at `path`. */
   linkOf(fd: number, path: string): FileLink {
     return new FileLink(fd, this.realPath + path.slice(this.path.length));
   }
 
-  /** Paths outside the directory are returned as they are. */
+  /**
+   * Maps a path to the one to pass to the system. Paths outside the directory are returned
+   * unchanged.
+   */
   resolve(path: string): string {
     if (!this.#contains(path)) return path;
     if (this.#isClosed) throw new EngineError("CLOSED", `${this.path} is closed`);
@@ -110,7 +120,7 @@ export class PinnedDirectory implements PinnedPaths, DirectoryRef {
     if (this.#owner !== undefined) giveTo(this.#owner, this.resolve(path));
   }
 
-  /** Idempotent. */
+  /** Unpins the directory. Idempotent. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -142,7 +152,7 @@ export class PinnedDirectory implements PinnedPaths, DirectoryRef {
       rename: (from, to) =>
         this.use(String(from), (resolved) => fs.rename(resolved, this.resolve(String(to)))),
       rm: async (path, options) => {
-        // Whatever is at the path of a lost directory is not ours to remove.
+        // If the directory was lost, the files now at its path are not ours to remove.
         const isByPath = this.#link.descriptorPath === undefined && this.#contains(String(path));
         if (isByPath && !this.#isClosed && this.#link.check() !== undefined) return;
         await bound(fs.rm)(path, options);
@@ -155,7 +165,7 @@ export class PinnedDirectory implements PinnedPaths, DirectoryRef {
   }
 }
 
-/** `what` is a file or the data directory. */
+/** Returns a `DATA_DIR_LOST` error. `what` names a file or the data directory. */
 export function lostError(what: string, broken: LinkBreak): EngineError {
   const [happened, advice] =
     broken.kind === "deleted"

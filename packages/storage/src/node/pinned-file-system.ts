@@ -11,11 +11,11 @@ import { ensureLegacyHolder } from "./legacy-holder.js";
 import { type NodeFileHandle, nodeFileSystem, openNodeFile } from "./node-file-system.js";
 import type { PinnedDirectory } from "./pinned-directory.js";
 
-/** The file operations of the storage, bound to a pinned directory. */
+/** The storage's file operations, bound to a pinned directory. */
 export class PinnedFileSystem implements Omit<FileSystem, "lock"> {
   readonly #directory: PinnedDirectory;
   readonly #onLost: (error: Error) => void;
-  /** For each log file that is open for writing, the check that it still exists. */
+  /** One existence check per log file that is open for writing. */
   readonly #logFiles = new Set<() => void>();
 
   constructor(directory: PinnedDirectory, onLost: (error: Error) => void) {
@@ -45,7 +45,8 @@ export class PinnedFileSystem implements Omit<FileSystem, "lock"> {
   async rename(from: string, to: string): Promise<void> {
     const directory = this.#directory;
     await this.#use(from, (resolved) => nodeFileSystem.rename(resolved, directory.resolve(to)));
-    // In the same instant as the identity, so that a file watcher restarts the program once for both.
+    // Write these together with the identity, so that a file watcher restarts the program only
+    // once.
     if (to === `${directory.path}/${IDENTITY_NAME}`) this.addCompanionFiles();
   }
 
@@ -63,7 +64,7 @@ export class PinnedFileSystem implements Omit<FileSystem, "lock"> {
     return this.#use(path, nodeFileSystem.readdir);
   }
 
-  /** Never creates the data directory itself. */
+  /** Creates a subdirectory. Never creates the data directory itself. */
   async mkdir(path: string): Promise<void> {
     if (path.length <= this.#directory.path.length) return this.#directory.assertInPlace();
     const isNew = (await this.stat(path)) === undefined;
@@ -90,7 +91,7 @@ export class PinnedFileSystem implements Omit<FileSystem, "lock"> {
 
   async #create(path: string, options: OpenFileOptions): Promise<FileHandle> {
     const file = await this.#open(path, options).catch(async (error: unknown) => {
-      // Root may have been killed between creating such a file and giving it away.
+      // Root may have been killed after creating this file but before changing its owner.
       if (errnoOf(error) !== "EACCES" || (await this.stat(path)) === undefined) throw error;
       await this.unlink(path);
       return await this.#open(path, options);
@@ -99,7 +100,10 @@ export class PinnedFileSystem implements Omit<FileSystem, "lock"> {
     return file;
   }
 
-  /** Log files are written in place, so a copy made with hard links (`cp -al`) would write into the original. */
+  /**
+   * Breaks a hard link. Log files are written in place, so a copy made with `cp -al` would
+   * otherwise write into the original.
+   */
   async #unshare(path: string): Promise<void> {
     const copy = `${path}.tmp`;
     const directory = this.#directory;

@@ -25,7 +25,7 @@ async function pinned() {
 }
 
 describe("PinnedStore", () => {
-  it("follows a member that exchanges its outdated files", async () => {
+  it("follows a member that replaces its outdated files", async () => {
     const { path, store, putIdentity } = await pinned();
     writeFileSync(join(path, "exchange.json"), "");
     rmSync(join(path, "identity.json"));
@@ -41,7 +41,7 @@ describe("PinnedStore", () => {
     { what: "another cluster", clusterId: "theirs", instanceId: "second" },
     { what: "a restored copy", clusterId: "ours", instanceId: "first" },
   ])(
-    "is lost when the identity is replaced by that of $what",
+    "reports the store as lost when its identity is replaced by that of $what",
     async ({ clusterId, instanceId }) => {
       const { store, putIdentity } = await pinned();
       putIdentity(clusterId, instanceId);
@@ -51,7 +51,7 @@ describe("PinnedStore", () => {
 });
 
 describe("PinnedDirectory", () => {
-  it("refuses to open another directory in the place of the expected one", async () => {
+  it("refuses to open a directory that has replaced the expected one", async () => {
     const { path, directory } = await pinned();
     const other = mkdtempSync(join(tmpdir(), "pinned-"));
     rmSync(path, { recursive: true });

@@ -13,8 +13,9 @@ interface OpenIdentity {
 }
 
 /**
- * The store in a pinned directory, known by its identity file. The directory's inode is not enough:
- * `rm -r data/*`, followed by a restore or a new start, puts another store into the same directory.
+ * The store in a pinned directory, identified by its identity file. The directory's inode is not
+ * enough, because `rm -r data/*` followed by a restore or a fresh start puts a different store in
+ * the same directory.
  */
 export class PinnedStore {
   readonly #directory: PinnedDirectory;
@@ -32,7 +33,7 @@ export class PinnedStore {
   assertUnchanged(): void {
     this.#directory.assertInPlace();
     if (this.#identity.link.checkQuickly() === undefined) return;
-    // A cluster member whose data is outdated exchanges its files and stays a member.
+    // A cluster member with outdated data replaces its files but remains a member.
     if (existsSync(this.#directory.resolve(`${this.#directory.path}/${EXCHANGE_NAME}`))) return;
     const [before, now] = [this.#identity, this.#reopen()];
     const isSuccessor = now.clusterId === before.clusterId && now.instanceId !== before.instanceId;
@@ -45,7 +46,7 @@ export class PinnedStore {
     closeSync(this.#identity.fd);
   }
 
-  /** The old file is certainly gone, so a store that cannot be examined counts as another one. */
+  /** The old file is definitely gone, so an unreadable store counts as a different store. */
   #reopen(): OpenIdentity {
     try {
       return this.#open();
@@ -76,7 +77,7 @@ export class PinnedStore {
   }
 }
 
-/** A damaged file is reported by the start that reads it. */
+/** Tolerates a damaged file, which startup reports when it reads it. */
 function idsIn(text: string): Pick<OpenIdentity, "clusterId" | "instanceId"> {
   const field = (name: string) => new RegExp(`"${name}":\\s*"(\\w*)"`).exec(text)?.[1];
   return { clusterId: field("clusterId"), instanceId: field("instanceId") };

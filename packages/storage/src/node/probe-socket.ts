@@ -11,7 +11,10 @@ import { isRefusal, refusalProvesDeath, talkTo } from "./socket-path.js";
  */
 export type SocketState = "alive" | "dead" | "unreachable" | "unknown";
 
-/** Connects to the socket that a name in a lock directory stands for. Rejects if we are out of descriptors. */
+/**
+ * Connects to the socket that a name in a lock directory resolves to. Rejects if this process is
+ * out of descriptors.
+ */
 export async function probeSocket(name: string, system: LocalSystem): Promise<SocketState> {
   const path = await socketBehind(name, system);
   const error = await talkTo(path, system, (socket) =>
@@ -24,7 +27,7 @@ export async function probeSocket(name: string, system: LocalSystem): Promise<So
   if (isResourceShortage(error)) throw error;
   if (errnoOf(error) === "ENOENT") return "unreachable";
   if (!isRefusal(error)) return "unknown";
-  // A process that is exiting leaves a plain file in place of its socket, and runs on for a moment.
+  // An exiting process replaces its socket with a plain file and keeps running briefly.
   const isFile = (await system.files.lstat(path).catch(() => undefined))?.isFile() ?? true;
   return refusalProvesDeath(system) && !isFile ? "dead" : "unreachable";
 }

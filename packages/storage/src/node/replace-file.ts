@@ -1,7 +1,10 @@
 import { renameSync, rmSync, writeFileSync } from "node:fs";
 import type { PinnedPaths } from "./local-system.js";
 
-/** Replaces a small file atomically, without syncing it. Only the owner of the data can read it, by default. */
+/**
+ * Replaces a small file atomically, without syncing it. By default, only the data's owner can read
+ * it.
+ */
 export function replaceFileSync(
   path: string,
   text: string,
@@ -10,7 +13,7 @@ export function replaceFileSync(
 ): void {
   const resolve = (name: string): string => pinned?.resolve(name) ?? name;
   const unfinished = `${path}.tmp`;
-  // Root may have been killed before it gave an earlier one away.
+  // Root may have been killed before changing the owner of an earlier temporary file.
   rmSync(resolve(unfinished), { force: true });
   writeFileSync(resolve(unfinished), text, { mode, flag: "wx" });
   pinned?.adopt(unfinished);

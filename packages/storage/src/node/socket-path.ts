@@ -4,19 +4,19 @@ import { basename, dirname } from "node:path";
 import { errnoOf } from "../storage-errors.js";
 import { type LocalSystem, platformOf } from "./local-system.js";
 
-/** The limit of macOS, which is the lowest. Some versions of Node.js silently truncate a longer path. */
+/** The macOS limit, which is the lowest. Some Node.js versions silently truncate a longer path. */
 const socketPathBytesMax = 103;
 
 export function fitsSocket(path: string): boolean {
   return Buffer.byteLength(path) <= socketPathBytesMax;
 }
 
-/** Whether a socket can be created at `path`, as far as its length goes. */
+/** Whether `path` is short enough to create a socket at. */
 export function isShortEnough(path: string, system: LocalSystem): boolean {
   return platformOf(system) === "linux" || fitsSocket(system.pinned?.resolve(path) ?? path);
 }
 
-/** Calls `use` with a path to the same place that is short enough to bind or connect to. */
+/** Calls `use` with an equivalent path that is short enough to bind or connect to. */
 export async function withSocketPath<T>(
   path: string,
   system: LocalSystem,
@@ -30,7 +30,8 @@ export async function withSocketPath<T>(
       directory.close(),
     );
   }
-  // A socket is there if its owner knew a shorter path, or if the directory was moved after a crash.
+  // A socket can exist at a long path if its owner used a shorter one, or if the directory was
+  // moved after a crash.
   const folder = await mkdtemp("/tmp/d-engine-");
   try {
     await symlink(dirname(resolved), `${folder}/link`);
@@ -41,8 +42,8 @@ export async function withSocketPath<T>(
 }
 
 /**
- * Connects to the socket at `path` and resolves to what `talk` makes of it. `talk` gets the socket before it
- * has connected, and must handle its errors.
+ * Connects to the socket at `path` and resolves to the result of `talk`. `talk` gets the socket
+ * before it has connected, and must handle its errors.
  */
 export function talkTo<T>(
   path: string,
@@ -52,13 +53,16 @@ export function talkTo<T>(
   return withSocketPath(path, system, (short) => talk(system.net.connect(short)));
 }
 
-/** Whether a connection failed because nothing accepts it at an existing path. */
+/** Whether a connection failed because the path exists but nothing is listening. */
 export function isRefusal(error: unknown): boolean {
   const errno = errnoOf(error);
   return errno === "ECONNREFUSED" || errno === "ENOTSOCK";
 }
 
-/** Linux reports a full backlog as EAGAIN. macOS and the BSDs refuse, just as they do for a dead owner. */
+/**
+ * Linux reports a full backlog as EAGAIN, but macOS and the BSDs refuse the connection just as they
+ * do for a dead owner.
+ */
 export function refusalProvesDeath(system: LocalSystem): boolean {
   return platformOf(system) === "linux";
 }

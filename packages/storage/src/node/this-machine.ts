@@ -4,12 +4,12 @@ import { errnoOf, isResourceShortage } from "../storage-errors.js";
 import { bestEffort } from "./at-exit.js";
 import { type LocalSystem, localSystem } from "./local-system.js";
 
-/** A running system. */
+/** Identifies a running machine. */
 export interface Machine {
   /** Stays the same when the host name or the clock changes. */
   readonly id: string;
   readonly name: string;
-  /** The id by which version 0.2.0 recognizes this machine, where that is another. */
+  /** The ID by which version 0.2.0 recognizes this machine, if it differs from `id`. */
   readonly legacyId?: string;
 }
 
@@ -28,7 +28,10 @@ export async function thisMachine({ files, clock }: LocalSystem = localSystem): 
 /** An empty directory, shared by all users. If it is removed, a takeover may wait for one heartbeat timeout. */
 const markerPath = "/tmp/d-engine-machine";
 
-/** Stands in for the boot id on systems that have none: the inode and creation time of a marker. */
+/**
+ * Substitutes for the boot ID on systems that have none, using the inode and creation time of a
+ * marker directory.
+ */
 function markerId(): string | undefined {
   let id: string | undefined;
   bestEffort(() => mkdirSync(markerPath));

@@ -1,7 +1,7 @@
 import {
   EXCHANGE_NAME,
   type ExchangeContext,
-  isOfExchange,
+  isExchangeName,
   moveAll,
   PREPARED_NAME,
 } from "../directory/exchange.js";
@@ -10,12 +10,12 @@ import { naming } from "../storage-errors.js";
 import type { RootSurvey } from "./survey-root.js";
 
 /**
- * Moves to `keptIn` what would obstruct a new exchange: the files prepared for one that cannot be
- * finished, and paths of the wrong kind.
+ * Moves anything that would block a new exchange to `keptIn`: files prepared for an exchange that
+ * cannot be finished, and paths of the wrong kind.
  *
- * This is not atomic. So a damaged `exchange.json` is copied instead of moved, and `prepared/` is
- * emptied instead of removed: after a crash, a start still refuses the directory, and the next repair
- * still knows that it may be incomplete.
+ * This is not atomic, so a damaged `exchange.json` is copied rather than moved, and `prepared/` is
+ * emptied rather than removed. After a crash, startup then still refuses the directory, and the
+ * next repair still knows that it may be incomplete.
  */
 export async function clearExchange(
   { directory, fileSystem }: ExchangeContext,
@@ -23,7 +23,7 @@ export async function clearExchange(
   keptIn: string,
 ): Promise<void> {
   const kept = `${directory}/${keptIn}`;
-  const names = damages.map(({ path }) => path.slice(directory.length + 1)).filter(isOfExchange);
+  const names = damages.map(({ path }) => path.slice(directory.length + 1)).filter(isExchangeName);
   await naming("replacing files in", directory, async () => {
     const paths: string[] = [];
     for (const name of names) {

@@ -10,21 +10,21 @@ import type { LogSurvey } from "./survey-log.js";
 import { collecting, type RootSurvey } from "./survey-root.js";
 import type { SnapshotSurvey } from "./survey-snapshots.js";
 
-/** What a data directory holds, right and wrong. */
+/** The intact and damaged contents of a data directory. */
 export interface DirectoryFindings {
-  /** `undefined` when its file is damaged or missing. */
+  /** `undefined` if the identity file is damaged or missing. */
   readonly identity: NodeIdentity | undefined;
-  /** All damage found. Whether entries and snapshots can be applied is up to the caller to check. */
+  /** All damage found. The caller must check whether entries and snapshots can be applied. */
   readonly damages: readonly FileDamage[];
   /** Whether intact data contradicts other intact data, as when two processes wrote here. */
   readonly hasConflict: boolean;
   readonly log: LogSurvey;
   readonly snapshots: SnapshotSurvey;
-  /** `undefined` when nothing of the state can be put together. */
+  /** `undefined` if no state can be reconstructed. */
   readonly state: ReadableState | undefined;
 }
 
-/** Checks the parts of a directory against each other, and finds the newest state among them. */
+/** Checks the parts of a directory against each other, and finds the newest recoverable state. */
 export async function findingsOf(
   contexts: StorageContexts,
   root: RootSurvey,
@@ -37,7 +37,7 @@ export async function findingsOf(
     const newest = snapshots.good.at(-1)?.lastIncluded;
     await collecting(stored, async () => refuseGap(contexts.log.directory, base, newest));
   }
-  // A segment of the wrong kind is read as missing, which needs no second mention.
+  // A segment of the wrong kind also reads as missing, so avoid reporting it twice.
   const wrongKinds = [...snapshots.wrongKinds, ...log.wrongKinds];
   const damages = [
     ...root.damages,

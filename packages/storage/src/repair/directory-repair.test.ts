@@ -8,7 +8,7 @@ import { seededRandom } from "../testing/seeded-random.js";
 import { SimulatedStorage } from "../testing/simulated-storage.js";
 import { DirectoryRepair } from "./directory-repair.js";
 
-/** A log of several segments, with a snapshot in the middle or none. */
+/** Writes a log of several segments, sometimes with a snapshot in the middle. */
 async function written(seed: number): Promise<{ storage: SimulatedStorage; last: number }> {
   const random = seededRandom(seed);
   const storage = new SimulatedStorage(seed, { segmentBytes: 8192, batchBytesMax: 2048 });
@@ -22,7 +22,7 @@ async function written(seed: number): Promise<{ storage: SimulatedStorage; last:
   const coveredAfter = Math.floor(random.next() * batches * 2);
   for (let i = 0; i < batches; i++) {
     if (random.next() < 0.1) term++;
-    // Now and then a new leader replaces the end.
+    // Occasionally a new leader overwrites the tail.
     const replaced = random.next() < 0.1 ? Math.min(last - Math.max(covered, committed), 2) : 0;
     const first = last + 1 - replaced;
     if (replaced > 0) term++;
@@ -42,7 +42,7 @@ async function written(seed: number): Promise<{ storage: SimulatedStorage; last:
   return { storage, last };
 }
 
-/** Flips a bit or loses some sectors, anywhere; gives where. */
+/** Flips a bit or zeroes some sectors at a random position, and returns a description. */
 function damage({ disk }: SimulatedStorage, random: Random): string {
   const paths = disk.paths().filter((path) => /\.(log|pb|sha256)$/.test(path));
   const path = paths[Math.floor(random.next() * paths.length)]!;
@@ -57,7 +57,7 @@ function damage({ disk }: SimulatedStorage, random: Random): string {
 }
 
 describe("DirectoryRepair.findings", () => {
-  it("scenarios 53, 54: are what a start says, and mending loses nothing", async () => {
+  it("reports the same damage as startup, and mending loses nothing", async () => {
     const seen = { sound: 0, mended: 0, lost: 0 };
     for (let seed = 1; seed <= 80; seed++) {
       const { storage } = await written(seed);
@@ -89,7 +89,7 @@ describe("DirectoryRepair.findings", () => {
       await again.mend({ isAlone: true });
       await again.close();
       const after = await contentOf(storage);
-      // From an older snapshot, or none, there are more of them.
+      // Recovering from an older snapshot, or none, yields more entries.
       const entries = after.entries.slice(after.entries.length - before.entries.length);
       expect({ ...after, entries }, where).toEqual(before);
       seen.mended++;
@@ -98,23 +98,23 @@ describe("DirectoryRepair.findings", () => {
   });
 });
 
-describe("a file that is missing", () => {
+describe("a missing file", () => {
   it.each([
     { name: "a middle segment", missing: /log\/0+3\.log$/, isDamaged: true, mends: true },
     {
-      name: "a segment behind the snapshot",
+      name: "a segment after the snapshot",
       missing: /log\/0+5\.log$/,
       isDamaged: true,
       mends: false,
     },
     {
-      name: "the oldest segment, as purged",
+      name: "the oldest segment, which looks purged",
       missing: /log\/0+2\.log$/,
       isDamaged: false,
       mends: false,
     },
     { name: "the snapshot", missing: /\.pb$/, isDamaged: true, mends: false },
-  ])("is told as at a start: $name", async ({ missing, isDamaged, mends }) => {
+  ])("is reported the same way as at startup: $name", async ({ missing, isDamaged, mends }) => {
     const storage = new SimulatedStorage(3, { segmentBytes: 4096, batchBytesMax: 1024 });
     const session = await storage.open();
     for (let i = 1; i <= 30; i++) {
@@ -140,7 +140,10 @@ describe("a file that is missing", () => {
 
 const log = "/data/log/0000000000000001.log";
 
-/** Twelve entries with a snapshot up to the sixth, then damage to what that covers. */
+/**
+ * Writes twelve entries and a snapshot of the first six, then damages an entry that the snapshot
+ * covers.
+ */
 async function damagedBelowSnapshot(storage: SimulatedStorage): Promise<void> {
   const session = await storage.open();
   await session.persist({ entries: commandEntries(1, 4), hardState: hardStateOf(2, 1) });
@@ -153,7 +156,7 @@ async function damagedBelowSnapshot(storage: SimulatedStorage): Promise<void> {
 }
 
 describe("DirectoryRepair.canMend", () => {
-  it("I1: is false for a member that may have forgotten a vote, though no entry is lost", async () => {
+  it("is false for a member that may have lost its vote, even if no entry is lost", async () => {
     const storage = new SimulatedStorage(1);
     const session = await storage.open();
     await session.persist({ entries: commandEntries(1, 4), hardState: hardStateOf(2, 1) });
@@ -168,12 +171,12 @@ describe("DirectoryRepair.canMend", () => {
     expect(repair.findings.damages).toMatchObject([{ path: log, offset: vote }]);
     expect(repair.findings.state).toMatchObject({ isComplete: true, last: { index: 6 } });
     expect(repair.canMend(false)).toBe(false);
-    await expect(repair.mend({ isAlone: false })).rejects.toThrow(/without a loss/);
+    await expect(repair.mend({ isAlone: false })).rejects.toThrow(/without data loss/);
     expect(repair.canMend(true)).toBe(true);
     await repair.close();
   });
 
-  it("leaves everything as it was when there is no room to write the log anew", async () => {
+  it("changes nothing if there is no space to rewrite the log", async () => {
     const storage = new SimulatedStorage(2);
     await damagedBelowSnapshot(storage);
     const before = storage.disk.paths();
@@ -185,7 +188,7 @@ describe("DirectoryRepair.canMend", () => {
   });
 });
 
-describe("a repair that is cut short", () => {
+describe("an interrupted repair", () => {
   const repairs = {
     mend: (repair: DirectoryRepair) => repair.mend({ isAlone: false }),
     reset: (repair: DirectoryRepair) => repair.reset(),
@@ -202,7 +205,7 @@ describe("a repair that is cut short", () => {
     expect(await contentOf(storage)).toMatchObject({ term: 3, last: 12 });
   });
 
-  it.each(["mend", "reset"] as const)("%s is done as a whole or not at all", async (name) => {
+  it.each(["mend", "reset"] as const)("performs %s atomically", async (name) => {
     const act = async ({ storage }: CrashPoint): Promise<void> => {
       const repair = await DirectoryRepair.open(storage.options());
       await repairs[name](repair);
@@ -224,7 +227,7 @@ describe("a repair that is cut short", () => {
         if (again.findings.damages.length > 0) await repairs[name](again);
         await again.close();
       } else {
-        // All was set aside, so there is nothing to repair any more.
+        // Everything was set aside, so there is nothing left to repair.
         expect(name, where).toBe("reset");
         expect(again.message).toContain("holds no data");
         if (!hasEnded) wasFinished++;
@@ -245,13 +248,13 @@ describe("a repair that is cut short", () => {
   });
 });
 
-/** What a start finds, in short. */
+/** Opens the storage and summarizes what it recovers. */
 async function contentOf(storage: SimulatedStorage) {
   const session = await storage.open();
   const { hardState, last } = session.log.recovered;
   const snapshot = session.opened.snapshots?.newest?.lastIncluded.index ?? 0;
   const entries = await session.readAll(snapshot + 1);
-  // As a node does that loads it.
+  // Read the whole snapshot, as a node does when loading it.
   const newest = session.opened.snapshots?.newest;
   const file = newest && (await session.opened.snapshots?.open(newest.lastIncluded));
   for await (const _ of file?.pieces(1000) ?? []);

@@ -11,7 +11,7 @@ import { dataFiles, finishedFiles } from "../directory/data-files.js";
 import {
   EXCHANGE_NAME,
   exchangeFiles,
-  isOfExchange,
+  isExchangeName,
   newKeptName,
   PREPARED_NAME,
 } from "../directory/exchange.js";
@@ -33,15 +33,15 @@ import { type ReadOnlyLog, stateLog } from "./state-log.js";
 import { surveyLog } from "./survey-log.js";
 import { type RootSurvey, surveyRoot } from "./survey-root.js";
 import { snapshotsToRead, surveySnapshots, withDamagedSnapshot } from "./survey-snapshots.js";
-import { writeLogAnew } from "./write-log-anew.js";
+import { rewriteLog } from "./write-log-anew.js";
 
 /**
- * A data directory that may be damaged, taken for this caller alone. Examining changes nothing.
- * Every repair sets files aside in the directory itself, in `damaged-TIME/`, and is done as a whole
- * or not at all, whatever ends the process (`exchange.ts`).
+ * Exclusive access to a data directory that may be damaged. Examining it changes nothing. Every
+ * repair moves the old files to `damaged-TIME/` inside the directory, and is atomic even if the
+ * process crashes (`exchange.ts`).
  */
 export class DirectoryRepair {
-  /** Whether a repair that was interrupted has been finished now. */
+  /** Whether opening the directory finished an interrupted repair. */
   readonly hasFinished: boolean;
   readonly #options: FileStorageOptions;
   readonly #contexts: StorageContexts;
@@ -69,18 +69,21 @@ export class DirectoryRepair {
     this.#lock = parts.lock;
   }
 
-  /** Changes with `rejectEntry` and `rejectSnapshot`. */
+  /** The current findings. `rejectEntry` and `rejectSnapshot` update them. */
   get findings(): DirectoryFindings {
     return this.#findings;
   }
 
-  /** `findings.state` as a start would load it: from the newest snapshot that is part of it. */
+  /** `findings.state` as startup would load it, beginning with its newest snapshot. */
   get stateToLoad(): ReadableState | undefined {
     const { state, snapshots } = this.#findings;
     return state && fromNewestSnapshot(state, snapshots.good);
   }
 
-  /** The segment size for a replacement log: that of the largest segment, so that every entry fits. */
+  /**
+   * The segment size for a replacement log. It matches the largest existing segment, so that every
+   * entry fits.
+   */
   get segmentBytes(): number {
     const segments = this.#findings.log.stretches.flatMap(({ map }) => map?.segments ?? []);
     const sizes = segments.map(({ bytes }) => padToSector(bytes));
@@ -94,8 +97,9 @@ export class DirectoryRepair {
   }
 
   /**
-   * Reads everything in the directory. Rejects with `INVALID_REQUEST` where there is no data
-   * directory, `DATA_DIR_LOCKED` while a process has it open, `VERSION_MISMATCH` for a newer format.
+   * Reads everything in the directory. Rejects with `INVALID_REQUEST` if it is not a data
+   * directory, `DATA_DIR_LOCKED` if a process has it open, or `VERSION_MISMATCH` if it has a newer
+   * format.
    */
   static async open(options: FileStorageOptions): Promise<DirectoryRepair> {
     const contexts = resolveOptions(options);
@@ -119,24 +123,24 @@ export class DirectoryRepair {
     }
   }
 
-  /** The snapshot that a state begins with, if it does with one. */
+  /** Returns a read-only store with the snapshot that a state starts from, if any. */
   snapshots({ snapshot }: ReadableState): SnapshotStore {
     return snapshotsToRead(this.#contexts.snapshots, snapshot === undefined ? [] : [snapshot]);
   }
 
-  /** The entries of a state behind its snapshot, in order. */
+  /** Yields a state's entries after its snapshot, in order. */
   entries({ snapshot, parts }: ReadableState): AsyncGenerator<readonly Entry[]> {
     return entriesOf(this.#contexts.log, snapshot?.lastIncluded ?? LOG_ORIGIN, parts);
   }
 
-  /** The same entries as a log that a node can recover from. */
+  /** Returns a state's entries as a log that a node can recover from. */
   log(state: ReadableState): ReadOnlyLog {
     return stateLog(this.#contexts.log, this.#findings.log, state);
   }
 
   /**
-   * Counts the batch that holds entry `index` of `state` as damaged, because the entry cannot be
-   * applied. Reads the log again, which invalidates all earlier states.
+   * Marks the batch that holds entry `index` of `state` as damaged, because the entry cannot be
+   * applied. Rereads the log, which invalidates all earlier states.
    */
   async rejectEntry(state: ReadableState, index: LogIndex, what: string): Promise<void> {
     const location = this.log(state).locationOf(index);
@@ -148,15 +152,18 @@ export class DirectoryRepair {
     for (const { file } of before.files) await file.close();
   }
 
-  /** Counts the snapshot that `state` begins with as damaged, because it cannot be loaded. */
+  /** Marks the snapshot that `state` starts from as damaged, because it cannot be loaded. */
   async rejectSnapshot({ snapshot }: ReadableState, what: string): Promise<void> {
     const { log, snapshots: before } = this.#findings;
-    invariant(snapshot !== undefined && before.good.includes(snapshot), "not a good snapshot");
+    invariant(
+      snapshot !== undefined && before.good.includes(snapshot),
+      "the state does not start from an intact snapshot",
+    );
     const snapshots = withDamagedSnapshot(this.#contexts.snapshots, before, snapshot, what);
     this.#findings = await findingsOf(this.#contexts, this.#root, snapshots, log);
   }
 
-  /** Every entry that can be read, in the order in which they were written: some more than once. */
+  /** Yields every readable entry in write order. An index may appear more than once. */
   async *everyEntry(): AsyncGenerator<readonly Entry[]> {
     for (const { map, isPlaced } of this.findings.log.stretches) {
       if (map === undefined || !isPlaced) continue;
@@ -165,8 +172,8 @@ export class DirectoryRepair {
   }
 
   /**
-   * Whether `mend` loses nothing. A member of a cluster that may have forgotten its vote could give
-   * it a second time (I1), and make two leaders of one term; for a node that is alone a vote is nothing.
+   * Whether `mend` would lose nothing. A cluster member that may have lost its vote could vote
+   * twice and allow two leaders in one term. For a single node, the vote does not matter.
    */
   canMend(isAlone: boolean): boolean {
     const { damages, identity, state, log } = this.findings;
@@ -176,13 +183,13 @@ export class DirectoryRepair {
   }
 
   /**
-   * Takes the damaged files away from a state that is complete without them. Where the log is
-   * damaged it is written anew from the snapshot on. Gives the name of what was set aside.
+   * Removes the damaged files from a state that is complete without them. A damaged log is
+   * rewritten from the snapshot on. Returns the name of the directory with the files set aside.
    */
   async mend(options: { readonly isAlone: boolean }): Promise<string> {
     const { identity, state, log, snapshots } = this.findings;
     if (!this.canMend(options.isAlone) || identity === undefined || state === undefined) {
-      const message = `${this.#options.directory} cannot be mended without a loss`;
+      const message = `${this.#options.directory} cannot be mended without data loss`;
       throw new EngineError("INVALID_REQUEST", message);
     }
     const away = snapshots.damaged.flatMap(({ names }) =>
@@ -192,7 +199,7 @@ export class DirectoryRepair {
     let take: readonly string[] = [];
     if (log.damages.length > 0) {
       const prepared = { ...this.#prepared, segmentBytes: this.segmentBytes };
-      await writeLogAnew(prepared, { identity, log, state, entries: this.entries(state) });
+      await rewriteLog(prepared, { identity, log, state, entries: this.entries(state) });
       take = (await finishedFiles(prepared)).filter((path) => path.startsWith(`${LOG_NAME}/`));
       const old = await dataFiles(this.#options);
       away.push(...old.filter((path) => path.startsWith(`${LOG_NAME}/`)));
@@ -200,14 +207,17 @@ export class DirectoryRepair {
     return this.#exchange(keptIn, away, take);
   }
 
-  /** Sets everything aside: the directory is as good as new. Gives the name of what was. */
+  /**
+   * Sets everything aside, leaving an empty data directory. Returns the name of the directory with
+   * the old files.
+   */
   async reset(): Promise<string> {
     return this.#exchange(await this.#begin(), await dataFiles(this.#options), []);
   }
 
   /**
-   * Sets everything aside and puts in its place the data directory that `make` makes at the path it
-   * is given. Gives the name of what was set aside.
+   * Sets everything aside and replaces it with the data directory that `make` builds at the path it
+   * is given. Returns the name of the directory with the old files.
    */
   async replace(make: (directory: string) => Promise<void>): Promise<string> {
     const keptIn = await this.#begin();
@@ -216,7 +226,7 @@ export class DirectoryRepair {
     return this.#exchange(keptIn, await dataFiles(this.#options), await finishedFiles(prepared));
   }
 
-  /** Removes what was prepared for a repair that failed, and releases the directory. */
+  /** Removes the files prepared for a failed repair, and unlocks the directory. */
   async close(): Promise<void> {
     const { fileSystem } = this.#options;
     for (const { file } of this.findings.log.files) await file.close();
@@ -232,7 +242,9 @@ export class DirectoryRepair {
     return { ...this.#options, directory: `${this.#options.directory}/${PREPARED_NAME}` };
   }
 
-  /** Makes way for an exchange, and returns the name of the directory for what is set aside. */
+  /**
+   * Clears the way for an exchange, and returns the name of the directory for the files set aside.
+   */
   async #begin(): Promise<string> {
     const keptIn = await newKeptName(this.#options, this.#options.clock.wallMs());
     await clearExchange(this.#options, this.#root, keptIn);
@@ -240,7 +252,7 @@ export class DirectoryRepair {
     return keptIn;
   }
 
-  /** Also sets aside the damaged paths that hold no data. */
+  /** Performs the exchange, also setting aside damaged paths that hold no data. */
   async #exchange(
     keptIn: string,
     data: readonly string[],
@@ -249,7 +261,7 @@ export class DirectoryRepair {
     const { log, snapshots } = this.#findings;
     const others = [...this.#root.damages, ...snapshots.wrongKinds, ...log.wrongKinds]
       .map(({ path }) => path.slice(this.directory.length + 1))
-      .filter((path) => path !== IDENTITY_NAME && !isOfExchange(path));
+      .filter((path) => path !== IDENTITY_NAME && !isExchangeName(path));
     // Once the exchange is recorded, the next start needs these files to finish it.
     this.#ownsPrepared = false;
     await exchangeFiles(this.#options, { away: [...new Set([...data, ...others])], take, keptIn });
@@ -257,14 +269,14 @@ export class DirectoryRepair {
   }
 }
 
-/** The lower bound of the setting. */
+/** The minimum value of `segmentBytes`. */
 const segmentBytesMin = 4096;
 
-/** `keptIn`: what was set aside by a reset that had been interrupted, and is finished now. */
+/** `keptIn` names the files set aside by an interrupted reset that has just been finished. */
 function noData(directory: string, keptIn?: string): EngineError {
   const message =
     keptIn === undefined
-      ? `${directory} holds no data of a node: name another`
-      : `${directory} holds no data any more: an interrupted reset was finished, see ${keptIn}`;
+      ? `${directory} holds no data from a node: check the path`
+      : `${directory} holds no data because an interrupted reset has now been finished; the old files are in ${keptIn}`;
   return new EngineError("INVALID_REQUEST", message);
 }

@@ -4,7 +4,7 @@ import { LogReader } from "../log/log-reader.js";
 import { PendingWrites } from "../log/pending-writes.js";
 import type { LogPart } from "./readable-state.js";
 
-/** The entries behind `position` in these parts of a log, in order, in pieces of about a megabyte. */
+/** Yields the entries after `position` in these log parts, in order, in chunks of about 1 MiB. */
 export async function* entriesOf(
   context: LogContext,
   position: LogId,

@@ -4,46 +4,49 @@ import type { LogMap } from "../log/log-map.js";
 import type { LogReplay } from "../log/log-replay.js";
 import type { LogSurvey } from "./survey-log.js";
 
-/** Entries of one stretch of the log that belong to a state: those above the part before. */
+/**
+ * The entries that one stretch of the log contributes to a state, starting after the previous part.
+ */
 export interface LogPart {
   readonly map: LogMap;
   readonly upTo: LogIndex;
 }
 
-/** A state that a data directory still holds as a whole. */
+/** A consistent state that can still be read from a data directory. */
 export interface ReadableState {
-  /** What it begins with; `undefined`: with nothing. */
+  /** The snapshot that the state starts from, or `undefined` if it starts from an empty log. */
   readonly snapshot: SnapshotLabel | undefined;
-  /** Where the entries behind the snapshot stand, in order and without a gap. */
+  /** The locations of the entries after the snapshot, in order and without gaps. */
   readonly parts: readonly LogPart[];
-  /** The last entry of it. */
+  /** The state's last entry. */
   readonly last: LogId;
-  /** Up to here its entries were known to be committed; what follows may have been overwritten. */
+  /** Entries up to this index are known to be committed. Later ones may have been overwritten. */
   readonly committed: LogIndex;
-  /** Whether it is everything that was ever durable here. */
+  /** Whether the state includes everything that was ever durable in this directory. */
   readonly isComplete: boolean;
 }
 
 /** The snapshots of a directory, oldest first. */
 export interface JudgedSnapshots {
   readonly good: readonly SnapshotLabel[];
-  /** What the damaged ones should hold. */
+  /** The positions of the damaged snapshots. */
   readonly damaged: readonly LogId[];
 }
 
 /**
- * The newest state that can be put together. Two stretches of the log belong together where the
- * later one follows an entry that the earlier one holds: same index and term, so the same entries
- * up to there (Raft §5.3, log matching). `undefined` when nothing reaches back to a snapshot or to
- * the first entry.
+ * Returns the newest state that can be reconstructed, or `undefined` if nothing reaches back to a
+ * snapshot or the first entry. Two stretches of the log connect if the later one follows an entry
+ * that the earlier one holds. The same index and term imply the same entries up to that point (Raft
+ * §5.3, log matching).
  */
 export function newestReadableState(
   log: Pick<LogSurvey, "stretches" | "isEndLost">,
   snapshots: JudgedSnapshots,
 ): ReadableState | undefined {
-  // One that took the place of the log, without which it never was the state.
+  // A complete state must include every snapshot, because any of them may have replaced the log.
   const all = [...snapshots.damaged, ...snapshots.good.map(({ lastIncluded }) => lastIncluded)];
-  // A later stretch may replace entries of an earlier one, which is a loss if they were committed.
+  // A later stretch may replace entries from an earlier one, which loses data if they were
+  // committed.
   for (const { map, isPlaced } of log.stretches) {
     if (map === undefined || !isPlaced || map.replayedCommit < map.base.index) continue;
     all.push({ index: map.replayedCommit, term: map.terms.termAt(map.replayedCommit) });
@@ -52,7 +55,7 @@ export function newestReadableState(
   for (const snapshot of [undefined, ...snapshots.good]) {
     const covered = snapshot?.lastIncluded ?? LOG_ORIGIN;
     for (let end = 0; end < log.stretches.length; end++) {
-      const parts = partsBehind(covered, log.stretches, end);
+      const parts = partsAfter(covered, log.stretches, end);
       if (parts === undefined) continue;
       const last = parts.at(-1)?.map.last ?? covered;
       const isEnd = end === log.stretches.length - 1 && !log.isEndLost;
@@ -68,7 +71,10 @@ export function newestReadableState(
   return newest;
 }
 
-/** The same state, beginning with the newest of `snapshots` that is part of it, as a start would. */
+/**
+ * Returns the same state, starting from the newest of `snapshots` that it includes, as startup
+ * would.
+ */
 export function fromNewestSnapshot(
   state: ReadableState,
   snapshots: readonly SnapshotLabel[],
@@ -84,10 +90,10 @@ export function fromNewestSnapshot(
 }
 
 /**
- * The entries from `covered` to the end of stretch number `end`. None where the snapshot there took
- * the place of the log, as it does at a start (rule R9).
+ * Returns the entries from `covered` to the end of stretch `end`. The result is empty if the
+ * snapshot replaces the log, as it would at startup (rule: log-replay).
  */
-function partsBehind(
+function partsAfter(
   covered: LogId,
   stretches: readonly LogReplay[],
   end: number,
@@ -107,15 +113,15 @@ function partsBehind(
   return undefined;
 }
 
-/** Whether a state has the effect of this entry. */
+/** Whether a state includes this entry. */
 function holds(covered: LogId, parts: readonly LogPart[], entry: LogId): boolean {
   if (entry.index <= covered.index) return true;
   return parts.some(({ map, upTo }) => entry.index <= upTo && isInLog(map, entry));
 }
 
 /**
- * What is complete is the truth; of what is not, the longer one. Else the one that begins earlier:
- * a log that is written anew from there does not rest on the newest snapshot alone.
+ * Prefers a complete state, then the longer state. Ties go to the one that starts earlier, so that
+ * a rewritten log does not depend on the newest snapshot alone.
  */
 function better(a: ReadableState | undefined, b: ReadableState): ReadableState {
   if (a === undefined || (b.isComplete && !a.isComplete)) return b;

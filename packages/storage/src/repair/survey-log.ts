@@ -14,35 +14,37 @@ import { readBuffer, SegmentReader } from "../log/segment-reader.js";
 import { type FoundBatch, findLaterBatch } from "../log/segment-scan.js";
 import { dataCorruption, FileDamage } from "../storage-errors.js";
 
-/** What can be read of a log, whatever happened to it. */
+/** The readable parts of a possibly damaged log. */
 export interface LogSurvey {
-  /** Parts without damage in them, in the order in which they were written. */
+  /** The undamaged stretches, in write order. */
   readonly stretches: readonly LogReplay[];
-  /** Where each damage begins, in that order: the first is where a node refuses to start. */
+  /**
+   * The start of each damaged region, in write order. The first is the one that prevents startup.
+   */
   readonly damages: readonly FileDamage[];
-  /** Directories and special files with the name of a log file. They are read as missing. */
+  /** Directories and special files named like log files. They are treated as missing. */
   readonly wrongKinds: readonly FileDamage[];
-  /** Whether the last damage has nothing valid behind it. */
+  /** Whether no valid batch follows the last damage. */
   readonly isEndLost: boolean;
-  /** A batch that was never acknowledged stands at the end; the next start cuts it. */
+  /** Whether the log ends in an unacknowledged torn batch, which the next start discards. */
   readonly isTorn: boolean;
-  /** The newest commit index that any valid batch names. */
+  /** The highest commit index in any valid batch. */
   readonly commitIndex: LogIndex;
-  /** All of the files, open for reading; the caller closes them. */
+  /** All segment files, open for reading. The caller must close them. */
   readonly files: readonly HeldSegment[];
 }
 
 /**
- * Reads a whole log without changing it. It tells damage from a torn tail the way a start does, and
- * resumes at the next valid batch after any damage. Unlike a start, it decodes every entry.
- * The batches in `rejected` count as damaged although they are well-formed.
+ * Reads a whole log without changing it. Distinguishes damage from a torn tail as startup does, and
+ * resumes at the next valid batch after any damage. Unlike startup, it decodes every entry. The
+ * batches in `rejected` count as damaged even though they are well-formed.
  */
 export async function surveyLog(
   context: LogContext,
   rejected: readonly FileDamage[] = [],
 ): Promise<LogSurvey> {
   const checkBatch: BatchCheck = (batch, changes) => {
-    const damage = rejected.find((other) => isSamePlace(other, batch));
+    const damage = rejected.find((other) => isSamePosition(other, batch));
     if (damage !== undefined) throw damage;
     for (const change of changes) if (change.kind === "run") checkRun(batch, change.run.offset);
   };
@@ -79,13 +81,13 @@ const noLog: Omit<LogSurvey, "damages"> = {
 
 type FilePlace = Pick<FileDamage, "path" | "offset">;
 
-function isSamePlace(a: FilePlace, b: FilePlace): boolean {
+function isSamePosition(a: FilePlace, b: FilePlace): boolean {
   return a.path === b.path && a.offset === b.offset;
 }
 
-/** Where a valid batch stands. */
+/** The position of a valid batch. */
 interface Place {
-  /** Number of the file. */
+  /** Index of the file. */
   readonly file: number;
   readonly offset: number;
   readonly header: BatchHeader;
@@ -101,9 +103,9 @@ class LogSurveyor {
   readonly #checkBatch: BatchCheck;
   readonly #buffer: Uint8Array;
   readonly #stretches: LogReplay[] = [];
-  /** Of the segments that were read, and of those that they announce. */
+  /** Nonces of the segments read so far and of their announced successors, by ordinal. */
   readonly #nonces = new Map<number, Nonce>();
-  /** The highest sequence number that was met: only what lies behind is of interest. */
+  /** The highest sequence number seen. Only later batches matter. */
   #sequence = 0;
 
   constructor(context: LogContext, files: readonly HeldSegment[], checkBatch: BatchCheck) {
@@ -117,10 +119,10 @@ class LogSurveyor {
     const damages: FileDamage[] = [];
     let end = await this.#readStretch(undefined);
     while (end.kind === "damage") {
-      // Reading resumes at a refused batch if its checksums are valid, and may refuse it again.
+      // Reading resumes at a rejected batch if its checksums are valid, and may reject it again.
       const before = damages.at(-1);
-      if (before === undefined || !isSamePlace(before, end.damage)) damages.push(end.damage);
-      const next = await this.#validBehind(end.damage);
+      if (before === undefined || !isSamePosition(before, end.damage)) damages.push(end.damage);
+      const next = await this.#nextValidBatch(end.damage);
       if (next === undefined) break;
       end = await this.#readStretch(next);
     }
@@ -135,7 +137,7 @@ class LogSurveyor {
     };
   }
 
-  /** Reads on from a valid batch, or from the beginning, to the next damage or the end. */
+  /** Reads from a valid batch, or from the start, up to the next damage or the end of the log. */
   async #readStretch(from: Place | undefined): Promise<StretchEnd> {
     const files = this.#withoutGap(from?.file ?? 0);
     const recovery = new LogRecovery(this.#context, files, {}, this.#checkBatch);
@@ -169,7 +171,7 @@ class LogSurveyor {
       const range = { from: held.ordinal === ordinal ? end : 0, to: held.bytes };
       const wanted = { nonce, sequence: 0 };
       const found = await findLaterBatch(this.#reader(held), range, wanted, this.#context.crc32);
-      // The header of a torn batch has the expected number.
+      // A torn batch's header has the expected sequence number.
       if (found === undefined || found.header.sequence === nextSequence) continue;
       const what = `batch ${found.header.sequence} follows batch ${nextSequence! - 1}`;
       return { kind: "damage", damage: dataCorruption(held.path, found.offset, what) };
@@ -188,14 +190,17 @@ class LogSurveyor {
     }
   }
 
-  /** Files with consecutive ordinals, from this one on. */
+  /** Returns the files with consecutive ordinals, starting at index `first`. */
   #withoutGap(first: number): readonly HeldSegment[] {
     const ordinal = (this.#files[first]?.ordinal ?? 0) - first;
     const end = this.#files.findIndex((file, i) => i > first && file.ordinal !== ordinal + i);
     return this.#files.slice(first, end < 0 ? undefined : end);
   }
 
-  /** `undefined` for the first batch of a segment, with which reading begins as usual. */
+  /**
+   * Returns the segment to resume in, or `undefined` at a segment's first batch, where reading
+   * starts normally.
+   */
   async #resumed({ file, offset, header }: Place): Promise<Segment | undefined> {
     if (offset === 0 && header.kind === "segment") return undefined;
     const held = this.#files[file]!;
@@ -206,8 +211,8 @@ class LogSurveyor {
     return segment;
   }
 
-  /** The next batch of the log that is valid in every byte. */
-  async #validBehind(damage: FileDamage): Promise<Place | undefined> {
+  /** Finds the next fully valid batch after the damage. */
+  async #nextValidBatch(damage: FileDamage): Promise<Place | undefined> {
     const damaged = this.#files.findIndex(({ path }) => path >= damage.path);
     if (damaged < 0) return undefined;
     for (let file = damaged; file < this.#files.length; file++) {
@@ -239,8 +244,9 @@ class LogSurveyor {
   }
 
   /**
-   * The nonce of a segment as the one before announced it. Where that is lost, that of its batch with
-   * the highest sequence number: what a recycled file still holds of its former use has lower ones.
+   * Returns a segment's nonce as announced by its predecessor. If that is lost, uses the nonce of
+   * the batch with the highest sequence number, because leftovers in a recycled file have lower
+   * ones.
    */
   async #nonceOf(file: number): Promise<Nonce | undefined> {
     const held = this.#files[file];
@@ -265,5 +271,5 @@ class LogSurveyor {
   }
 }
 
-/** Nothing has it: what follows is found by its sequence numbers. */
+/** Matches no batch, so later batches are found by sequence number. */
 const unknownNonce: Nonce = 0n;

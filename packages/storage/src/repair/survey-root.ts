@@ -16,22 +16,22 @@ import {
 import { LONE_STARTS_NAME, STARTS_NAME } from "../directory/start-file.js";
 import { FileDamage, naming } from "../storage-errors.js";
 
-/** The files of a data directory besides its log and snapshots. */
+/** The state of a data directory's files other than its log and snapshots. */
 export interface RootSurvey {
-  /** `undefined` when its file is damaged or missing. */
+  /** `undefined` if the identity file is damaged or missing. */
   readonly identity: NodeIdentity | undefined;
-  /** Each names a path that a repair sets aside, if it exists. */
+  /** Damaged paths, which a repair sets aside if they exist. */
   readonly damages: readonly FileDamage[];
   /** The interrupted repair that was finished, if there was one. */
   readonly finished: Exchange | undefined;
   /**
-   * Whether an interrupted repair cannot be finished although it had files to move in. What is in
-   * place may then look intact and still be only a part of the data.
+   * Whether an interrupted repair had files to move in and cannot be finished. The directory may
+   * then look intact but hold only part of the data.
    */
   readonly isHalfReplaced: boolean;
 }
 
-/** Finishes an interrupted repair, as a start does, and otherwise changes nothing. */
+/** Finishes an interrupted repair, as startup does, and otherwise changes nothing. */
 export async function surveyRoot(context: ExchangeContext): Promise<RootSurvey> {
   const { directory, fileSystem } = context;
   const damages: FileDamage[] = [];
@@ -50,7 +50,7 @@ export async function surveyRoot(context: ExchangeContext): Promise<RootSurvey> 
     ...(await check([PREPARED_NAME], "directory")),
   ];
   damages.push(...wrongKinds.filter(({ path }) => path !== damages[0]?.path));
-  // Only for broken links: the surveys of these two report everything else.
+  // Check only for broken links, because the log and snapshot surveys report everything else.
   await check([LOG_NAME, SNAPSHOTS_NAME], "directory");
   const identity = isDamaged(IDENTITY_NAME)
     ? undefined

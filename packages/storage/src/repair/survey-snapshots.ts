@@ -8,7 +8,7 @@ import { snapshotCorruption } from "../snapshots/snapshot-errors.js";
 import { checksumName, parseSnapshotName, snapshotName } from "../snapshots/snapshot-name.js";
 import { FileDamage, naming } from "../storage-errors.js";
 
-/** The complete snapshots of a directory, each read through. */
+/** The result of verifying all complete snapshots in a directory. */
 export interface SnapshotSurvey {
   /** Oldest first. */
   readonly good: readonly SnapshotLabel[];
@@ -20,7 +20,7 @@ export interface SnapshotSurvey {
 export interface DamagedSnapshot {
   readonly lastIncluded: LogId;
   readonly damage: FileDamage;
-  /** Names of its files that are there. */
+  /** Names of the snapshot's files that exist. */
   readonly names: readonly string[];
 }
 
@@ -57,12 +57,12 @@ export async function surveySnapshots(given: SnapshotContext): Promise<SnapshotS
       for (const file of files) wrongKinds.delete(`${directory}/${file}`);
     }
   }
-  // A start picks the newest by index, whereas names sort by term.
+  // Startup picks the newest by index, whereas names sort by term.
   const { retained } = snapshotsToRead(context, good);
   return { good: retained, damaged, wrongKinds: [...wrongKinds.values()] };
 }
 
-/** The survey with one of its good snapshots counted as damaged. */
+/** Returns the survey with one of its good snapshots marked as damaged. */
 export function withDamagedSnapshot(
   { directory }: SnapshotContext,
   survey: SnapshotSurvey,
@@ -82,7 +82,7 @@ function filesOf(lastIncluded: LogId): readonly string[] {
   return [snapshotName(lastIncluded), checksumName(lastIncluded)];
 }
 
-/** A store of these snapshots that removes none of them; nothing is to be written to it. */
+/** Returns a store of these snapshots that never deletes any. Use it only for reading. */
 export function snapshotsToRead(
   context: SnapshotContext,
   labels: readonly SnapshotLabel[],

@@ -15,11 +15,11 @@ import type { ReadableState } from "./readable-state.js";
 import type { LogSurvey } from "./survey-log.js";
 
 /**
- * Makes a data directory whose log is what a node would have that had purged its own up to the
- * snapshot of `state`: the same hard state, and the entries behind. By the log itself, so that there
- * is one way to write one.
+ * Creates a data directory whose log looks as if it had been purged up to the snapshot of `state`:
+ * it has the same hard state and the entries after the snapshot. It writes through the normal log,
+ * so that there is only one write path.
  */
-export async function writeLogAnew(
+export async function rewriteLog(
   options: FileStorageOptions,
   old: {
     readonly identity: NodeIdentity;
@@ -48,7 +48,7 @@ export async function writeLogAnew(
   }
 }
 
-/** Writes one batch after the other; each promise resolves when its batch is durable. */
+/** Returns a function that writes one batch at a time and resolves when the batch is durable. */
 function writerOf({ log }: OpenedStorage): (write: Omit<LogWrite, "batch">) => Promise<void> {
   let batch = 0;
   let failure: Error | undefined;
@@ -60,9 +60,9 @@ function writerOf({ log }: OpenedStorage): (write: Omit<LogWrite, "batch">) => P
   log.start({
     persisted: () => ended?.resolve(),
     failed,
-    // A node waits for room. A repair can be begun again when there is some.
+    // A node would wait for disk space, but a repair fails and can be rerun later.
     room: (available) => {
-      if (!available) failed(noRoom());
+      if (!available) failed(diskFull());
     },
   });
   return (write) =>
@@ -73,7 +73,8 @@ function writerOf({ log }: OpenedStorage): (write: Omit<LogWrite, "batch">) => P
     });
 }
 
-function noRoom(): EngineError {
-  const message = "there is no room to write the log anew; nothing was changed, free some";
+function diskFull(): EngineError {
+  const message =
+    "not enough disk space to rewrite the log; nothing was changed, so free some space and try again";
   return new EngineError("DISK_FULL", message);
 }

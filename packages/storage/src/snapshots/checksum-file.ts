@@ -5,7 +5,10 @@ import type { SnapshotContext } from "./snapshot-context.js";
 import { snapshotCorruption } from "./snapshot-errors.js";
 import { checksumName, snapshotName } from "./snapshot-name.js";
 
-/** Writes the checksum of a snapshot, durably and in one step; a snapshot follows or does not. */
+/**
+ * Writes a snapshot's checksum file atomically and durably, before the snapshot itself is
+ * published.
+ */
 export async function writeChecksum(
   { directory, fileSystem }: SnapshotContext,
   lastIncluded: LogId,
@@ -15,7 +18,9 @@ export async function writeChecksum(
   await replaceSmallFile(fileSystem, directory, checksumName(lastIncluded), line);
 }
 
-/** Reads a checksum. Rejects with `DATA_CORRUPTION` unless the file is byte for byte as written. */
+/**
+ * Reads a checksum file. Rejects with `DATA_CORRUPTION` unless it has exactly the expected format.
+ */
 export async function readChecksum(
   { directory, fileSystem }: SnapshotContext,
   lastIncluded: LogId,
@@ -30,10 +35,10 @@ export async function readChecksum(
   throw snapshotCorruption(path, `it is not the SHA-256 of ${snapshotName(lastIncluded)}`);
 }
 
-/** What `sha256sum` prints. */
+/** Formats a line as `sha256sum` does. */
 function lineOf(lastIncluded: LogId, checksum: Uint8Array): string {
   return `${hexOf(checksum)}  ${snapshotName(lastIncluded)}\n`;
 }
 
-/** More than the line has. */
+/** Longer than any valid line. */
 const lineBytesMax = 512;

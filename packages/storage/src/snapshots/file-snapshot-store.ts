@@ -19,15 +19,15 @@ import { notRetained, snapshotCorruption, storeClosed } from "./snapshot-errors.
 import { markName, partialName, snapshotName, temporaryName } from "./snapshot-name.js";
 
 /**
- * Snapshots as files of a directory of their own (names and what a crash leaves:
- * `snapshot-name.ts`). Opened by `openSnapshotStore`.
+ * Stores snapshots as files in their own directory. See `snapshot-name.ts` for file names and crash
+ * behavior. Open it with `openSnapshotStore`.
  */
 export class FileSnapshotStore implements SnapshotStore {
   readonly #context: SnapshotContext;
   readonly #catalog: SnapshotCatalog;
   readonly #writers = new Set<FileSnapshotWriter>();
   readonly #files = new Set<FileSnapshot>();
-  /** The one partial snapshot on the disk, and who writes it. */
+  /** The only partial snapshot on disk, and its current writer. */
   #partial: SnapshotLabel | undefined;
   #receiver: FileSnapshotWriter | undefined;
   #receiving: Promise<unknown> = Promise.resolve();
@@ -57,7 +57,7 @@ export class FileSnapshotStore implements SnapshotStore {
     const { directory, fileSystem, sha256 } = this.#context;
     const path = `${directory}/${temporaryName(lastIncluded, ++this.#attempts)}`;
     const file = await naming("writing", path, () =>
-      this.#catalog.withRoom(() => fileSystem.open(path, { access: "create", durable: false })),
+      this.#catalog.withSpace(() => fileSystem.open(path, { access: "create", durable: false })),
     );
     const received = undefined;
     return this.#writer({ path, file, lastIncluded, bytes: 0, hash: sha256(), received });
@@ -116,7 +116,9 @@ export class FileSnapshotStore implements SnapshotStore {
     }
   }
 
-  /** Ends what is being written, keeps what was received, closes what is open. Idempotent. */
+  /**
+   * Stops all writers, keeps any partially received snapshot, and closes open files. Idempotent.
+   */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -135,7 +137,7 @@ export class FileSnapshotStore implements SnapshotStore {
     const { path, file, bytes, hash, markPath, mark } = await naming(
       "writing",
       `${this.#context.directory}/${partialName(label)}`,
-      () => this.#catalog.withRoom(() => openPartial(this.#context, label)),
+      () => this.#catalog.withSpace(() => openPartial(this.#context, label)),
     );
     this.#partial = label;
     const received = { label, markPath, mark };
@@ -145,7 +147,10 @@ export class FileSnapshotStore implements SnapshotStore {
     return writer;
   }
 
-  /** One is received at a time: who began before is suspended, or gives way to another label. */
+  /**
+   * Only one snapshot is received at a time. Suspends the previous receiver, or aborts it if it has
+   * a different label.
+   */
   async #endReceiver(label: SnapshotLabel): Promise<void> {
     const receiver = this.#receiver;
     if (receiver === undefined || this.#partial === undefined) return;
@@ -178,20 +183,23 @@ export class FileSnapshotStore implements SnapshotStore {
   }
 }
 
-/** The last entry that a snapshot claims to hold. Unreadable content is left to its loader. */
+/**
+ * Returns the last entry that a snapshot claims to hold. Unreadable content is left for the loader
+ * to report.
+ */
 function positionIn(firstBytes: Uint8Array): LogId | undefined {
   const decoder = new SnapshotDecoder();
   try {
     decoder.push(firstBytes);
   } catch {
-    // The meta comes first, so it may have been decoded before the error.
+    // The metadata comes first, so it may have been decoded before the error.
   }
   return decoder.meta?.lastIncluded;
 }
 
 const metaBytesMax = 512;
 
-/** Opens the snapshots in `context.directory`, which is made if need be. */
+/** Opens the snapshots in `context.directory`, creating the directory if needed. */
 export async function openSnapshotStore(
   context: SnapshotContext,
   onNotice: (notice: string) => void,

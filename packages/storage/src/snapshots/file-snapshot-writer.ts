@@ -2,31 +2,38 @@ import type { LogId, SnapshotLabel, SnapshotWriter } from "@d-engine/core";
 import type { FileHandle } from "../file-system.js";
 import { type Sha256, sameBytes } from "../sha256.js";
 import { isNoSpace, naming } from "../storage-errors.js";
-import { Turns } from "../turns.js";
+import { SerialQueue } from "../turns.js";
 import { writeMark } from "./partial-mark.js";
 import { removeFile, type SnapshotCatalog } from "./snapshot-catalog.js";
 import { PIECE_BYTES, type SnapshotContext } from "./snapshot-context.js";
-import { beyondLabel, noRoom, transferCorruption, writerEnded } from "./snapshot-errors.js";
+import {
+  beyondLabel,
+  snapshotDiskFull,
+  transferCorruption,
+  writerEnded,
+} from "./snapshot-errors.js";
 
-/** What a writer writes into. */
+/** The file that a snapshot writer writes to. */
 export interface WriterTarget {
   readonly path: string;
   readonly file: FileHandle;
   readonly lastIncluded: LogId;
-  /** What is there already, and its hash. */
+  /** The length and hash of the content already written. */
   readonly bytes: number;
   readonly hash: Sha256;
-  /** Only for one that is received: what it must become, and where its progress is noted. */
+  /**
+   * Set only for a received snapshot: its expected label and the mark file that records progress.
+   */
   readonly received:
     | { readonly label: SnapshotLabel; readonly markPath: string; readonly mark: FileHandle }
     | undefined;
-  /** Called once, when nothing more will be written; `isKept`: for a later `receive`. */
+  /** Called once, when writing ends. `isKept` is true if the file is kept for a later `receive`. */
   readonly onEnd: (isKept: boolean) => void;
 }
 
 /**
- * Writes one snapshot file; the first failure is the end of it. One operation after the other: a
- * store that is closed ends writers in the middle of theirs.
+ * Writes one snapshot file. The first failure is final. Operations are serialized, because closing
+ * the store can end a writer in the middle of one.
  */
 export class FileSnapshotWriter implements SnapshotWriter {
   readonly #context: SnapshotContext;
@@ -34,10 +41,10 @@ export class FileSnapshotWriter implements SnapshotWriter {
   readonly #target: WriterTarget;
   #bytes: number;
   #syncedBytes: number;
-  /** What was written last is on its way to the medium; of a received one, its progress is noted. */
+  /** The background sync in progress. For a received snapshot, it also records progress. */
   #syncing: Promise<void> | undefined;
   #hasEnded = false;
-  readonly #turns = new Turns();
+  readonly #tasks = new SerialQueue();
 
   constructor(context: SnapshotContext, catalog: SnapshotCatalog, target: WriterTarget) {
     this.#context = context;
@@ -52,7 +59,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
   }
 
   write(bytes: Uint8Array): Promise<void> {
-    return this.#turns.take(async () => {
+    return this.#tasks.take(async () => {
       if (this.#hasEnded) throw writerEnded();
       const label = this.#target.received?.label;
       const total = this.#bytes + bytes.length;
@@ -62,7 +69,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
   }
 
   commit(): Promise<SnapshotLabel> {
-    return this.#turns.take(async () => {
+    return this.#tasks.take(async () => {
       if (this.#hasEnded) throw writerEnded();
       return this.#orDiscard(async () => {
         await this.#syncing;
@@ -81,13 +88,13 @@ export class FileSnapshotWriter implements SnapshotWriter {
   }
 
   abort(): Promise<void> {
-    return this.#turns.take(async () => {
+    return this.#tasks.take(async () => {
       if (!this.#hasEnded) await this.#discard();
     });
   }
 
   suspend(): Promise<void> {
-    return this.#turns.take(async () => {
+    return this.#tasks.take(async () => {
       if (this.#hasEnded) return;
       const { received } = this.#target;
       if (received === undefined) {
@@ -108,7 +115,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
     const { file, hash } = this.#target;
     for (let from = 0; from < bytes.length; from += PIECE_BYTES) {
       const to = Math.min(from + PIECE_BYTES, bytes.length);
-      await this.#catalog.withRoom(() => file.write(bytes, from, to, this.#bytes));
+      await this.#catalog.withSpace(() => file.write(bytes, from, to, this.#bytes));
       hash.update(bytes.subarray(from, to));
       this.#bytes += to - from;
       if (this.#bytes - this.#syncedBytes >= this.#context.syncBytes)
@@ -117,10 +124,10 @@ export class FileSnapshotWriter implements SnapshotWriter {
   }
 
   /**
-   * A large file that is synced only at its end holds up the log on the same disk for as long as
-   * that takes. The next bytes are taken meanwhile, or a disk that is slow to sync keeps the network
-   * idle. One at a time, so that no more than twice `syncBytes` have not reached the medium; what
-   * fails shows at the next one, or at the end.
+   * Syncing a large file only at the end would stall the log on the same disk for the whole sync.
+   * Syncs run in the background, so that a slow disk does not leave the network idle. Only one runs
+   * at a time, which limits unsynced data to twice `syncBytes`. A failure surfaces at the next sync
+   * or at the end.
    */
   async #syncInBackground(): Promise<void> {
     await this.#syncing;
@@ -132,14 +139,20 @@ export class FileSnapshotWriter implements SnapshotWriter {
     const label = this.#target.received?.label;
     if (label === undefined) return;
     if (this.#bytes !== label.bytes) {
-      const what = `it has ${this.#bytes} bytes, announced were ${label.bytes}`;
+      const what = `it has ${this.#bytes} bytes, expected ${label.bytes}`;
       throw transferCorruption(this.#target.path, what);
     }
     if (sameBytes(checksum, label.checksum)) return;
-    throw transferCorruption(this.#target.path, "its SHA-256 is not the announced one");
+    throw transferCorruption(
+      this.#target.path,
+      "its SHA-256 does not match the announced checksum",
+    );
   }
 
-  /** What was written so far reaches the medium; of a received one, it is known to after a crash. */
+  /**
+   * Syncs the content so far. For a received snapshot, also records the progress so that it
+   * survives a crash.
+   */
   async #noteProgress(): Promise<void> {
     const { received, hash } = this.#target;
     this.#syncedBytes = this.#bytes;
@@ -152,21 +165,22 @@ export class FileSnapshotWriter implements SnapshotWriter {
     await writeMark(received.mark, mark);
   }
 
-  /** Never tried twice: after a failure the page cache takes lost bytes for written ones. */
+  /** Never retry a sync: after a failure, the page cache treats the lost bytes as written. */
   async #sync(): Promise<void> {
     try {
       await this.#target.file.sync();
     } catch (error) {
-      throw isNoSpace(error) ? noRoom(this.#context.directory, error) : error;
+      throw isNoSpace(error) ? snapshotDiskFull(this.#context.directory, error) : error;
     }
   }
 
-  /** Runs a part of the writing; when it fails, nothing of the file is left. */
+  /** Runs one step of the write, and deletes the file if it fails. */
   async #orDiscard<T>(task: () => Promise<T>): Promise<T> {
     try {
       return await naming("writing", this.#target.path, task);
     } catch (error) {
-      // What cannot be removed now is removed at the next start; the first failure counts.
+      // Report the original failure. Anything that cannot be removed now is removed at the next
+      // start.
       if (!this.#hasEnded) await this.#discard().catch(() => undefined);
       throw error;
     }
@@ -174,7 +188,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
 
   async #discard(): Promise<void> {
     this.#end(false);
-    // What it met is not news: the file goes anyway.
+    // Ignore a sync failure, because the file is being deleted anyway.
     await this.#syncing?.catch(() => undefined);
     await this.#target.file.close();
     await removeFile(this.#context, this.#target.path);

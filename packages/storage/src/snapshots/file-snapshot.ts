@@ -5,7 +5,7 @@ import { naming } from "../storage-errors.js";
 import { readFully, readPieces } from "./read-pieces.js";
 import { snapshotCorruption } from "./snapshot-errors.js";
 
-/** A complete snapshot that is open. */
+/** A complete snapshot, open for reading. */
 export class FileSnapshot implements SnapshotFile {
   readonly label: SnapshotLabel;
   readonly path: string;
@@ -50,7 +50,7 @@ export class FileSnapshot implements SnapshotFile {
     }
     if (bytes < this.label.bytes) throw this.#cutShort(bytes);
     if (sameBytes(hash.digest(), this.label.checksum)) return;
-    throw snapshotCorruption(this.path, "its SHA-256 is not that of its checksum file");
+    throw snapshotCorruption(this.path, "its SHA-256 does not match its checksum file");
   }
 
   close(): Promise<void> {

@@ -13,18 +13,18 @@ import {
   snapshotName,
 } from "./snapshot-name.js";
 
-/** The snapshots of a directory, as found at a start. */
+/** The snapshots found in a directory at startup. */
 export interface FoundSnapshots {
   /** In no particular order. */
   readonly complete: readonly SnapshotLabel[];
-  /** The one that was being received, if what came of it is still of use. */
+  /** The partially received snapshot, if it is still useful. */
   readonly partial: SnapshotLabel | undefined;
 }
 
 /**
- * Looks over the directory and removes what a crash left half written. Contents are not read:
- * whoever uses a snapshot checks it. Throws `DATA_CORRUPTION` for one whose checksum is missing or
- * unreadable; files of others are left alone.
+ * Scans the directory and removes half-written files left by a crash. Contents are not read; each
+ * reader verifies them. Throws `DATA_CORRUPTION` if a snapshot's checksum is missing or unreadable.
+ * Unrelated files are left alone.
  */
 export async function findSnapshots(
   context: SnapshotContext,
@@ -69,13 +69,16 @@ export async function findSnapshots(
     const path = `${directory}/${name}`;
     await expectingKind(fileSystem, path, "file", () => removeFile(context, path));
   }
-  // Whoever named these files may have been killed before it synced that, and from now on the log
-  // may be purged because of them (scenario 58).
+  // The process that named these files may have been killed before syncing the directory, and the
+  // log may now be purged on the strength of them.
   await naming("syncing", directory, () => fileSystem.syncDirectory(directory));
   return { complete: labels, partial };
 }
 
-/** What a snapshot should be; its content is not read. Throws `DATA_CORRUPTION`. */
+/**
+ * Builds a snapshot's label from its checksum file and size, without reading its content. Throws
+ * `DATA_CORRUPTION`.
+ */
 export async function labelOf(
   context: SnapshotContext,
   lastIncluded: LogId,
@@ -97,7 +100,7 @@ export async function labelOf(
   });
 }
 
-/** Refuses to make a new data directory around snapshots of another that lost its identity. */
+/** Refuses to initialize a data directory that has snapshots but has lost its identity. */
 export async function refuseOrphans({ directory, fileSystem }: SnapshotContext): Promise<void> {
   const status = await naming("reading", directory, () => fileSystem.stat(directory));
   if (status === undefined) return;

@@ -6,20 +6,20 @@ import { readPieces } from "./read-pieces.js";
 import { PIECE_BYTES, type SnapshotContext } from "./snapshot-context.js";
 import { markName, partialName } from "./snapshot-name.js";
 
-/** The file that a snapshot is received into, opened. */
+/** The open file that a snapshot is received into. */
 export interface PartialFile {
   readonly path: string;
   readonly file: FileHandle;
-  /** How much of it is certain. */
+  /** Number of verified bytes already in the file. */
   readonly bytes: number;
-  /** The hash of that much. */
+  /** The hash of those bytes. */
   readonly hash: Sha256;
   readonly markPath: string;
-  /** Opened as durable. */
+  /** The mark file, opened for durable writes. */
   readonly mark: FileHandle;
 }
 
-/** Opens the partial file of a label where an earlier one left it, or makes an empty one. */
+/** Reopens the partial file for a label to resume an earlier transfer, or creates an empty one. */
 export async function openPartial(
   context: SnapshotContext,
   label: SnapshotLabel,
@@ -42,7 +42,7 @@ export async function openPartial(
   });
 }
 
-/** `undefined` when there is nothing that is certain. */
+/** Returns `undefined` if there is no verified progress to resume from. */
 async function resume(
   context: SnapshotContext,
   label: SnapshotLabel,
@@ -69,7 +69,7 @@ async function resume(
   });
 }
 
-/** Closes `file` when what is done with it fails. */
+/** Runs `task`, and closes `file` if it fails. */
 async function opening<T>(file: FileHandle, task: () => Promise<T>): Promise<T> {
   try {
     return await task();

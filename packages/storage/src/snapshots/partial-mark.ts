@@ -3,24 +3,24 @@ import { bytesOfHex, hexOf } from "../sha256.js";
 import { readSmallFile } from "../small-file.js";
 
 /**
- * How much of a partial snapshot is certain: a line of its length, in sixteen digits, and the
- * SHA-256 of that much. Shorter than a sector and always the same length, it is replaced in place
- * by one durable write. Whoever goes on with the partial file hashes it anew and compares, so a
- * mark that is torn, or ahead of the content, costs a transfer and never a wrong byte.
+ * Records how much of a partial snapshot is durable: one line with the length, as sixteen digits,
+ * and the SHA-256 of that prefix. The line has a fixed length and fits in a sector, so one durable
+ * write replaces it in place. Resuming rehashes the file and compares, so a mark that is torn or
+ * ahead of the content costs a new transfer but never corrupts data.
  */
 export interface PartialMark {
   readonly bytes: number;
   readonly checksum: Uint8Array;
 }
 
-/** Writes through a handle that was opened as durable. */
+/** Writes a mark. `file` must be open for durable writes. */
 export async function writeMark(file: FileHandle, mark: PartialMark): Promise<void> {
   const line = `${String(mark.bytes).padStart(16, "0")} ${hexOf(mark.checksum)}\n`;
   const bytes = new TextEncoder().encode(line);
   await file.write(bytes, 0, bytes.length, 0);
 }
 
-/** `undefined` when there is no whole one. */
+/** Returns `undefined` if the mark is missing or torn. */
 export async function readMark(
   fileSystem: FileSystem,
   path: string,
@@ -32,5 +32,5 @@ export async function readMark(
   return { bytes: Number(match[1]), checksum: bytesOfHex(match[2]!) };
 }
 
-/** More than a mark has. */
+/** Longer than any valid mark. */
 const markBytesMax = 512;

@@ -1,6 +1,8 @@
 import type { FileHandle } from "../file-system.js";
 
-/** Up to `length` bytes from `position` on, in an array of their own; fewer only at the end. */
+/**
+ * Reads `length` bytes at `position` into a new array. Returns fewer only at the end of the file.
+ */
 export async function readFully(
   file: FileHandle,
   position: number,
@@ -16,7 +18,7 @@ export async function readFully(
   return bytes;
 }
 
-/** The first `bytes` bytes in pieces; ends early where the file does. */
+/** Yields the first `bytes` bytes in chunks, stopping early at the end of the file. */
 export async function* readPieces(
   file: FileHandle,
   bytes: number,

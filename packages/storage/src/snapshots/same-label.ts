@@ -1,7 +1,7 @@
 import type { SnapshotLabel } from "@d-engine/core";
 import { sameBytes } from "../sha256.js";
 
-/** Whether two labels name the same file, byte for byte. */
+/** Whether two labels describe byte-identical files. */
 export function sameLabel(a: SnapshotLabel, b: SnapshotLabel): boolean {
   return (
     a.lastIncluded.index === b.lastIncluded.index &&

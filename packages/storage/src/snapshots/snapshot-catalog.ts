@@ -1,22 +1,22 @@
 import type { LogId, SnapshotLabel } from "@d-engine/core";
 import { errnoOf, isNoSpace, naming } from "../storage-errors.js";
-import { Turns } from "../turns.js";
+import { SerialQueue } from "../turns.js";
 import { writeChecksum } from "./checksum-file.js";
 import type { SnapshotContext } from "./snapshot-context.js";
-import { noRoom } from "./snapshot-errors.js";
+import { snapshotDiskFull } from "./snapshot-errors.js";
 import { checksumName, snapshotName } from "./snapshot-name.js";
 
 /**
- * The complete snapshots of a directory: makes them so, and removes those that retention does not
- * want any more and nobody has open. One change of the directory after the other.
+ * Tracks the complete snapshots in a directory. It publishes new ones, and deletes those that are
+ * past retention and not open. Changes to the directory are serialized.
  */
 export class SnapshotCatalog {
   readonly #context: SnapshotContext;
   /** Oldest first. */
   #complete: SnapshotLabel[];
-  /** How often each is open, by name; those that are not open have no entry. */
+  /** Number of readers per snapshot name. Snapshots that are not open have no entry. */
   readonly #holds = new Map<string, number>();
-  readonly #turns = new Turns();
+  readonly #tasks = new SerialQueue();
 
   constructor(context: SnapshotContext, complete: readonly SnapshotLabel[]) {
     this.#context = context;
@@ -35,7 +35,7 @@ export class SnapshotCatalog {
     return this.#complete.find((label) => order(label.lastIncluded, lastIncluded) === 0);
   }
 
-  /** Keeps a snapshot on the disk until as many calls of `release`. */
+  /** Keeps a snapshot on disk until a matching call to `release`. */
   hold({ lastIncluded }: SnapshotLabel): void {
     const name = snapshotName(lastIncluded);
     this.#holds.set(name, (this.#holds.get(name) ?? 0) + 1);
@@ -50,12 +50,11 @@ export class SnapshotCatalog {
   }
 
   /**
-   * Gives the synced file at `path` its place, durably. One that is complete under the same
-   * position stays, whatever it holds byte by byte: somebody may be reading it, and it is the
-   * same state.
+   * Durably moves the synced file at `path` to its final name. An existing snapshot at the same
+   * position is kept even if its bytes differ, because it holds the same state and may be open.
    */
   publish(path: string, label: SnapshotLabel): Promise<SnapshotLabel> {
-    return this.#turns.take(async () => {
+    return this.#tasks.take(async () => {
       const { directory, fileSystem } = this.#context;
       const { lastIncluded } = label;
       const known = this.find(lastIncluded);
@@ -63,9 +62,9 @@ export class SnapshotCatalog {
         await removeFile(this.#context, path);
         return known;
       }
-      await this.#withRoom(() => writeChecksum(this.#context, lastIncluded, label.checksum));
+      await this.#withSpace(() => writeChecksum(this.#context, lastIncluded, label.checksum));
       const target = `${directory}/${snapshotName(lastIncluded)}`;
-      await this.#withRoom(() => fileSystem.rename(path, target));
+      await this.#withSpace(() => fileSystem.rename(path, target));
       await fileSystem.syncDirectory(directory);
       this.#complete.push(label);
       this.#complete.sort((a, b) => order(a.lastIncluded, b.lastIncluded));
@@ -74,41 +73,44 @@ export class SnapshotCatalog {
     });
   }
 
-  /** Removes what is beyond the number to keep. */
+  /** Deletes snapshots beyond the retention count. */
   removeSurplus(): Promise<void> {
-    return this.#turns.take(async () => {
+    return this.#tasks.take(async () => {
       await this.#removeOlderThan(this.#context.snapshotsKept);
     });
   }
 
   /**
-   * Runs an operation that takes room. When there is none, all snapshots but the newest make way
-   * and it runs once more; then it rejects with `DISK_FULL` (rule R10).
+   * Runs an operation that needs disk space. If the disk is full, deletes all snapshots but the
+   * newest and retries once before rejecting with `DISK_FULL` (rule: disk-full).
    */
-  withRoom<T>(operation: () => Promise<T>): Promise<T> {
-    return this.#retrying(operation, () => this.#turns.take(() => this.#removeOlderThan(1)));
+  withSpace<T>(operation: () => Promise<T>): Promise<T> {
+    return this.#retrying(operation, () => this.#tasks.take(() => this.#removeOlderThan(1)));
   }
 
-  /** The same within a turn. */
-  #withRoom<T>(operation: () => Promise<T>): Promise<T> {
+  /** Like `withSpace`, for callers that are already inside a serialized task. */
+  #withSpace<T>(operation: () => Promise<T>): Promise<T> {
     return this.#retrying(operation, () => this.#removeOlderThan(1));
   }
 
-  async #retrying<T>(operation: () => Promise<T>, makeRoom: () => Promise<number>): Promise<T> {
+  async #retrying<T>(operation: () => Promise<T>, freeSpace: () => Promise<number>): Promise<T> {
     try {
       return await operation();
     } catch (error) {
       if (!isNoSpace(error)) throw error;
-      if ((await makeRoom()) === 0) throw noRoom(this.#context.directory, error);
+      if ((await freeSpace()) === 0) throw snapshotDiskFull(this.#context.directory, error);
     }
     try {
       return await operation();
     } catch (error) {
-      throw isNoSpace(error) ? noRoom(this.#context.directory, error) : error;
+      throw isNoSpace(error) ? snapshotDiskFull(this.#context.directory, error) : error;
     }
   }
 
-  /** Removes all but the newest `kept` and those that are open; gives their number. */
+  /**
+   * Deletes all snapshots except the newest `kept` and any that are open. Returns how many it
+   * deleted.
+   */
   async #removeOlderThan(kept: number): Promise<number> {
     const older = this.#complete.slice(0, -kept);
     const removed = older.filter(
@@ -121,8 +123,8 @@ export class SnapshotCatalog {
 }
 
 /**
- * The content goes first, durably: without its checksum it would look damaged, while a checksum
- * alone says nothing.
+ * Durably deletes the content first, because a snapshot without a checksum looks damaged, whereas a
+ * leftover checksum is harmless.
  */
 async function removeSnapshot(context: SnapshotContext, lastIncluded: LogId): Promise<void> {
   const { directory, fileSystem } = context;
@@ -132,7 +134,7 @@ async function removeSnapshot(context: SnapshotContext, lastIncluded: LogId): Pr
   await removeFile(context, `${directory}/${checksumName(lastIncluded)}`);
 }
 
-/** Removes a file if it is there. */
+/** Removes a file if it exists. */
 export async function removeFile({ fileSystem }: SnapshotContext, path: string): Promise<void> {
   await naming("removing", path, async () => {
     try {
@@ -143,7 +145,7 @@ export async function removeFile({ fileSystem }: SnapshotContext, path: string):
   });
 }
 
-/** Positions of committed entries: terms never fall as indexes grow. */
+/** Orders positions of committed entries, whose terms never decrease as indexes grow. */
 function order(a: LogId, b: LogId): number {
   return a.index - b.index || a.term - b.term;
 }

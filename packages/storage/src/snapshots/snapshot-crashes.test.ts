@@ -13,7 +13,7 @@ function snapshotsOf(session: LogSession) {
   return session.opened.snapshots!;
 }
 
-/** Every complete snapshot can be read, and holds what was written under its position. */
+/** Checks that every complete snapshot is readable and has the content written for its position. */
 async function checkContents(session: LogSession): Promise<readonly number[]> {
   const store = snapshotsOf(session);
   for (const { lastIncluded } of store.retained) {
@@ -30,7 +30,7 @@ function labelOf(content: Uint8Array, index: number, term: number): SnapshotLabe
 }
 
 describe("a crash at every operation", () => {
-  it("of making a snapshot leaves the old ones or the new one too", async () => {
+  it("keeps the old snapshots, and possibly the new one, while creating a snapshot", async () => {
     const operations = await crashEverywhere({
       prepare: async (session) => {
         await session.persist({ entries: commandEntries(1, 31) });
@@ -46,7 +46,7 @@ describe("a crash at every operation", () => {
     expect(operations).toBeGreaterThan(10);
   });
 
-  it("of replacing the oldest one leaves as many as are kept, or one more", async () => {
+  it("keeps the retention count, or one more, while replacing the oldest snapshot", async () => {
     await crashEverywhere({
       prepare: async (session) => {
         await session.persist({ entries: commandEntries(1, 31) });
@@ -67,7 +67,7 @@ describe("a crash at every operation", () => {
     });
   });
 
-  it("scenario 43: of receiving one leaves none of it or all, and takes it up again", async () => {
+  it("keeps all or none of a snapshot being received, and resumes the transfer", async () => {
     const label = labelOf(young, 50, 3);
     await crashEverywhere({
       prepare: async (session) => {
@@ -97,7 +97,7 @@ describe("a crash at every operation", () => {
     });
   });
 
-  it("scenario 43: of installing one leaves the old state or the new, never a mix", async () => {
+  it("keeps the old state or the new, never a mix, while installing a snapshot", async () => {
     const label = labelOf(young, 50, 3);
     const before = commandEntries(1, 31);
     const behind = commandEntries(51, 54, 4);

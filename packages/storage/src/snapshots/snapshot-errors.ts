@@ -1,20 +1,23 @@
 import { EngineError, type LogId } from "@d-engine/core";
 import { FileDamage } from "../storage-errors.js";
 
-/** A snapshot file that is not what was written, and what can be done about it. */
+/** Returns the error for a damaged snapshot file, with advice. */
 export function snapshotCorruption(path: string, what: string): FileDamage {
   return new FileDamage(
     { path, offset: undefined, what },
-    `${path} is damaged: ${what}; run 'd-engine repair' to see whether it is needed, and what can ` +
-      "be done",
+    `${path} is damaged: ${what}; run 'd-engine repair' to see whether it is needed and ` +
+      "what can be done",
   );
 }
 
-/** What came over the network is not what was announced; nothing stored is harmed. */
+/**
+ * Returns the error for a received snapshot that does not match its label. Stored data is
+ * unaffected.
+ */
 export function transferCorruption(path: string, what: string): EngineError {
   return new EngineError(
     "DATA_CORRUPTION",
-    `${path} was received damaged: ${what}; it was removed, receive it again from the beginning`,
+    `${path} was damaged in transfer: ${what}; it was removed and must be sent again from the start`,
   );
 }
 
@@ -28,7 +31,7 @@ export function notRetained({ index, term }: LogId, directory: string): EngineEr
 export function beyondLabel(bytes: number, labelBytes: number): EngineError {
   return new EngineError(
     "INVALID_REQUEST",
-    `${bytes} bytes received of a snapshot of ${labelBytes}: send it from the beginning`,
+    `received ${bytes} bytes of a snapshot that has only ${labelBytes}: send it again from the start`,
   );
 }
 
@@ -39,14 +42,14 @@ export function storeClosed(): EngineError {
 export function writerEnded(): EngineError {
   return new EngineError(
     "INVALID_REQUEST",
-    "this snapshot was committed, given up or suspended: begin it again",
+    "this snapshot writer was already committed, aborted or suspended: start a new one",
   );
 }
 
-export function noRoom(directory: string, cause: unknown): EngineError {
+export function snapshotDiskFull(directory: string, cause: unknown): EngineError {
   return new EngineError(
     "DISK_FULL",
-    `${directory} has no room for a snapshot, even without the older ones: free some`,
+    `${directory} has no space for a snapshot, even after deleting older ones: free some disk space`,
     { cause },
   );
 }

@@ -36,8 +36,8 @@ function namesIn(storage: SimulatedStorage): readonly string[] {
   return paths.map((other) => other.slice(directory.length + 1));
 }
 
-describe("a snapshot on the disk", () => {
-  it("has its checksum beside it, as sha256sum reads it", async () => {
+describe("a snapshot on disk", () => {
+  it("has a checksum file in sha256sum format", async () => {
     const storage = await withSnapshot(1);
     expect(namesIn(storage)).toEqual([name, `${name}.sha256`]);
     const text = new TextDecoder().decode(storage.disk.contentOf(`${path}.sha256`));
@@ -45,7 +45,7 @@ describe("a snapshot on the disk", () => {
     expect(sameBytes(storage.disk.contentOf(path), content)).toBe(true);
   });
 
-  it("scenario 54: is refused by name with any byte flipped", async () => {
+  it("is rejected, naming the file, if a byte is flipped", async () => {
     const storage = await withSnapshot(2);
     for (let at = 0; at < content.length; at += 101) {
       storage.disk.flip(path, at, 1 << (at % 8));
@@ -59,7 +59,7 @@ describe("a snapshot on the disk", () => {
     }
   });
 
-  it("scenario 54: is refused by name with any byte of its checksum file flipped", async () => {
+  it("is rejected, naming the file, if any byte of its checksum file is flipped", async () => {
     const storage = await withSnapshot(3);
     const { length } = storage.disk.contentOf(`${path}.sha256`);
     for (let at = 0; at < length; at++) {
@@ -78,7 +78,7 @@ describe("a snapshot on the disk", () => {
 
   it.each([
     {
-      what: "cut short",
+      what: "truncated",
       damage: (disk: SimulatedStorage["disk"]) => disk.replace(path, content.slice(0, 1000)),
     },
     {
@@ -90,10 +90,10 @@ describe("a snapshot on the disk", () => {
       damage: (disk: SimulatedStorage["disk"]) => disk.replace(path, contentOf(3, 1501)),
     },
     {
-      what: "without its checksum",
+      what: "missing its checksum",
       damage: (disk: SimulatedStorage["disk"]) => disk.remove(`${path}.sha256`),
     },
-  ])("is refused by name when it is $what", async ({ damage }) => {
+  ])("is rejected, naming the file, when it is $what", async ({ damage }) => {
     const storage = await withSnapshot(4);
     damage(storage.disk);
     const reading = storage.open().then((session) => contentIn(storeOf(session), idAt(20)));
@@ -103,7 +103,7 @@ describe("a snapshot on the disk", () => {
     });
   });
 
-  it("is not mixed up with what a crash or somebody else left beside it", async () => {
+  it("is not confused with crash leftovers or unrelated files", async () => {
     const storage = await withSnapshot(5);
     const { fileSystem } = storage.disk;
     const orphan = "snapshot-0000000000000001-0000000000000025.pb";
@@ -130,10 +130,10 @@ describe("a snapshot on the disk", () => {
     );
   });
 
-  it("scenario 58: is there for good once a start has found it", async () => {
+  it("is durable once startup has found it", async () => {
     for (let seed = 10; seed < 40; seed++) {
       const storage = await withSnapshot(seed);
-      // The new names are in the page cache only.
+      // The new names exist only in the page cache.
       const names = [name, `${name}.sha256`];
       const target = (other: string): string => `${directory}/${other.replace("20.", "30.")}`;
       const { fileSystem } = storage.disk;
@@ -149,7 +149,7 @@ describe("a snapshot on the disk", () => {
     }
   });
 
-  it("is not taken into a directory that lost its identity", async () => {
+  it("prevents initializing a directory that has lost its identity", async () => {
     const storage = await withSnapshot(6);
     storage.disk.remove("/data/identity.json");
     storage.disk.remove("/data/log/0000000000000001.log");
@@ -163,7 +163,7 @@ describe("a snapshot on the disk", () => {
   });
 });
 
-describe("a snapshot that is being received", () => {
+describe("receiving a snapshot", () => {
   const large = contentOf(7, 2 * SYNC_BYTES + 100_000);
   const label: SnapshotLabel = {
     lastIncluded: idAt(90, 2),
@@ -171,7 +171,7 @@ describe("a snapshot that is being received", () => {
     bytes: large.length,
   };
 
-  it("loses a bounded part of what came when the power goes", async () => {
+  it("loses a bounded amount of progress on power loss", async () => {
     const storage = await withSnapshot(7);
     let session = await storage.open();
     const writer = await storeOf(session).receive(label);
@@ -184,7 +184,7 @@ describe("a snapshot that is being received", () => {
     expect(await again.commit()).toEqual(label);
   });
 
-  it("begins anew when what is there is not what was noted", async () => {
+  it("starts over if the partial file does not match its mark", async () => {
     const storage = await withSnapshot(8);
     let session = await storage.open();
     const writer = await storeOf(session).receive(label);
@@ -202,31 +202,35 @@ describe("a snapshot that is being received", () => {
   });
 });
 
-describe("a large snapshot that is written", () => {
-  it.each(["made here", "received"])("reaches the disk bit by bit when it is %s", async (kind) => {
-    const storage = await withSnapshot(9);
-    const store = storeOf(await storage.open());
-    const large = contentOf(8, 6 * SYNC_BYTES);
-    const label = { lastIncluded: idAt(25), checksum: hashOf(large), bytes: large.length };
-    let unsynced = 0;
-    let most = 0;
-    storage.disk.fail((operation) => {
-      if (operation.kind === "sync") unsynced = 0;
-      if (operation.kind === "write" && operation.path.includes("25.")) unsynced += operation.bytes;
-      most = Math.max(most, unsynced);
-      return false;
-    }, "EIO");
-    const writer = await (kind === "received" ? store.receive(label) : store.create(idAt(25)));
-    await writer.write(large);
-    expect(await writer.commit()).toEqual(label);
-    expect(most).toBeGreaterThan(0);
-    expect(most).toBeLessThanOrEqual(2 * SYNC_BYTES);
-  });
+describe("writing a large snapshot", () => {
+  it.each(["made here", "received"])(
+    "syncs incrementally when the snapshot is %s",
+    async (kind) => {
+      const storage = await withSnapshot(9);
+      const store = storeOf(await storage.open());
+      const large = contentOf(8, 6 * SYNC_BYTES);
+      const label = { lastIncluded: idAt(25), checksum: hashOf(large), bytes: large.length };
+      let unsynced = 0;
+      let most = 0;
+      storage.disk.fail((operation) => {
+        if (operation.kind === "sync") unsynced = 0;
+        if (operation.kind === "write" && operation.path.includes("25."))
+          unsynced += operation.bytes;
+        most = Math.max(most, unsynced);
+        return false;
+      }, "EIO");
+      const writer = await (kind === "received" ? store.receive(label) : store.create(idAt(25)));
+      await writer.write(large);
+      expect(await writer.commit()).toEqual(label);
+      expect(most).toBeGreaterThan(0);
+      expect(most).toBeLessThanOrEqual(2 * SYNC_BYTES);
+    },
+  );
 });
 
-describe("a disk that fails under a snapshot", () => {
+describe("disk failures while writing a snapshot", () => {
   it.each(["sync", "rename", "syncDirectory", "write"] as const)(
-    "scenario 55: a failed %s ends the attempt and harms nothing else",
+    "ends the attempt without other damage when a %s fails",
     async (kind) => {
       const storage = await withSnapshot(20);
       const session = await storage.open();
@@ -243,20 +247,20 @@ describe("a disk that fails under a snapshot", () => {
     },
   );
 
-  it("scenario 55: a sync that failed meanwhile is not made good by the one at the end", async () => {
+  it("does not let a successful final sync hide an earlier failed one", async () => {
     const storage = await withSnapshot(21);
     const session = await storage.open();
     const bytes = new Uint8Array(SYNC_BYTES + 1000).fill(0x61);
     const label = { lastIncluded: idAt(25), checksum: hashOf(bytes), bytes: bytes.length };
     const writer = await storeOf(session).receive(label);
     storage.disk.fail((op) => op.kind === "sync" && op.path.startsWith(directory), "EIO", 1);
-    // The first sync is under way when the last byte has been taken.
+    // The first sync is still in flight when the last byte is written.
     await writer.write(bytes);
     await expect(writer.commit()).rejects.toMatchObject({ code: "STORAGE_IO_ERROR" });
     expect(storeOf(session).newest!.lastIncluded).toEqual(idAt(20));
   });
 
-  it("scenario 56: older snapshots make room, once", async () => {
+  it("deletes older snapshots to free space", async () => {
     const storage = await withSnapshot(21);
     const session = await storage.open();
     await createSnapshot(storeOf(session), idAt(25), contentOf(4, 1400));
@@ -269,7 +273,7 @@ describe("a disk that fails under a snapshot", () => {
     expect(await contentIn(storeOf(await reopen(storage, session)), idAt(30))).toEqual(content);
   });
 
-  it("scenario 56: refuses when there is no room even so, keeps the newest, heals", async () => {
+  it("rejects if there is still no space, keeps the newest snapshot, and recovers later", async () => {
     const storage = await withSnapshot(22);
     const session = await storage.open();
     await createSnapshot(storeOf(session), idAt(25), contentOf(4, 1400));
@@ -278,7 +282,7 @@ describe("a disk that fails under a snapshot", () => {
     storage.disk.capacityBytes = storage.disk.usedBytes + 1000;
     await expect(writer.write(contentOf(5, 9000))).rejects.toMatchObject({
       code: "DISK_FULL",
-      message: expect.stringMatching(`^${directory} has no room.*free some`),
+      message: expect.stringMatching(`^${directory} has no space.*free some`),
     });
     expect(namesIn(storage)).toEqual(before.slice(2));
     expect(await contentIn(storeOf(session), idAt(25))).toEqual(contentOf(4, 1400));
@@ -287,7 +291,7 @@ describe("a disk that fails under a snapshot", () => {
   });
 
   it.each(["rename", "sync", "open"] as const)(
-    "scenario 56: a full disk at a %s is told as such and leaves nothing behind",
+    "reports a full disk during %s and leaves nothing behind",
     async (kind) => {
       const storage = await withSnapshot(23);
       const session = await storage.open();
@@ -307,7 +311,7 @@ async function reopen(storage: SimulatedStorage, session: LogSession): Promise<L
   return storage.open();
 }
 
-/** After a start has cleaned up. */
+/** Reopens and closes the storage, so that startup cleanup has run. */
 async function closed(storage: SimulatedStorage, session: LogSession): Promise<SimulatedStorage> {
   await (await reopen(storage, session)).opened.close();
   return storage;

@@ -30,11 +30,11 @@ const step = fc.oneof(
   steps(2, "restart" as const, "kill" as const, "powerLoss" as const),
 ) as fc.Arbitrary<Step>;
 
-/** A writer beside what its file must hold when all goes well. */
+/** A writer and the content that its file should end up with. */
 interface Attempt {
   readonly writer: SnapshotWriter;
   readonly index: number;
-  /** Only for one that is received. */
+  /** Set only for a received snapshot. */
   readonly label: SnapshotLabel | undefined;
   readonly content: Uint8Array;
   isDamaged: boolean;
@@ -42,7 +42,7 @@ interface Attempt {
 
 const lengths = [0, 1, 511, 3000];
 
-/** What everybody's snapshot of this position holds; another position, another content. */
+/** Returns the snapshot content for a position. Each position has different content. */
 function contentAt(index: number): Uint8Array {
   return contentOf(index, lengths[index % lengths.length]!);
 }
@@ -54,7 +54,7 @@ function labelAt(index: number): SnapshotLabel {
   return { lastIncluded: idAt(index), checksum: hash.digest(), bytes: length };
 }
 
-/** Runs steps on a store and on a few plain values, and compares the two after each. */
+/** Runs each step on both a store and a simple model, and compares them afterward. */
 class TwinRun {
   readonly #storage: SimulatedStorage;
   #session: LogSession | undefined;
@@ -62,7 +62,7 @@ class TwinRun {
   #complete: number[] = [];
   #attempts: Attempt[] = [];
   #open: { readonly index: number; close(): Promise<void> }[] = [];
-  /** What a suspended receipt holds: exactly that is found again. */
+  /** Progress of the suspended transfer, which resuming must find exactly. */
   #partial: { readonly index: number; readonly bytes: number } | undefined;
 
   constructor(seed: number) {
@@ -156,7 +156,7 @@ class TwinRun {
       case "suspend":
         await writer.suspend();
         if (label === undefined) break;
-        // What is damaged is found out at the end, and begun anew then.
+        // Damage would be detected only at commit, so restart the transfer now.
         if (attempt.isDamaged) await (await this.#store.receive(label)).abort();
         this.#partial = { index, bytes: attempt.isDamaged ? 0 : writer.bytes };
         break;
@@ -186,7 +186,7 @@ class TwinRun {
     this.#retain();
   }
 
-  /** The newest two stay, and those that are open. */
+  /** Keeps the newest two snapshots and any that are open. */
   #retain(): void {
     this.#complete.sort((a, b) => a - b);
     const newest = this.#complete.slice(-2);
@@ -210,7 +210,7 @@ class TwinRun {
       await (await this.#store.receive(receipt.label!)).abort();
       this.#partial = { index: receipt.index, bytes: 0 };
     }
-    // One that holds nothing new is of no use any more.
+    // A partial snapshot that is not newer than the newest complete one is discarded.
     if (this.#partial !== undefined && this.#partial.index <= newest()) {
       this.#partial = { index: this.#partial.index, bytes: 0 };
     }
@@ -227,7 +227,7 @@ class TwinRun {
 }
 
 describe("FileSnapshotStore", () => {
-  it("has what a few plain values say, whatever is done in whatever order", async () => {
+  it("matches a simple model under any sequence of operations", async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 40 }), fc.integer(), async (all, seed) => {
         const run = new TwinRun(seed);

@@ -2,19 +2,19 @@ import type { LogId, LogIndex, SnapshotLabel, Term } from "@d-engine/core";
 import { bytesOfHex, hexOf } from "../sha256.js";
 
 /**
- * Names in the directory `snapshots`, all numbers but sizes with sixteen digits, so that names
- * sort like the positions in them:
+ * File names in the `snapshots` directory. Terms and indexes have sixteen digits, so that names
+ * sort by position:
  *
  * - `snapshot-TERM-INDEX.pb`: a complete snapshot, one `d_engine.common.Snapshot` message;
  * - `snapshot-TERM-INDEX.pb.sha256`: its checksum, in the format of `sha256sum -c`;
- * - `snapshot-TERM-INDEX.SHA256.BYTES.partial`: one that is being received, the rest of its label
- *   in its name; beside it `….partial.mark`, which says how much of it is certain;
- * - `….tmp`: anything that was being written when its process ended.
+ * - `snapshot-TERM-INDEX.SHA256.BYTES.partial`: a snapshot being received, with its whole label in
+ *   the name. `….partial.mark` records how much of it is durable;
+ * - `….tmp`: a file that was being written when its process exited.
  *
- * A snapshot is complete when both of its files are there. Its content is synced first, then its
- * checksum is durable under its name, then the content is renamed and the directory synced, so:
- * a checksum alone is what a crash left of an attempt, and is removed; a snapshot without its
- * checksum was complete once, and is damaged.
+ * A snapshot is complete when both of its files exist. The content is synced first, then the
+ * checksum file is made durable, and then the content is renamed and the directory synced. So a
+ * checksum without a snapshot is a crash leftover and is removed, while a snapshot without a
+ * checksum was once complete and is now damaged.
  */
 export type SnapshotFileName =
   | { readonly kind: "snapshot" | "checksum"; readonly lastIncluded: LogId }
@@ -39,7 +39,7 @@ export function markName(label: SnapshotLabel): string {
   return `${partialName(label)}.mark`;
 }
 
-/** A name that no other attempt of this process has, by its `number`. */
+/** Returns a temporary name. `number` makes it unique within this process. */
 export function temporaryName(lastIncluded: LogId, number: number): string {
   return `${snapshotName(lastIncluded)}.${number}.tmp`;
 }
@@ -65,7 +65,7 @@ function logIdOf(term: string, index: string): LogId {
   return { term: Number(term) as Term, index: Number(index) as LogIndex };
 }
 
-/** Sixteen digits hold every integer that a number holds exactly. */
+/** Sixteen digits are enough for any safe integer. */
 function digits(value: number): string {
   return String(value).padStart(16, "0");
 }

@@ -4,8 +4,9 @@ import { BATCH_HEADER_BYTES, SECTOR_BYTES } from "../format/log-format.js";
 import { getSegmentRecord } from "../format/records.js";
 
 /**
- * Offsets of the valid batches in a segment, in order. With `ordinal`, of that generation alone,
- * and none while the file holds a purged segment under its next name.
+ * Returns the offsets of the valid batches in a segment, in order. With `ordinal`, returns only
+ * that generation's batches, which is none if the file is a renamed spare that has not been used
+ * yet.
  */
 export function batchOffsets(content: Uint8Array, ordinal?: number): number[] {
   const offsets: number[] = [];
@@ -22,7 +23,7 @@ export function batchOffsets(content: Uint8Array, ordinal?: number): number[] {
   return offsets;
 }
 
-/** The last entry before a segment that was begun. */
+/** Returns the index of the last entry before a segment that is in use. */
 export function entryBefore(content: Uint8Array): number {
   return getSegmentRecord(content, BATCH_HEADER_BYTES).position.index;
 }

@@ -1,21 +1,21 @@
 import type { StorageEngine } from "@d-engine/core";
 import type { LogSession } from "./log-session.js";
 
-/** One storage under test, from its first opening to its disposal. */
+/** A storage under test, from first open to disposal. */
 export interface LogStoreFixture {
-  /** The storage as it would be opened now; called anew after each restart. */
+  /** Returns the storage to open. Called again after each restart. */
   storage(): StorageEngine;
-  /** Ends the open storage without warning; `undefined` where that cannot be simulated. */
+  /** Crashes the open storage. `undefined` if that cannot be simulated. */
   readonly crash: (() => void) | undefined;
-  /** Removes everything; the storage is closed by then. */
+  /** Deletes all data. The storage is already closed. */
   dispose(): Promise<void>;
 }
 
-/** What the parts of the contract work with. */
+/** Helpers shared by the contract's test groups. */
 export interface ContractTools {
   open(): Promise<LogSession>;
   restart(): Promise<LogSession>;
   fixture(): LogStoreFixture;
-  /** The session ended by itself. */
+  /** Forgets a crashed session, so that it is not closed. */
   forget(): void;
 }

@@ -1,6 +1,6 @@
 /**
- * What every storage must do, as test suites for vitest. Apart from the simulated disk, which runs
- * without a test runner.
+ * Vitest suites that every storage must pass. They are exported separately from the simulated disk,
+ * which needs no test runner.
  */
 export type { LogStoreFixture } from "./contract-tools.js";
 export { describeLogStore } from "./describe-log-store.js";

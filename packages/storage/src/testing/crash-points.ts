@@ -2,7 +2,7 @@ import type { LogSession } from "./log-session.js";
 import { seededRandom } from "./seeded-random.js";
 import { SimulatedStorage } from "./simulated-storage.js";
 
-/** A storage whose process ends in the middle of a chosen operation on the disk. */
+/** A storage whose process crashes in the middle of a chosen disk operation. */
 export class CrashPoint {
   readonly storage: SimulatedStorage;
   readonly #end: "kill" | "powerLoss";
@@ -16,8 +16,8 @@ export class CrashPoint {
   }
 
   /**
-   * Runs `task`, and ends the process at its operation number `operation`, from 1. Gives whether
-   * the task ended before that.
+   * Runs `task` and crashes the process at the given operation, counting from 1. Returns whether
+   * the task finished first.
    */
   async run(operation: number, task: () => Promise<unknown>): Promise<boolean> {
     this.#left = operation;
@@ -42,9 +42,9 @@ export class CrashPoint {
 }
 
 /**
- * Does `task` on a storage that `prepare` filled, with a crash at its first operation, at its
- * second and so on until it ends before its crash; `check` sees the storage opened again, each
- * time after several such crashes: what a power loss leaves is chance.
+ * Runs `task` on a storage filled by `prepare`, crashing at the first operation, then the second,
+ * and so on until the task finishes first. `check` inspects the reopened storage after each crash.
+ * Each point is tried several times, because the effects of a power loss are random.
  */
 export async function crashEverywhere(parts: {
   readonly prepare: (session: LogSession) => Promise<void>;
@@ -63,7 +63,7 @@ export async function crashEverywhere(parts: {
       if (hasEnded) point.storage.disk[end]();
       const again = await point.storage.open();
       await parts.check(again, hasEnded);
-      // What was found once is found for ever: the power goes before anything is written.
+      // Recovered data must be durable, so cut the power again before anything is written.
       point.storage.disk.powerLoss();
       await parts.check(await point.storage.open(), hasEnded);
     }

@@ -13,7 +13,7 @@ import {
 } from "./log-session.js";
 
 /**
- * The contract of `StorageEngine` and `LogStore`, for vitest: every backend must pass it.
+ * Vitest suite for the `StorageEngine` and `LogStore` contract. Every backend must pass it.
  *
  * @example
  * describeLogStore("my store", async () => ({
@@ -65,7 +65,7 @@ export function describeLogStore(name: string, make: () => Promise<LogStoreFixtu
 }
 
 function describeWriting({ open, restart }: ContractTools): void {
-  it("is empty when it is new", async () => {
+  it("starts empty", async () => {
     const { log } = await open();
     expect(log.recovered).toEqual({
       hardState: undefined,
@@ -76,7 +76,7 @@ function describeWriting({ open, restart }: ContractTools): void {
     });
   });
 
-  it("reports a write as persisted outside of the call that queued it", async () => {
+  it("reports persistence asynchronously", async () => {
     const session = await open();
     const batch = session.write({ entries: [commandEntry(1, 1)] });
     expect(session.persisted).toEqual([]);
@@ -84,7 +84,7 @@ function describeWriting({ open, restart }: ContractTools): void {
     expect(session.persisted).toEqual([1]);
   });
 
-  it("reports batches in growing order up to the last, however many were queued", async () => {
+  it("reports batches in increasing order up to the last one queued", async () => {
     const session = await open();
     for (let index = 1; index <= 200; index++) session.write({ entries: [commandEntry(index, 1)] });
     await session.until(200);
@@ -93,7 +93,7 @@ function describeWriting({ open, restart }: ContractTools): void {
     expect(session.persistedTo).toBe(200);
   });
 
-  it("writes what is queued while a write is under way as one group", async () => {
+  it("groups the writes that queue up while another is in flight", async () => {
     const session = await open();
     for (let index = 1; index <= 200; index++) session.write({ entries: [commandEntry(index, 1)] });
     await session.until(200);
@@ -107,7 +107,7 @@ function describeWriting({ open, restart }: ContractTools): void {
     expect(session.persistedTo).toBe(2);
   });
 
-  it("replaces the suffix from the first index of a write on", async () => {
+  it("replaces the log's suffix from a write's first index", async () => {
     const session = await open();
     await session.persist({ entries: commandEntries(1, 6, 1) });
     await session.persist({ entries: commandEntries(3, 5, 2) });
@@ -123,7 +123,7 @@ function describeWriting({ open, restart }: ContractTools): void {
     expect(await again.readAll()).toEqual(expected);
   });
 
-  it("scenario 18: an overwritten suffix stays overwritten when its write ends late", async () => {
+  it("does not resurrect an overwritten suffix whose write completes late", async () => {
     const session = await open();
     session.write({ entries: commandEntries(1, 4, 1) });
     session.write({ entries: commandEntries(2, 3, 2) });
@@ -136,7 +136,7 @@ function describeWriting({ open, restart }: ContractTools): void {
     expect(await again.readAll()).toEqual(expected);
   });
 
-  it("keeps every kind of payload", async () => {
+  it("round-trips every kind of payload", async () => {
     const session = await open();
     const entries: Entry[] = [
       entryOf(1, 1, NOOP),
@@ -149,7 +149,7 @@ function describeWriting({ open, restart }: ContractTools): void {
     expect(await again.readAll()).toEqual(entries);
   });
 
-  it("takes one write of many entries in many pieces, reported once", async () => {
+  it("splits a large write but reports it once", async () => {
     const session = await open();
     const entries = commandEntries(1, 501, 1, "x".repeat(100));
     await session.persist({ entries, hardState: hardStateOf(3, 1) });
@@ -161,7 +161,7 @@ function describeWriting({ open, restart }: ContractTools): void {
 }
 
 function describeReading({ open }: ContractTools): void {
-  it("reads entries that are queued and not durable yet", async () => {
+  it("reads queued entries that are not yet durable", async () => {
     const session = await open();
     await session.persist({ entries: commandEntries(1, 4, 1) });
     session.write({ entries: commandEntries(4, 6, 1) });
@@ -171,7 +171,7 @@ function describeReading({ open }: ContractTools): void {
     expect(await session.log.read(at(5), at(7), 1e6)).toEqual(expected.slice(4, 6));
   });
 
-  it("reads what the newest queued write says, below what an older one wrote", async () => {
+  it("reads from the newest queued write when it overwrites an older one", async () => {
     const session = await open();
     await session.persist({ entries: commandEntries(1, 6, 1) });
     session.write({ entries: commandEntries(4, 6, 2) });
@@ -183,7 +183,7 @@ function describeReading({ open }: ContractTools): void {
     expect(await session.log.read(at(1), at(4), 1e6)).toEqual(expected);
   });
 
-  it("reads at most `bytesMax` bytes, but at least one entry", async () => {
+  it("reads at most `bytesMax` bytes, but always at least one entry", async () => {
     const session = await open();
     const entries = commandEntries(1, 11, 1, "y".repeat(100));
     await session.persist({ entries });
@@ -200,7 +200,7 @@ function describeReading({ open }: ContractTools): void {
     { name: "beyond the log", from: 3, to: 5 },
     { name: "empty", from: 2, to: 2 },
     { name: "backwards", from: 3, to: 2 },
-  ])("refuses a range $name", async ({ from, to }) => {
+  ])("rejects an invalid range: $name", async ({ from, to }) => {
     const session = await open();
     await session.persist({ entries: commandEntries(1, 4) });
     await expect(session.log.read(at(from), at(to), 1e6)).rejects.toMatchObject({
@@ -210,7 +210,7 @@ function describeReading({ open }: ContractTools): void {
 }
 
 function describeRestarts({ open, restart, fixture, forget }: ContractTools): void {
-  it("finds entries, hard state and commit index again", async () => {
+  it("recovers entries, hard state and commit index", async () => {
     const session = await open();
     await session.persist({ entries: commandEntries(1, 4, 1), hardState: hardStateOf(1, 2) });
     await session.persist({ hardState: hardStateOf(5), commitIndex: 2 as LogIndex });
@@ -232,14 +232,14 @@ function describeRestarts({ open, restart, fixture, forget }: ContractTools): vo
     expect(again.log.recovered.commitIndex).toBe(2);
   });
 
-  it("keeps its identity", async () => {
+  it("keeps its identity across a restart", async () => {
     const first = await open();
     const { identity } = first.opened;
     const again = await restart();
     expect(again.opened.identity).toEqual(identity);
   });
 
-  it("goes on where it stopped, time and again", async () => {
+  it("continues where it stopped across repeated restarts", async () => {
     let session = await open();
     for (let round = 0; round < 5; round++) {
       const first = round * 10 + 1;
@@ -251,7 +251,7 @@ function describeRestarts({ open, restart, fixture, forget }: ContractTools): vo
     }
   });
 
-  it("I7: loses nothing that was persisted when it ends without warning", async () => {
+  it("loses no persisted writes in a crash", async () => {
     const session = await open();
     await session.persist({ entries: commandEntries(1, 31), hardState: hardStateOf(1, 1) });
     for (let index = 31; index <= 60; index++) {
@@ -271,7 +271,7 @@ function describeRestarts({ open, restart, fixture, forget }: ContractTools): vo
 }
 
 function describePurging({ open, restart }: ContractTools): void {
-  it("keeps everything above the purged position, over a restart too", async () => {
+  it("keeps everything after the purged position, across a restart", async () => {
     const session = await open();
     for (let index = 1; index <= 300; index += 3) {
       await session.persist({
@@ -296,7 +296,7 @@ function describePurging({ open, restart }: ContractTools): void {
     }
   });
 
-  it("goes on after everything was purged", async () => {
+  it("accepts writes after everything was purged", async () => {
     const session = await open();
     await session.persist({ entries: commandEntries(1, 50, 4) });
     await session.cover(49, 4);
@@ -309,7 +309,7 @@ function describePurging({ open, restart }: ContractTools): void {
 }
 
 function describeLifecycle({ open, restart, fixture }: ContractTools): void {
-  it("writes what is queued before it closes", async () => {
+  it("flushes queued writes on close", async () => {
     const session = await open();
     session.write({ entries: commandEntries(1, 20) });
     session.write({ entries: commandEntries(20, 40) });
@@ -318,14 +318,14 @@ function describeLifecycle({ open, restart, fixture }: ContractTools): void {
     expect(await again.readAll()).toEqual(commandEntries(1, 40));
   });
 
-  it("closes twice, and while it closes", async () => {
+  it("allows repeated and concurrent closes", async () => {
     const session = await open();
     session.write({ entries: commandEntries(1, 3) });
     await Promise.all([session.log.close(), session.opened.close(), session.opened.close()]);
     await session.opened.close();
   });
 
-  it("refuses a write after it is closed", async () => {
+  it("rejects a write after close", async () => {
     const session = await open();
     await session.log.close();
     expect(() => session.write({ entries: [commandEntry(1, 1)] })).toThrow(
@@ -333,7 +333,7 @@ function describeLifecycle({ open, restart, fixture }: ContractTools): void {
     );
   });
 
-  it("scenario 59: is open once at a time", async () => {
+  it("rejects a second open while it is open", async () => {
     await open();
     await expect(fixture().storage().open(openOptions())).rejects.toMatchObject({
       code: "DATA_DIR_LOCKED",

@@ -3,17 +3,17 @@ import { expect, it } from "vitest";
 import type { ContractTools } from "./contract-tools.js";
 import { commandEntries, commandEntry, hardStateOf, type LogSession } from "./log-session.js";
 
-/** What an installed snapshot does to a log (rule R9); a part of `describeLogStore`. */
+/** Tests how installing a snapshot resets a log. Part of `describeLogStore`. */
 export function describeResets({ open, restart, fixture, forget }: ContractTools): void {
   const label = idOf(100, 7);
 
-  /** A snapshot and the write that its installation makes. */
+  /** Creates a snapshot and queues the write that installs it. */
   async function install(session: LogSession, entries = commandEntries(101, 104, 8)) {
     await session.cover(label.index, label.term);
     return session.write({ hardState: hardStateOf(8), reset: label, entries });
   }
 
-  it("goes on behind the label of an installed snapshot, over a restart too", async () => {
+  it("continues after an installed snapshot's position, across a restart", async () => {
     const session = await open();
     await session.persist({ entries: commandEntries(1, 30, 1) });
     await session.until(await install(session));
@@ -34,7 +34,7 @@ export function describeResets({ open, restart, fixture, forget }: ContractTools
     expect(await again.readAll()).toEqual(entries);
   });
 
-  it("scenario 47: knows the term at its end when it is empty behind a snapshot", async () => {
+  it("knows its last term when no entries follow the snapshot", async () => {
     const session = await open();
     await session.persist({ entries: commandEntries(1, 30, 1) });
     await session.until(await install(session, []));
@@ -47,7 +47,7 @@ export function describeResets({ open, restart, fixture, forget }: ContractTools
     });
   });
 
-  it("reads nothing below a reset, queued or durable", async () => {
+  it("rejects reads below a reset, whether queued or durable", async () => {
     const session = await open();
     await session.persist({ entries: commandEntries(1, 30, 1) });
     await session.cover(label.index, label.term);
@@ -65,7 +65,7 @@ export function describeResets({ open, restart, fixture, forget }: ContractTools
     }
   });
 
-  it("takes resets, entries and overwritten entries of one group in their order", async () => {
+  it("applies resets, appends and overwrites within one group in order", async () => {
     const session = await open();
     await session.cover(100, 7);
     await session.cover(200, 9);
@@ -83,9 +83,9 @@ export function describeResets({ open, restart, fixture, forget }: ContractTools
     expect(await again.readAll()).toEqual(expected);
   });
 
-  it("scenario 48: entries behind a reset do not come back, whatever stood there", async () => {
+  it("does not resurrect old entries beyond the reset position", async () => {
     const session = await open();
-    // Longer than the label, in another term, as a deposed leader leaves it.
+    // The log extends past the snapshot in an older term, as a deposed leader would leave it.
     await session.persist({ entries: commandEntries(1, 150, 2) });
     await session.until(await install(session, []));
     const again = await restart();
@@ -94,7 +94,7 @@ export function describeResets({ open, restart, fixture, forget }: ContractTools
     expect((await restart()).log.recovered.last).toEqual({ index: 102, term: 8 });
   });
 
-  it("gives up what a reset made void, and what a snapshot covers behind it", async () => {
+  it("purges the entries that a reset discarded", async () => {
     const session = await open();
     for (let index = 1; index <= 300; index += 3) {
       await session.persist({ entries: commandEntries(index, index + 3, 1, "p".repeat(200)) });
@@ -113,7 +113,7 @@ export function describeResets({ open, restart, fixture, forget }: ContractTools
     expect(await (await restart()).readAll()).toEqual(commandEntries(401, 404, 8));
   });
 
-  it("says how far it can be purged, keeping a tail", async () => {
+  it("computes a purge point that keeps a tail", async () => {
     const session = await open();
     for (let index = 1; index <= 300; index += 3) {
       await session.persist({ entries: commandEntries(index, index + 3, 1, "p".repeat(200)) });
@@ -130,12 +130,12 @@ export function describeResets({ open, restart, fixture, forget }: ContractTools
     await session.log.purge(tail);
     const kept = await session.log.read(at(tail.index + 1), at(301), 1e6);
     expect(kept).toHaveLength(300 - tail.index);
-    // 200 bytes of command an entry: what is kept is the tail that was asked for, at least.
+    // Each entry has a 200-byte command, so at least the requested tail was kept.
     expect(kept.length * 250).toBeGreaterThanOrEqual(30_000);
     expect((await restart()).log.recovered.base).toEqual(tail);
   });
 
-  it("I7: has the old log or the snapshot's when it ends without warning", async () => {
+  it("recovers to the snapshot after a crash during installation", async () => {
     const session = await open();
     await session.persist({ entries: commandEntries(1, 30, 1) });
     await install(session);
@@ -145,7 +145,7 @@ export function describeResets({ open, restart, fixture, forget }: ContractTools
     forget();
     const again = await open();
     const { base, last, hardState } = again.log.recovered;
-    // The snapshot is complete, so it is laid over whatever the log holds.
+    // The snapshot is complete, so it supersedes whatever the log holds.
     expect(base).toEqual(label);
     expect([100, 101, 102, 103]).toContain(last.index);
     expect(hardState!.term).toBeGreaterThanOrEqual(label.term);

@@ -6,8 +6,8 @@ import { openOptions } from "./log-session.js";
 import { contentIn, contentOf, createSnapshot, idAt } from "./snapshot-content.js";
 
 /**
- * The contract of `SnapshotStore`, for vitest: every storage that has snapshots must pass it, with
- * two of them kept.
+ * Vitest suite for the `SnapshotStore` contract. Every storage with snapshots must pass it when set
+ * to keep two.
  */
 export function describeSnapshotStore(name: string, make: () => Promise<LogStoreFixture>): void {
   describe(`${name} as a snapshot store`, () => {
@@ -52,19 +52,19 @@ interface SnapshotTools {
   open(): Promise<SnapshotStore>;
   restart(): Promise<SnapshotStore>;
   fixture(): LogStoreFixture;
-  /** The storage ended by itself. */
+  /** Forgets a crashed storage, so that it is not closed. */
   forget(): void;
 }
 
 function describeCreating({ open, restart, fixture, forget }: SnapshotTools): void {
-  it("has none when it is new", async () => {
+  it("starts with no snapshots", async () => {
     const store = await open();
     expect(store.newest).toBeUndefined();
     expect(store.retained).toEqual([]);
     await expect(store.open(idAt(1))).rejects.toMatchObject({ code: "INVALID_REQUEST" });
   });
 
-  it("keeps what was written, piece by piece, over a restart", async () => {
+  it("keeps a snapshot written in chunks, across a restart", async () => {
     const store = await open();
     const content = contentOf(1, 700_000);
     const writer = await store.create(idAt(10, 3));
@@ -82,14 +82,14 @@ function describeCreating({ open, restart, fixture, forget }: SnapshotTools): vo
     await expectContent(again, label, content);
   });
 
-  it("keeps an empty one", async () => {
+  it("keeps an empty snapshot", async () => {
     const store = await open();
     const label = await (await store.create(idAt(1))).commit();
     expect(label.bytes).toBe(0);
     await expectContent(await restart(), label, new Uint8Array(0));
   });
 
-  it("reads any part of it, fewer bytes at the end only", async () => {
+  it("reads any range, returning fewer bytes only at the end", async () => {
     const store = await open();
     const content = contentOf(2, 1000);
     const label = await createSnapshot(store, idAt(5), content);
@@ -106,7 +106,7 @@ function describeCreating({ open, restart, fixture, forget }: SnapshotTools): vo
     await expect(file.read(0, 1)).rejects.toMatchObject({ code: "CLOSED" });
   });
 
-  it("leaves nothing of what was given up or suspended", async () => {
+  it("leaves nothing of a local snapshot that was aborted or suspended", async () => {
     const store = await open();
     for (const end of ["abort", "suspend"] as const) {
       const writer = await store.create(idAt(7));
@@ -122,7 +122,7 @@ function describeCreating({ open, restart, fixture, forget }: SnapshotTools): vo
     expect((await restart()).retained).toEqual([]);
   });
 
-  it("keeps the first one of a position: somebody may be reading it", async () => {
+  it("keeps the first snapshot at a position, because it may be open", async () => {
     const store = await open();
     const first = await createSnapshot(store, idAt(5), contentOf(4, 100));
     const second = await createSnapshot(store, idAt(5), contentOf(5, 200));
@@ -130,7 +130,7 @@ function describeCreating({ open, restart, fixture, forget }: SnapshotTools): vo
     await expectContent(await restart(), first, contentOf(4, 100));
   });
 
-  it("loses nothing complete, and nothing else stays, when it ends without warning", async () => {
+  it("keeps complete snapshots and drops incomplete ones after a crash", async () => {
     const store = await open();
     const label = await createSnapshot(store, idAt(5), contentOf(6, 5000));
     const writer = await store.create(idAt(9));
@@ -147,7 +147,7 @@ function describeCreating({ open, restart, fixture, forget }: SnapshotTools): vo
     await expectContent(again, label, contentOf(6, 5000));
   });
 
-  it("takes nothing after it is closed", async () => {
+  it("rejects all calls after close", async () => {
     const store = await open();
     const label = await createSnapshot(store, idAt(5), contentOf(8, 10));
     await restart();
@@ -161,7 +161,7 @@ function describeReceiving({ open, restart, fixture, forget }: SnapshotTools): v
   const content = contentOf(20, 100_000);
   let label: SnapshotLabel;
 
-  /** The label that a leader with this content would announce. */
+  /** Returns the label that a leader with this content would announce. */
   async function announced(store: SnapshotStore): Promise<SnapshotLabel> {
     const writer = await store.create(idAt(1));
     await writer.write(content);
@@ -177,7 +177,7 @@ function describeReceiving({ open, restart, fixture, forget }: SnapshotTools): v
     return { store, writer };
   }
 
-  it("has it once all of it came", async () => {
+  it("publishes a received snapshot once all of it has arrived", async () => {
     const { store, writer } = await begin();
     await writer.write(content.subarray(0, 40_000));
     await writer.write(content.subarray(40_000));
@@ -186,7 +186,7 @@ function describeReceiving({ open, restart, fixture, forget }: SnapshotTools): v
     await expectContent(await restart(), label, content);
   });
 
-  it("scenario 45: goes on where it was suspended, over a restart too", async () => {
+  it("resumes a suspended transfer, across a restart", async () => {
     const { store, writer } = await begin();
     await writer.write(content.subarray(0, 40_000));
     await writer.suspend();
@@ -201,7 +201,7 @@ function describeReceiving({ open, restart, fixture, forget }: SnapshotTools): v
     await expectContent(await restart(), label, content);
   });
 
-  it("scenario 43: goes on with what is certain after it ended without warning", async () => {
+  it("resumes a transfer from its durable progress after a crash", async () => {
     const { store, writer } = await begin();
     await writer.write(content.subarray(0, 40_000));
     await writer.suspend();
@@ -223,7 +223,7 @@ function describeReceiving({ open, restart, fixture, forget }: SnapshotTools): v
     await expectContent(again, label, content);
   });
 
-  it("begins anew after it was given up", async () => {
+  it("restarts a transfer after an abort", async () => {
     const { store, writer } = await begin();
     await writer.write(content.subarray(0, 40_000));
     await writer.abort();
@@ -231,7 +231,7 @@ function describeReceiving({ open, restart, fixture, forget }: SnapshotTools): v
     expect((await store.receive(label)).bytes).toBe(0);
   });
 
-  it("gives up a partial one of another label, and who was writing it", async () => {
+  it("discards a partial snapshot, and ends its writer, when a different label arrives", async () => {
     const { store, writer } = await begin();
     await writer.write(content.subarray(0, 40_000));
     const other = { ...label, lastIncluded: idAt(60, 4) };
@@ -240,7 +240,7 @@ function describeReceiving({ open, restart, fixture, forget }: SnapshotTools): v
     expect((await store.receive(label)).bytes).toBe(0);
   });
 
-  it("lets only the newest of two write the same one", async () => {
+  it("lets only the newest writer continue the same transfer", async () => {
     const { store, writer } = await begin();
     await writer.write(content.subarray(0, 40_000));
     const second = await store.receive(label);
@@ -254,9 +254,9 @@ function describeReceiving({ open, restart, fixture, forget }: SnapshotTools): v
 
   it.each([
     { name: "a flipped byte", damage: (bytes: Uint8Array) => withByte(bytes, 70_000, 1) },
-    { name: "a missing end", damage: (bytes: Uint8Array) => bytes.subarray(0, 99_999) },
+    { name: "a truncated transfer", damage: (bytes: Uint8Array) => bytes.subarray(0, 99_999) },
     { name: "nothing", damage: () => new Uint8Array(0) },
-  ])("scenario 46: refuses $name, and begins anew", async ({ damage }) => {
+  ])("rejects damaged content and starts over: $name", async ({ damage }) => {
     const { store, writer } = await begin();
     await writer.write(damage(content));
     await expect(writer.commit()).rejects.toMatchObject({ code: "DATA_CORRUPTION" });
@@ -267,7 +267,7 @@ function describeReceiving({ open, restart, fixture, forget }: SnapshotTools): v
     expect(await again.commit()).toEqual(label);
   });
 
-  it("takes no more than was announced", async () => {
+  it("rejects more bytes than were announced", async () => {
     const { writer } = await begin();
     await writer.write(content);
     await expect(writer.write(Uint8Array.of(1))).rejects.toMatchObject({
@@ -278,7 +278,7 @@ function describeReceiving({ open, restart, fixture, forget }: SnapshotTools): v
 }
 
 function describeRetention({ open, restart }: SnapshotTools): void {
-  it("keeps the newest two, oldest first", async () => {
+  it("keeps the newest two snapshots, listed oldest first", async () => {
     const store = await open();
     for (const index of [10, 30, 20, 40])
       await createSnapshot(store, idAt(index), contentOf(index, 50));
@@ -288,7 +288,7 @@ function describeRetention({ open, restart }: SnapshotTools): void {
     await expect(again.open(idAt(10))).rejects.toMatchObject({ code: "INVALID_REQUEST" });
   });
 
-  it("keeps one that is open as long as it is", async () => {
+  it("keeps an old snapshot while it is open", async () => {
     const store = await open();
     const label = await createSnapshot(store, idAt(10), contentOf(1, 500));
     const file = await store.open(label.lastIncluded);
@@ -303,14 +303,14 @@ function describeRetention({ open, restart }: SnapshotTools): void {
   });
 }
 
-/** Compares all of it, checksum verified. */
+/** Compares the whole content and verifies its checksum. */
 async function expectContent(
   store: SnapshotStore,
   label: SnapshotLabel,
   content: Uint8Array,
 ): Promise<void> {
   const found = await contentIn(store, label.lastIncluded);
-  // As one answer: vitest takes long over byte arrays.
+  // Compare to a boolean, because Vitest is slow on byte arrays.
   expect(sameBytes(found, content), `${found.length} of ${content.length} bytes`).toBe(true);
 }
 

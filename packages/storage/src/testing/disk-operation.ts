@@ -1,6 +1,6 @@
 import { invariant } from "@d-engine/core";
 
-/** One operation on the disk, as faults and schedules see it. */
+/** A disk operation, as passed to fault matchers and schedulers. */
 export interface DiskOperation {
   readonly kind:
     | "open"
@@ -17,12 +17,12 @@ export interface DiskOperation {
     | "syncDirectory"
     | "lock";
   readonly path: string;
-  /** Bytes read or written; 0 for the rest. */
+  /** Bytes read or written, or 0 for other operations. */
   readonly bytes: number;
 }
 
-/** The error of a system call, as `FileSystem` rejects with it. */
+/** Creates a system error like those that `FileSystem` rejects with. */
 export function diskError(errno: string, path: string): Error {
-  invariant(/^E[A-Z0-9]+$/.test(errno), `'${errno}' is not the name of a system error`);
+  invariant(/^E[A-Z0-9]+$/.test(errno), `'${errno}' is not a system error code`);
   return Object.assign(new Error(`${errno}: ${path}`), { code: errno });
 }

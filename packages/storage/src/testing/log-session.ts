@@ -13,16 +13,16 @@ import type {
   Term,
 } from "@d-engine/core";
 
-/** What one write of a session holds besides its number. */
+/** A log write without its batch number. */
 export type SessionWrite = Partial<Omit<LogWrite, "batch">>;
 
 /**
- * One run of a log store as a test sees it: numbers the writes, and keeps everything that the
- * store reports.
+ * Wraps an open log store for tests. It numbers the writes and records everything that the store
+ * reports.
  */
 export class LogSession {
   readonly opened: OpenedStorage;
-  /** Every number that was reported as persisted, in order. */
+  /** Every batch number reported as persisted, in order. */
   readonly persisted: number[] = [];
   readonly failures: Error[] = [];
   readonly room: boolean[] = [];
@@ -46,7 +46,7 @@ export class LogSession {
     return this.persisted.at(-1) ?? 0;
   }
 
-  /** Queues one write and answers with its number. */
+  /** Queues one write and returns its batch number. */
   write(write: SessionWrite): BatchId {
     const batch = ++this.#batch as BatchId;
     const { hardState, reset, entries = [], commitIndex = 0 as LogIndex } = write;
@@ -54,7 +54,7 @@ export class LogSession {
     return batch;
   }
 
-  /** Resolves when `batch` is durable; rejects when the store fails before. */
+  /** Resolves when `batch` is durable, or rejects if the store fails first. */
   until(batch: number): Promise<void> {
     if (this.persistedTo >= batch) return Promise.resolve();
     if (this.failures[0] !== undefined) return Promise.reject(this.failures[0]);
@@ -63,12 +63,15 @@ export class LogSession {
     });
   }
 
-  /** Writes, and waits until it is durable. */
+  /** Writes and waits until the write is durable. */
   async persist(write: SessionWrite): Promise<void> {
     await this.until(this.write(write));
   }
 
-  /** Makes a snapshot of this position, if the storage takes any: what a purge rests on. */
+  /**
+   * Creates a snapshot at this position, if the storage supports snapshots, so that the log can be
+   * purged.
+   */
   async cover(index: number, term: number): Promise<void> {
     const lastIncluded = { index: index as LogIndex, term: term as Term };
     const writer = await this.opened.snapshots?.create(lastIncluded);
@@ -76,7 +79,7 @@ export class LogSession {
     await writer?.commit();
   }
 
-  /** Everything from `from` on, piece by piece. */
+  /** Reads all recovered entries starting at `from`. */
   async readAll(from = 1): Promise<readonly Entry[]> {
     const { base, last } = this.log.recovered;
     const found: Entry[] = [];
@@ -104,7 +107,7 @@ export class LogSession {
   }
 }
 
-/** A command entry with a text as its command, or with `bytes` bytes of it. */
+/** Returns a command entry whose command is `text`. */
 export function commandEntry(index: number, term: number, text = `${term}:${index}`): Entry {
   return entryOf(index, term, { kind: "command", command: new TextEncoder().encode(text) });
 }
@@ -113,13 +116,13 @@ export function entryOf(index: number, term: number, payload: Payload): Entry {
   return { index: index as LogIndex, term: term as Term, payload };
 }
 
-/** One entry as a text, for comparing many: vitest takes long over byte arrays. */
+/** Formats an entry as a string for bulk comparisons, because Vitest is slow on byte arrays. */
 export function entryText({ index, term, payload }: Entry): string {
   const command = payload.kind === "command" ? payload.command : new Uint8Array(0);
   return `${term}:${index}:${payload.kind}:${new TextDecoder().decode(command)}`;
 }
 
-/** Command entries of one term, `[from, to)`. */
+/** Returns command entries `[from, to)` of one term. */
 export function commandEntries(from: number, to: number, term = 1, text?: string): Entry[] {
   return Array.from({ length: to - from }, (_, i) => commandEntry(from + i, term, text));
 }
@@ -132,7 +135,7 @@ export function hardStateOf(term: number, votedFor?: number): HardState {
   };
 }
 
-/** Options for opening a storage that is a node of a cluster of one. */
+/** Returns options for opening the storage of a single-node cluster. */
 export function openOptions(reports: Partial<OpenStorageOptions> = {}): OpenStorageOptions {
   return { createIdentity: () => testIdentity, ...reports };
 }

@@ -7,8 +7,8 @@ interface Due {
 }
 
 /**
- * Time that moves only when told. Deferred callbacks run as microtasks, so that a test that awaits
- * makes progress without a real timer.
+ * A clock that advances only on request. Deferred callbacks run as microtasks, so an awaiting test
+ * makes progress without real timers.
  */
 export class ManualClock implements Clock {
   #nowMs = 0;
@@ -37,7 +37,7 @@ export class ManualClock implements Clock {
     queueMicrotask(callback);
   }
 
-  /** Lets `ms` pass, and what falls due in it happen in order. */
+  /** Advances by `ms`, firing due timers in order. */
   advance(ms: number): void {
     const untilMs = this.#nowMs + ms;
     for (let next = this.#nextDue(untilMs); next !== undefined; next = this.#nextDue(untilMs)) {

@@ -13,7 +13,7 @@ export function seededRandom(seed: number): Random {
   };
 }
 
-/** `count` bytes from a generator, as `FileStorageOptions.randomBytes` wants them. */
+/** Adapts a generator to `FileStorageOptions.randomBytes`. */
 export function randomBytesOf(random: Random): (count: number) => Uint8Array {
   return (count) => Uint8Array.from({ length: count }, () => Math.floor(random.next() * 256));
 }

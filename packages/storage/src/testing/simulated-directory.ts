@@ -1,20 +1,22 @@
 import type { Random } from "@d-engine/core";
 import type { SimulatedFile } from "./simulated-file.js";
 
-/** One change of names; a rename is one change, of two directories perhaps. */
+/**
+ * One change to a directory's entries. A rename is a single change, even across two directories.
+ */
 interface NameChange {
   readonly removes: string | undefined;
   readonly sets: { readonly name: string; readonly file: SimulatedFile } | undefined;
-  /** Where the other half of a move is; a power loss takes both or none. */
+  /** The other half of a move between directories. A power loss keeps both halves or neither. */
   readonly other?: { readonly directory: SimulatedDirectory; readonly fate: MoveFate };
 }
 
-/** What a power loss made of a move, once one of its directories knows. */
+/** Whether a move survives a power loss, decided by the first of its two directories. */
 interface MoveFate {
   isKept: boolean | undefined;
 }
 
-/** The names in one simulated directory: as seen, and as a power loss would leave them. */
+/** The entries of one simulated directory, both as currently visible and as durable. */
 export class SimulatedDirectory {
   #names = new Map<string, SimulatedFile>();
   #durable = new Map<string, SimulatedFile>();
@@ -36,7 +38,7 @@ export class SimulatedDirectory {
     this.#change({ removes: name, sets: undefined });
   }
 
-  /** Gives the file `from` the name `to` in `target`, which may be this directory. */
+  /** Renames `from` to `to` in `target`, which may be this directory. */
   rename(from: string, target: SimulatedDirectory, to: string): void {
     const sets = { name: to, file: this.#names.get(from)! };
     if (target === this) {
@@ -55,7 +57,7 @@ export class SimulatedDirectory {
     for (const { directory, fate } of moves) directory.#land(fate);
   }
 
-  /** Each change that was not synced is on the medium, or is not. */
+  /** Randomly keeps or drops each unsynced change. */
   powerLoss(random: Random): void {
     for (const change of this.#unsynced) {
       const isKept = change.other?.fate.isKept ?? random.next() < 0.5;
@@ -70,7 +72,7 @@ export class SimulatedDirectory {
     return new Set([...this.#names.values(), ...this.#durable.values()]);
   }
 
-  /** Bytes of the files that have a name. */
+  /** Total size of the files in this directory. */
   get bytes(): number {
     let bytes = 0;
     for (const file of this.#names.values()) bytes += file.size;
@@ -82,7 +84,7 @@ export class SimulatedDirectory {
     this.#unsynced.push(change);
   }
 
-  /** The other directory of a move was synced, and with it what the move did here. */
+  /** Makes this half of a move durable, because the other directory was synced. */
   #land(fate: MoveFate): void {
     const change = this.#unsynced.find(({ other }) => other?.fate === fate);
     if (change === undefined) return;

@@ -6,18 +6,18 @@ import { SimulatedFile } from "./simulated-file.js";
 import { SimulatedFileSystem } from "./simulated-file-system.js";
 
 export interface SimulatedDiskOptions {
-  /** Seeded; decides what a crash leaves. */
+  /** A seeded generator that decides what survives a crash. */
   readonly random: Random;
   /**
-   * Calls `run` when the operation is done, in a turn of its own: how slow the disk is.
+   * Controls disk latency. Must call `run` asynchronously when the operation should complete.
    * @defaultValue the next microtask
    */
   readonly schedule?: (operation: DiskOperation, run: () => void) => void;
-  /** @defaultValue without bound */
+  /** @defaultValue unlimited */
   readonly capacityBytes?: number;
 }
 
-/** Files by their paths. */
+/** File contents by path. */
 export type DiskContents = ReadonlyMap<string, Uint8Array>;
 
 interface Fault {
@@ -27,11 +27,11 @@ interface Fault {
 }
 
 /**
- * A disk in memory that fails like a real one: what is not synced may vanish by sectors and by
- * names, writes tear, space runs out, syncs fail and lie afterwards, bytes flip.
+ * An in-memory disk that fails like a real one. Unsynced sectors and names can vanish, writes tear,
+ * space runs out, bytes flip, and a sync can fail and then falsely succeed.
  *
- * `fileSystem` serves one process at a time: after `kill` or `powerLoss` the old one never answers
- * again, as nobody is there to hear it, and the property gives a new one.
+ * `fileSystem` serves one process at a time. After `kill` or `powerLoss`, operations on the old
+ * instance never complete, and the property returns a new instance.
  */
 export class SimulatedDisk {
   readonly #random: Random;
@@ -40,9 +40,9 @@ export class SimulatedDisk {
   #faults: Fault[] = [];
   #locks = new Set<string>();
   #fileSystem: SimulatedFileSystem;
-  /** Most bytes that all files together may have. */
+  /** Maximum total size of all files. */
   capacityBytes: number;
-  /** The error of every operation that would change something; `undefined`: none. */
+  /** If set, every modifying operation fails with this error. */
   writeProtection: "EROFS" | "EACCES" | undefined;
 
   constructor(options: SimulatedDiskOptions) {
@@ -56,7 +56,7 @@ export class SimulatedDisk {
     return this.#fileSystem;
   }
 
-  /** The next `times` operations that match fail with `errno`. */
+  /** Makes the next `times` matching operations fail with `errno`. */
   fail(
     matches: (operation: DiskOperation) => boolean,
     errno: string,
@@ -65,40 +65,40 @@ export class SimulatedDisk {
     this.#faults.push({ matches, errno, times });
   }
 
-  /** No operation fails on command any more. */
+  /** Clears all injected faults. */
   heal(): void {
     this.#faults = [];
   }
 
-  /** The process ends (`kill -9`): names and cached bytes stay, writes under way tear. */
+  /** Simulates `kill -9`: names and cached bytes survive, and in-flight writes tear. */
   kill(): void {
     this.#endProcess();
     for (const file of this.#files()) file.kill(this.#random);
   }
 
-  /** The machine ends: what was not synced is lost, in whole or in part. */
+  /** Simulates a power loss: unsynced data is lost, fully or partly. */
   powerLoss(): void {
     this.#endProcess();
     for (const file of this.#files()) file.powerLoss(this.#random);
     for (const directory of this.#directories.values()) directory.powerLoss(this.#random);
   }
 
-  /** What a read of the whole file would give. */
+  /** Returns a file's current content. */
   contentOf(path: string): Uint8Array {
     return this.fileAt(path).content();
   }
 
-  /** Replaces a file's content durably, behind everyone's back. */
+  /** Durably replaces a file's content, bypassing the file system API. */
   replace(path: string, content: Uint8Array): void {
     this.fileAt(path).replace(content);
   }
 
-  /** All files as reads see them now: a copy of the volume, whoever uses it. */
+  /** Returns a copy of all files as currently visible, like copying a live volume. */
   contents(): DiskContents {
     return new Map(this.paths().map((path) => [path, this.contentOf(path)]));
   }
 
-  /** Puts a copy in place of everything, durably, while no process runs. */
+  /** Durably replaces all files with a copy. No process may be running. */
   restore(contents: DiskContents): void {
     this.#directories.clear();
     for (const [path, content] of contents) {
@@ -121,7 +121,7 @@ export class SimulatedDisk {
     this.replace(path, content);
   }
 
-  /** Removes a name durably, behind everyone's back. */
+  /** Durably removes a file, bypassing the file system API. */
   remove(path: string): void {
     const { directory, name } = this.split(path);
     directory.remove(name);
@@ -137,11 +137,11 @@ export class SimulatedDisk {
     return paths.sort();
   }
 
-  /** For the file system of the running process. */
+  /** Schedules an operation on behalf of a process's file system. */
   perform<T>(caller: FileSystem, operation: DiskOperation, run: () => T): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#schedule(operation, () => {
-        // Nobody is left to hear of it.
+        // The calling process has crashed.
         if (caller !== this.#fileSystem) return;
         try {
           resolve(run());
@@ -152,7 +152,7 @@ export class SimulatedDisk {
     });
   }
 
-  /** Throws the fault that was ordered for this operation, if there is one. */
+  /** Throws the fault injected for this operation, if any. */
   checkFaults(operation: DiskOperation): void {
     const fault = this.#faults.find((other) => other.times > 0 && other.matches(operation));
     if (fault === undefined) return;

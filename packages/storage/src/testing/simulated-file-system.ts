@@ -10,7 +10,7 @@ import { SimulatedDirectory } from "./simulated-directory.js";
 import type { SimulatedDisk } from "./simulated-disk.js";
 import { SimulatedFile } from "./simulated-file.js";
 
-/** What one process sees of a `SimulatedDisk`. */
+/** One process's view of a `SimulatedDisk`. */
 export class SimulatedFileSystem implements FileSystem {
   readonly #disk: SimulatedDisk;
 
@@ -173,10 +173,10 @@ class SimulatedFileHandle implements FileHandle {
   write(source: Uint8Array, start: number, end: number, position: number): Promise<void> {
     const bytes = source.subarray(start, end);
     const grows = Math.max(0, position + bytes.length - this.#file.size);
-    // The process is over; what its remains still call for must not reach the disk.
+    // The process has crashed, so its leftover writes must not reach the disk.
     if (this.#disk.fileSystem !== this.#fileSystem) return new Promise(() => undefined);
     const lacksRoom = grows > 0 && this.#disk.usedBytes + grows > this.#disk.capacityBytes;
-    // In the cache from now on: a crash before the answer may leave any part of it.
+    // The data enters the cache now, so a crash before completion may keep any part of it.
     const write = lacksRoom ? undefined : this.#file.issue(bytes, position);
     const operation = { kind: "write", path: this.#path, bytes: bytes.length } as const;
     return this.#perform(operation, () => {

@@ -2,27 +2,29 @@ import { Slab } from "@d-engine/codec";
 import type { Random } from "@d-engine/core";
 import { padToSector, SECTOR_BYTES } from "../format/log-format.js";
 
-/** For what writes replace, which is mostly needed for a moment. */
+/** Holds copies of overwritten bytes, most of which are needed only briefly. */
 const copies = new Slab(64 * 1024);
 
-/** A sector whose content differs, or may differ, between the page cache and the medium. */
+/** A sector whose content may differ between the page cache and the disk. */
 interface DirtySector {
-  /** What the medium holds: a sector of `copy`, from `offset` on. One copy serves all sectors of a write. */
+  /**
+   * The on-disk content is the sector at `offset` in `copy`. All sectors of a write share one copy.
+   */
   readonly copy: Uint8Array;
   readonly offset: number;
-  /** A sync of it failed: the cache calls it clean, so no later sync writes it either. */
+  /** A sync failed and the cache marked the sector clean, so later syncs do not write it either. */
   isForgotten: boolean;
 }
 
-/** A write that was issued and not answered: a crash may leave any subset of its sectors. */
+/** A write that has not completed. A crash may keep any subset of its sectors. */
 export interface InFlightWrite {
   readonly position: number;
   readonly before: Uint8Array;
 }
 
 /**
- * The content of one simulated file: what reads see (the page cache), and beside it what a power
- * loss would leave, sector by sector.
+ * One simulated file. It tracks, sector by sector, both what reads see (the page cache) and what
+ * would survive a power loss.
  */
 export class SimulatedFile {
   #bytes = new Uint8Array(0);
@@ -35,7 +37,7 @@ export class SimulatedFile {
     return this.#size;
   }
 
-  /** A copy of what reads see. */
+  /** Returns a copy of the visible content. */
   content(): Uint8Array {
     return this.#bytes.slice(0, this.#size);
   }
@@ -47,7 +49,7 @@ export class SimulatedFile {
     return end - position;
   }
 
-  /** Puts bytes into the cache; they reach the medium by `sync` or `landed`. */
+  /** Writes bytes to the cache. `sync` or `landed` makes them durable. */
   issue(source: Uint8Array, position: number): InFlightWrite {
     const end = position + source.length;
     this.#reserve(end);
@@ -66,7 +68,7 @@ export class SimulatedFile {
     return write;
   }
 
-  /** The write was answered; `durable` when it was one that includes its sync. */
+  /** Completes a write. `durable` is true if the write includes a sync. */
   landed(write: InFlightWrite, durable: boolean): void {
     this.#inFlight.delete(write);
     if (!durable) return;
@@ -74,7 +76,7 @@ export class SimulatedFile {
     this.#durableSize = this.#size;
   }
 
-  /** The write failed: its bytes stay in the cache, and never reach the medium from there. */
+  /** Fails a write. Its bytes stay in the cache but never reach the disk. */
   failed(write: InFlightWrite): void {
     this.#inFlight.delete(write);
     for (const sector of this.#sectorsOf(write)) this.#forget(sector);
@@ -98,7 +100,7 @@ export class SimulatedFile {
     this.#durableSize = 0;
   }
 
-  /** Replaces the content, durably: for tests that damage files. */
+  /** Durably replaces the content, for tests that damage files. */
   replace(content: Uint8Array): void {
     this.truncate();
     this.#bytes = content.slice();
@@ -106,7 +108,7 @@ export class SimulatedFile {
     this.#durableSize = content.length;
   }
 
-  /** The process ends: each sector of a write under way is written, or is not. */
+  /** Simulates a process kill: each sector of an in-flight write is randomly kept or reverted. */
   kill(random: Random): void {
     for (const { position, before } of this.#inFlight) {
       for (const sector of sectorsOf(position, position + before.length)) {
@@ -119,7 +121,7 @@ export class SimulatedFile {
     this.#inFlight.clear();
   }
 
-  /** The machine ends: all, none or some of the un-synced sectors are on the medium. */
+  /** Simulates a power loss: all, some or none of the unsynced sectors survive. */
   powerLoss(random: Random): void {
     this.#inFlight.clear();
     const kept = [0, 1, 0.5, 0.5][Math.floor(random.next() * 4)]!;
@@ -142,7 +144,7 @@ export class SimulatedFile {
     if (state !== undefined) state.isForgotten = true;
   }
 
-  /** Room for whole sectors up to `end`. */
+  /** Grows the buffer to hold whole sectors up to `end`. */
   #reserve(end: number): void {
     const needed = padToSector(end);
     if (needed <= this.#bytes.length) return;

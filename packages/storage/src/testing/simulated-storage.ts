@@ -8,7 +8,7 @@ import { ManualClock } from "./manual-clock.js";
 import { randomBytesOf, seededRandom } from "./seeded-random.js";
 import { SimulatedDisk, type SimulatedDiskOptions } from "./simulated-disk.js";
 
-/** A `FileStorage` on a disk of its own that can fail: what most tests of the log stand on. */
+/** A `FileStorage` on its own simulated disk. Most log tests use it. */
 export class SimulatedStorage {
   readonly disk: SimulatedDisk;
   readonly clock = new ManualClock();
@@ -27,7 +27,10 @@ export class SimulatedStorage {
     this.#tuning = { ...smallTuning, ...tuning };
   }
 
-  /** Opens `/data` as the running process, by other settings if given, as `FileStorage.open` does. */
+  /**
+   * Opens `/data` as the current process, optionally with different settings. See
+   * `FileStorage.open`.
+   */
   async open(
     options: Partial<OpenStorageOptions> = {},
     tuning: FileStorageTuning = {},
@@ -39,7 +42,7 @@ export class SimulatedStorage {
     return new LogSession(await storage.open(openOptions({ onNotice, ...options })));
   }
 
-  /** What the running process works with. */
+  /** Returns the storage options for the current process. */
   options(tuning: FileStorageTuning = {}): FileStorageOptions {
     return {
       ...this.#tuning,
@@ -53,17 +56,17 @@ export class SimulatedStorage {
     };
   }
 
-  /** Lets the idle time pass, and waits for what it starts. */
+  /** Advances the clock past the idle timeout and waits for the resulting work. */
   async idle(): Promise<void> {
     this.clock.advance(1_000);
     await settled();
   }
 }
 
-/** Waits until microtasks alone bring nothing forward any more. */
+/** Waits until all pending microtasks have run. */
 export async function settled(): Promise<void> {
   await new Promise((resolve) => setImmediate(resolve));
 }
 
-/** Small segments: the disk keeps them in memory, and tests look at every byte. */
+/** Keep segments small, because they live in memory and tests examine every byte. */
 const smallTuning = { segmentBytes: 16 * 1024, batchBytesMax: 4 * 1024 };

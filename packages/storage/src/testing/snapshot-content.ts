@@ -4,12 +4,12 @@ export function idAt(index: number, term = 1): LogId {
   return { index: index as LogIndex, term: term as Term };
 }
 
-/** Bytes that no other seed below 256 has. */
+/** Returns content that is unique for each seed below 256. */
 export function contentOf(seed: number, length: number): Uint8Array {
   return Uint8Array.from({ length }, (_, i) => (i * 31 + seed * 17 + (i >> 8)) & 0xff);
 }
 
-/** Makes a complete snapshot. */
+/** Creates and commits a snapshot. */
 export async function createSnapshot(
   store: SnapshotStore,
   lastIncluded: LogId,
@@ -20,7 +20,7 @@ export async function createSnapshot(
   return writer.commit();
 }
 
-/** All of it, checksum verified. */
+/** Reads a whole snapshot and verifies its checksum. */
 export async function contentIn(store: SnapshotStore, lastIncluded: LogId): Promise<Uint8Array> {
   const file = await store.open(lastIncluded);
   try {

@@ -15,7 +15,7 @@ import { ManualClock } from "./manual-clock.js";
 import { randomBytesOf, seededRandom } from "./seeded-random.js";
 import { SimulatedDisk } from "./simulated-disk.js";
 
-/** Small segments, so that every test that writes a little rolls a few times. */
+/** Small segments, so that even small tests roll a few times. */
 const tuning = { segmentBytes: 16 * 1024, batchBytesMax: 4 * 1024 };
 
 async function memoryStorage(): Promise<LogStoreFixture> {
@@ -55,11 +55,11 @@ async function simulatedDisk(crash: (disk: SimulatedDisk) => void): Promise<LogS
 }
 
 for (const describeStore of [describeLogStore, describeSnapshotStore]) {
-  describeStore("MemoryStorage on real time", memoryStorage);
+  describeStore("MemoryStorage with a real clock", memoryStorage);
   describeStore("FileStorage on real files", realFiles);
   describe.each([
     { name: "killed", crash: (disk: SimulatedDisk) => disk.kill() },
-    { name: "losing power", crash: (disk: SimulatedDisk) => disk.powerLoss() },
+    { name: "after a power loss", crash: (disk: SimulatedDisk) => disk.powerLoss() },
   ])("$name", ({ crash }) => {
     describeStore("FileStorage on a simulated disk", () => simulatedDisk(crash));
   });
