@@ -1,5 +1,6 @@
 /**
- * The API of etcd, as far as it is served. By itself, as few programs have a use for it.
+ * The subset of the etcd API that d-engine serves. It is a separate entry point because few
+ * programs need it.
  *
  * @example
  * import { create, toBinary } from "@d-engine/proto";

@@ -1,7 +1,7 @@
 /**
- * The wire contract: one namespace per proto file, each with the types, schemas, enums and
- * services generated from it, and the three functions of the protobuf runtime that they need.
- * 64-bit fields are `bigint` here and nowhere else in the project.
+ * The wire protocol. Exports one namespace per proto file, with its generated types, schemas, enums
+ * and services, plus the three protobuf runtime functions needed to use them. Unlike in the other
+ * packages, 64-bit fields are `bigint` here.
  *
  * @example
  * import { client, create, toBinary } from "@d-engine/proto";

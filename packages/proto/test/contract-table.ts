@@ -1,18 +1,18 @@
 import { readFileSync } from "node:fs";
 
 /**
- * A pinned, hand-written table of one proto file. Its lines are
+ * A pinned, hand-written table of one proto file. Each line is one of:
  *
  *     package NAME
  *     message NAME      followed by its fields:   NUMBER NAME TYPE [optional | repeated | oneof O]
  *     enum NAME         followed by its values:   NUMBER NAME
  *     service NAME      followed by its methods:  rpc NAME [stream] REQUEST -> [stream] RESPONSE
  *
- * Types of the same package stand without it. A leading `+` marks what we added to the contract;
- * the fields of a message that is ours as a whole need no mark and have any number.
+ * Types in the same package are unqualified. A leading `+` marks our additions to the upstream
+ * protocol. Fields of a message that is entirely ours need no mark and may have any number.
  */
 export interface ContractTable {
-  /** One line per fact, the fact's owner in front, sorted; without the marks. */
+  /** One line per fact, prefixed with its owner, sorted, and without the `+` marks. */
   readonly facts: readonly string[];
   readonly ours: readonly TableField[];
   readonly theirs: readonly TableField[];

@@ -79,7 +79,7 @@ const beyondContract: readonly ContractFile[] = [
 
 describe("generated descriptors", () => {
   it.each([...contract, ...beyondContract])(
-    "$path holds exactly what its pinned table says",
+    "$path matches its pinned table exactly",
     ({ table, path, descriptor }) => {
       expect(descriptor.name).toBe(path);
       expect(descriptor.proto.syntax).toBe("proto3");
@@ -88,14 +88,17 @@ describe("generated descriptors", () => {
   );
 });
 
-describe("additions to the contract (rule R4)", () => {
-  it.each(contract)("$path has ours from number 100 up, theirs below", ({ table }) => {
-    const { ours, theirs } = readContractTable(table);
-    expect(ours.filter((field) => field.number < 100)).toEqual([]);
-    expect(theirs.filter((field) => field.number >= 100)).toEqual([]);
-  });
+describe("additions to the upstream protocol", () => {
+  it.each(contract)(
+    "$path numbers our fields from 100 and upstream fields below 100",
+    ({ table }) => {
+      const { ours, theirs } = readContractTable(table);
+      expect(ours.filter((field) => field.number < 100)).toEqual([]);
+      expect(theirs.filter((field) => field.number >= 100)).toEqual([]);
+    },
+  );
 
-  it("common.proto has none, and the others those that are known", () => {
+  it("has the expected number of additions in each file, and none in common.proto", () => {
     const counts = contract.map(({ table }) => [table, readContractTable(table).ours.length]);
     expect(Object.fromEntries(counts)).toEqual({
       common: 0,

@@ -8,7 +8,7 @@ import type {
 } from "@bufbuild/protobuf";
 import { ScalarType } from "@bufbuild/protobuf";
 
-/** States a generated file descriptor in the words of `ContractTable.facts`. */
+/** Describes a generated file descriptor in the format of `ContractTable.facts`. */
 export function descriptorFacts(file: DescFile): readonly string[] {
   const name = (type: { readonly typeName: string }) =>
     type.typeName.replace(`${file.proto.package}.`, "");
@@ -49,7 +49,8 @@ function fieldFact(field: DescField, name: Namer): string {
 function fieldType(field: DescField, name: Namer): string {
   if (field.message !== undefined) return name(field.message);
   if (field.enum !== undefined) return name(field.enum);
-  if (field.scalar === undefined) throw new Error(`${field} is of a kind no table has`);
+  if (field.scalar === undefined)
+    throw new Error(`${field} has a type that the tables do not support`);
   return ScalarType[field.scalar].toLowerCase();
 }
 

@@ -39,7 +39,7 @@ export type VoteRequest = Message<"d_engine.server.election.VoteRequest"> & {
   lastLogTerm: bigint;
 
   /**
-   * The leader itself asked for this election: lifts stickiness (rule R2).
+   * Set if the leader requested this election, which overrides leader stickiness.
    *
    * @generated from field: bool leadership_transfer = 100;
    */
@@ -58,7 +58,7 @@ export const VoteRequestSchema: GenMessage<VoteRequest> = /*@__PURE__*/
  */
 export type VoteResponse = Message<"d_engine.server.election.VoteResponse"> & {
   /**
-   * The voter's term after it looked at the request (rule R4).
+   * The voter's term after handling the request.
    *
    * @generated from field: uint64 term = 1;
    */
@@ -88,7 +88,7 @@ export const VoteResponseSchema: GenMessage<VoteResponse> = /*@__PURE__*/
   messageDesc(file_server_election, 1);
 
 /**
- * A vote as a node remembers it.
+ * A vote as stored by a node.
  *
  * @generated from message d_engine.server.election.VotedFor
  */

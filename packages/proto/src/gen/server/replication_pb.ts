@@ -17,7 +17,7 @@ export const file_server_replication: GenFile = /*@__PURE__*/
   fileDesc("ChhzZXJ2ZXIvcmVwbGljYXRpb24ucHJvdG8SG2RfZW5naW5lLnNlcnZlci5yZXBsaWNhdGlvbiK7AQoUQXBwZW5kRW50cmllc1JlcXVlc3QSDAoEdGVybRgBIAEoBBIRCglsZWFkZXJfaWQYAiABKA0SFgoOcHJldl9sb2dfaW5kZXgYAyABKAQSFQoNcHJldl9sb2dfdGVybRgEIAEoBBInCgdlbnRyaWVzGAUgAygLMhYuZF9lbmdpbmUuY29tbW9uLkVudHJ5EhsKE2xlYWRlcl9jb21taXRfaW5kZXgYBiABKAQSDQoFcm91bmQYZCABKAQipwIKFUFwcGVuZEVudHJpZXNSZXNwb25zZRIPCgdub2RlX2lkGAEgASgNEgwKBHRlcm0YAiABKAQSPQoHc3VjY2VzcxgDIAEoCzIqLmRfZW5naW5lLnNlcnZlci5yZXBsaWNhdGlvbi5TdWNjZXNzUmVzdWx0SAASPwoIY29uZmxpY3QYBCABKAsyKy5kX2VuZ2luZS5zZXJ2ZXIucmVwbGljYXRpb24uQ29uZmxpY3RSZXN1bHRIABIVCgtoaWdoZXJfdGVybRgFIAEoBEgAEhIKBXJvdW5kGGQgASgESAGIAQESHwoXbWluX2VsZWN0aW9uX3RpbWVvdXRfbXMYZSABKAQSDwoHbm9fcm9vbRhmIAEoCEIICgZyZXN1bHRCCAoGX3JvdW5kIjsKDVN1Y2Nlc3NSZXN1bHQSKgoKbGFzdF9tYXRjaBgBIAEoCzIWLmRfZW5naW5lLmNvbW1vbi5Mb2dJZCJuCg5Db25mbGljdFJlc3VsdBIaCg1jb25mbGljdF90ZXJtGAEgASgESACIAQESGwoOY29uZmxpY3RfaW5kZXgYAiABKARIAYgBAUIQCg5fY29uZmxpY3RfdGVybUIRCg9fY29uZmxpY3RfaW5kZXgykwIKFlJhZnRSZXBsaWNhdGlvblNlcnZpY2USdgoNQXBwZW5kRW50cmllcxIxLmRfZW5naW5lLnNlcnZlci5yZXBsaWNhdGlvbi5BcHBlbmRFbnRyaWVzUmVxdWVzdBoyLmRfZW5naW5lLnNlcnZlci5yZXBsaWNhdGlvbi5BcHBlbmRFbnRyaWVzUmVzcG9uc2USgAEKE1N0cmVhbUFwcGVuZEVudHJpZXMSMS5kX2VuZ2luZS5zZXJ2ZXIucmVwbGljYXRpb24uQXBwZW5kRW50cmllc1JlcXVlc3QaMi5kX2VuZ2luZS5zZXJ2ZXIucmVwbGljYXRpb24uQXBwZW5kRW50cmllc1Jlc3BvbnNlKAEwAUI4WjZnaXRodWIuY29tL2RldmVudGxhYi9kLWVuZ2luZS9wcm90by9zZXJ2ZXIvcmVwbGljYXRpb25iBnByb3RvMw", [file_common]);
 
 /**
- * Replicates entries, and is the heartbeat when it holds none.
+ * Replicates entries, or acts as a heartbeat if it has none.
  *
  * @generated from message d_engine.server.replication.AppendEntriesRequest
  */
@@ -33,7 +33,7 @@ export type AppendEntriesRequest = Message<"d_engine.server.replication.AppendEn
   leaderId: number;
 
   /**
-   * The entry right before entries[0]; (0, 0) before the first.
+   * The entry just before entries[0], or (0, 0) at the start of the log.
    *
    * @generated from field: uint64 prev_log_index = 3;
    */
@@ -55,7 +55,7 @@ export type AppendEntriesRequest = Message<"d_engine.server.replication.AppendEn
   leaderCommitIndex: bigint;
 
   /**
-   * Counts the leader's rounds within its term (rule R4).
+   * The leader's heartbeat round within its term.
    *
    * @generated from field: uint64 round = 100;
    */
@@ -100,7 +100,7 @@ export type AppendEntriesResponse = Message<"d_engine.server.replication.AppendE
     case: "conflict";
   } | {
     /**
-     * The answerer's term, which is later than the request's.
+     * The responder's term, which is later than the request's.
      *
      * @generated from field: uint64 higher_term = 5;
      */
@@ -109,21 +109,23 @@ export type AppendEntriesResponse = Message<"d_engine.server.replication.AppendE
   } | { case: undefined; value?: undefined };
 
   /**
-   * The round of the request. Absent: the answer counts for replication only (rule R4).
+   * The request's round. If absent, the response counts only for replication, not for reads or
+   * leases.
    *
    * @generated from field: optional uint64 round = 100;
    */
   round?: bigint | undefined;
 
   /**
-   * The answerer's minimum election timeout (rule R3); 0 when unknown.
+   * The responder's minimum election timeout, or 0 if unknown.
    *
    * @generated from field: uint64 min_election_timeout_ms = 101;
    */
   minElectionTimeoutMs: bigint;
 
   /**
-   * The answerer's disk has no room for another log segment: it should not lead (rule R10).
+   * Set if the responder has no disk space for another log segment, so it should not become the
+   * leader.
    *
    * @generated from field: bool no_room = 102;
    */
@@ -142,7 +144,7 @@ export const AppendEntriesResponseSchema: GenMessage<AppendEntriesResponse> = /*
  */
 export type SuccessResult = Message<"d_engine.server.replication.SuccessResult"> & {
   /**
-   * Verified and durable up to here, never beyond what the request covered (rule R4).
+   * The log matches and is durable up to this entry, which is never beyond the end of the request.
    *
    * @generated from field: d_engine.common.LogId last_match = 1;
    */
@@ -157,20 +159,20 @@ export const SuccessResultSchema: GenMessage<SuccessResult> = /*@__PURE__*/
   messageDesc(file_server_replication, 2);
 
 /**
- * Where the leader should look next.
+ * A hint for where the leader should probe next.
  *
  * @generated from message d_engine.server.replication.ConflictResult
  */
 export type ConflictResult = Message<"d_engine.server.replication.ConflictResult"> & {
   /**
-   * The term of the entry at the request's previous position; absent when the log is shorter.
+   * The term of the responder's entry at `prev_log_index`. Absent if its log is too short.
    *
    * @generated from field: optional uint64 conflict_term = 1;
    */
   conflictTerm?: bigint | undefined;
 
   /**
-   * The first index of that term's run, or one past the end of a shorter log.
+   * The first index of the conflicting term, or one past the end of a log that is too short.
    *
    * @generated from field: optional uint64 conflict_index = 2;
    */

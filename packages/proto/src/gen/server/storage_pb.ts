@@ -41,14 +41,14 @@ export type SnapshotChunk = Message<"d_engine.server.storage.SnapshotChunk"> & {
   totalChunks: number;
 
   /**
-   * CRC-32 of `data`, four bytes, big endian.
+   * CRC-32 of `data`, as four big-endian bytes.
    *
    * @generated from field: bytes chunk_checksum = 5;
    */
   chunkChecksum: Uint8Array;
 
   /**
-   * In the first chunk only.
+   * Set only in the first chunk.
    *
    * @generated from field: optional d_engine.server.storage.SnapshotMetadata metadata = 6;
    */
@@ -84,14 +84,14 @@ export type SnapshotMetadata = Message<"d_engine.server.storage.SnapshotMetadata
   checksum: Uint8Array;
 
   /**
-   * Size of the whole file.
+   * Size of the whole file in bytes.
    *
    * @generated from field: uint64 bytes = 100;
    */
   bytes: bigint;
 
   /**
-   * Size of every chunk but the last.
+   * Size in bytes of every chunk except the last.
    *
    * @generated from field: uint32 chunk_bytes = 101;
    */
@@ -137,7 +137,7 @@ export const SnapshotResponseSchema: GenMessage<SnapshotResponse> = /*@__PURE__*
  */
 export type SnapshotAck = Message<"d_engine.server.storage.SnapshotAck"> & {
   /**
-   * 2^32 - 1 acknowledges the whole.
+   * The chunk's sequence number. 2^32 - 1 acknowledges the whole snapshot.
    *
    * @generated from field: uint32 seq = 1;
    */
@@ -207,7 +207,7 @@ export const SnapshotAck_ChunkStatusSchema: GenEnum<SnapshotAck_ChunkStatus> = /
  */
 export const SnapshotService: GenService<{
   /**
-   * The leader sends a snapshot to a peer.
+   * Sends a snapshot from the leader to a peer.
    *
    * @generated from rpc d_engine.server.storage.SnapshotService.InstallSnapshot
    */
@@ -217,7 +217,7 @@ export const SnapshotService: GenService<{
     output: typeof SnapshotResponseSchema;
   },
   /**
-   * A learner fetches one: its acknowledgements draw the chunks.
+   * Lets a learner download a snapshot. Its acknowledgments request further chunks.
    *
    * @generated from rpc d_engine.server.storage.SnapshotService.StreamSnapshot
    */
