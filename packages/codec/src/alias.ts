@@ -4,8 +4,9 @@ import type { Reader } from "./reader.js";
 import type { Writer } from "./writer.js";
 
 /**
- * What clients of etcd call a lease, as `sfixed64`: any number of 64 bits with a sign, and so the one
- * kind of number that is a `bigint` outside the codecs too. 0 is no lease, and is left out.
+ * Encoded size of a lease alias, the ID that etcd clients use for a lease. An alias is any signed
+ * 64-bit integer (`sfixed64`), so it is the only number that stays a `bigint` outside the codecs. 0
+ * means no lease and is omitted.
  */
 
 export function aliasSize(alias: bigint | undefined): number {
@@ -16,19 +17,19 @@ export function writeAlias(writer: Writer, tag: number, alias: bigint | undefine
   if (alias !== undefined && alias !== 0n) writePresentAlias(writer, tag, alias);
 }
 
-/** Tag and number, for explicit presence. */
+/** Size of an alias field with explicit presence: one tag byte and eight value bytes. */
 export const presentAliasSize = 9;
 
-/** Throws `CodecError` for what needs more than 64 bits. */
+/** Throws `CodecError` if the alias does not fit in 64 bits. */
 export function writePresentAlias(writer: Writer, tag: number, alias: bigint): void {
   if (BigInt.asIntN(64, alias) !== alias) {
-    throw new CodecError("alias", `${alias} has more than 64 bits`);
+    throw new CodecError("alias", `${alias} does not fit in 64 bits`);
   }
   writer.byte(tag);
   for (let shift = 0n; shift < 64n; shift += 8n) writer.byte(Number((alias >> shift) & 0xffn));
 }
 
-/** An explicit 0, which no encoder writes, means the same as a field left out. */
+/** Treats an explicit 0, which no encoder writes, as an omitted field. */
 export function readAlias<Name extends "alias" | "leaseAlias">(
   reader: Reader,
   command: Draft<{ readonly [Key in Name]?: bigint }>,

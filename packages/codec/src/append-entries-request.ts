@@ -9,8 +9,9 @@ import { delimitedSize, uintFieldSize } from "./wire-type.js";
 import { Writer } from "./writer.js";
 
 /**
- * `d_engine.server.replication.AppendEntriesRequest`, which carries core's `AppendEntries`.
- * Field 100 is ours: the round that the answer echoes (rule R4).
+ * Codec for `d_engine.server.replication.AppendEntriesRequest`, the wire form of the core's
+ * `AppendEntries`. Field 100 is our extension: the round number that the response echoes
+ * (rule: verified-match).
  */
 
 const message = "AppendEntriesRequest";
@@ -30,13 +31,16 @@ export function appendEntriesRequestSize(request: AppendEntries): number {
     uintFieldSize(request.prev.index) +
     uintFieldSize(request.prev.term) +
     uintFieldSize(request.leaderCommit);
-  // Tags from field number 16 up take two bytes.
+  // Tags take two bytes for field numbers 16 and above.
   if (request.round !== 0) size += 1 + uintFieldSize(request.round);
   for (const entry of request.entries) size += delimitedSize(entrySize(entry));
   return size;
 }
 
-/** Into `slab`, if there is one. Throws `CodecError` for numbers out of range, and what `writeEntry` throws. */
+/**
+ * Encodes the request, into `slab` if given. Throws `CodecError` for out-of-range numbers, and any
+ * error from `writeEntry`.
+ */
 export function encodeAppendEntriesRequest(request: AppendEntries, slab?: Slab): Uint8Array {
   const size = appendEntriesRequestSize(request);
   const writer = new Writer(slab?.take(size) ?? new Uint8Array(size));
@@ -55,9 +59,9 @@ export function encodeAppendEntriesRequest(request: AppendEntries, slab?: Slab):
 }
 
 /**
- * Throws `CodecError` for malformed bytes, numbers past 2^53 - 1, leader id 0 or an entry without
- * payload, and `UnknownChangeError` as `decodeEntry` does. Commands are views of `bytes`, or
- * copies in `slab`.
+ * Throws `CodecError` for malformed bytes, numbers above 2^53 - 1, leader id 0 or an entry without
+ * a payload, and `UnknownChangeError` like `decodeEntry`. Commands are views of `bytes`, or copies
+ * in `slab` if given.
  */
 export function decodeAppendEntriesRequest(bytes: Uint8Array, slab?: Slab): AppendEntries {
   const reader = new Reader(bytes, slab);
@@ -90,7 +94,7 @@ export function decodeAppendEntriesRequest(bytes: Uint8Array, slab?: Slab): Appe
         const plain = plainEntry(bytes, reader.position, reader.limit, slab);
         if (plain !== undefined) reader.position = reader.limit;
         const draft = (plain as EntryDraft | undefined) ?? readEntryDraft(reader);
-        // Throws now rather than after a million more empty entries.
+        // Fail now rather than after reading a million more empty entries.
         if (draft.payload === undefined) finishEntry(reader, draft);
         drafts.push(draft);
         reader.leave(outer);
@@ -106,7 +110,7 @@ export function decodeAppendEntriesRequest(bytes: Uint8Array, slab?: Slab): Appe
         reader.skipUnknown(message, tag, tag >>> 3 <= 6 || tag >>> 3 === 100);
     }
   }
-  if (leaderId === 0) reader.fail(`${message}.leader_id`, "node id 0; ids begin at 1");
+  if (leaderId === 0) reader.fail(`${message}.leader_id`, "invalid node id 0: ids start at 1");
   return {
     kind: "appendEntries",
     term: term as Term,

@@ -5,12 +5,12 @@ import type { Slab } from "./slab.js";
 import { Writer } from "./writer.js";
 
 /**
- * `d_engine.server.replication.AppendEntriesResponse`. Fields from 100 on are ours: the
- * echoed round (rule R4), the answerer's minimum election timeout (rule R3), and whether its disk
- * lacks room (rule R10).
+ * Codec for `d_engine.server.replication.AppendEntriesResponse`. Fields 100 and above are our
+ * extensions: the echoed round (rule: verified-match), the responder's minimum election timeout
+ * (rule: lease-timeouts), and whether its disk is full (rule: disk-full).
  */
 
-/** An answer with the node that gave it, which core learns from the connection instead. */
+/** A response with the id of its sender. The core takes the sender from the connection instead. */
 export interface AddressedAppendResponse {
   readonly nodeId: NodeId;
   readonly response: AppendEntriesResponse;
@@ -26,10 +26,10 @@ const roundTag = 800;
 const minElectionTimeoutTag = 808;
 const noRoomTag = 816;
 
-/** All fields at their longest, with room to spare; nothing in an answer is unbounded. */
+/** Upper bound on an encoded response, with some slack. Every field has a maximum size. */
 const responseBytesMax = 96;
 
-/** Into `slab`, if there is one. Throws `CodecError` for numbers out of range. */
+/** Encodes the response, into `slab` if given. Throws `CodecError` for out-of-range numbers. */
 export function encodeAppendEntriesResponse(
   nodeId: NodeId,
   response: AppendEntriesResponse,
@@ -61,7 +61,7 @@ function writeResult(writer: Writer, response: AppendEntriesResponse): void {
       writeNested(writer, conflictTag, result, writeConflict);
       return;
     case "higherTerm":
-      // A oneof is written even at zero.
+      // A oneof member is written even if it is zero.
       writer.presentUint64Field(higherTermTag, response.term, `${message}.higher_term`);
       return;
     default:
@@ -72,7 +72,7 @@ function writeResult(writer: Writer, response: AppendEntriesResponse): void {
 type Success = Extract<AppendResult, { readonly kind: "success" }>;
 type Conflict = Extract<AppendResult, { readonly kind: "conflict" }>;
 
-/** Every message in an answer is shorter than 128 bytes, so its length is one byte. */
+/** Every nested message in a response is under 128 bytes, so its length fits in one byte. */
 function writeNested<T>(
   writer: Writer,
   tag: number,
@@ -99,7 +99,7 @@ function writeConflict(writer: Writer, result: Conflict): void {
   writer.presentUint64Field(0x10, result.index, "ConflictResult.conflict_index");
 }
 
-/** The result while it is read: a second occurrence of the same kind is merged into the first. */
+/** A partially decoded result. A repeated occurrence of the same kind is merged into the first. */
 interface ResultDraft {
   kind: AppendResult["kind"] | undefined;
   matchTerm: number;
@@ -109,8 +109,8 @@ interface ResultDraft {
 }
 
 /**
- * Throws `CodecError` for malformed bytes, numbers past 2^53 - 1, node id 0, an answer without
- * result, and a conflict without index. A match that is left out is (0, 0) and claims nothing.
+ * Throws `CodecError` for malformed bytes, numbers above 2^53 - 1, node id 0, a missing result, or
+ * a conflict without an index. An omitted match decodes as (0, 0), which acknowledges nothing.
  */
 export function decodeAppendEntriesResponse(bytes: Uint8Array): AddressedAppendResponse {
   const reader = new Reader(bytes);
@@ -140,7 +140,7 @@ export function decodeAppendEntriesResponse(bytes: Uint8Array): AddressedAppendR
         readNestedResult(reader, tag, draft);
         break;
       case higherTermTag:
-        // The value repeats `term`, which is what core goes by.
+        // Discard the value: it duplicates `term`, which is the field the core uses.
         reader.uint64(`${message}.higher_term`);
         draft.kind = "higherTerm";
         break;
@@ -157,7 +157,7 @@ export function decodeAppendEntriesResponse(bytes: Uint8Array): AddressedAppendR
         reader.skipUnknown(message, tag, isKnownField(tag >>> 3));
     }
   }
-  if (nodeId === 0) reader.fail(`${message}.node_id`, "node id 0; ids begin at 1");
+  if (nodeId === 0) reader.fail(`${message}.node_id`, "invalid node id 0: ids start at 1");
   return {
     nodeId: nodeId as NodeId,
     response: {
@@ -178,7 +178,7 @@ function isKnownField(number: number): boolean {
 function readNestedResult(reader: Reader, tag: number, draft: ResultDraft): void {
   const outer = reader.enter(`${message}.result`);
   if (tag === successTag) {
-    // Another member of the oneof in between makes the message begin anew.
+    // Start over if a different oneof member came in between.
     if (draft.kind !== "success") draft.matchTerm = draft.matchIndex = 0;
     draft.kind = "success";
     readSuccess(reader, draft);

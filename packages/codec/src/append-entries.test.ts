@@ -38,7 +38,7 @@ describe("AppendEntriesRequest", () => {
     { field: "prev_log_term", request: { ...heartbeat, prev: { term: 2 ** 60, index: 0 } } },
     { field: "leader_commit_index", request: { ...heartbeat, leaderCommit: Number.NaN } },
     { field: "round", request: { ...heartbeat, round: 1.5 } },
-  ])("refuses to send $field out of range", ({ field, request }) => {
+  ])("rejects an out-of-range $field when encoding", ({ field, request }) => {
     const encode = () => encodeAppendEntriesRequest(request as unknown as AppendEntries);
     expect(encode).toThrow(CodecError);
     expect(encode).toThrow(`AppendEntriesRequest.${field}: `);
@@ -46,28 +46,28 @@ describe("AppendEntriesRequest", () => {
 
   it.each([
     { name: "leader id 0", hex: "0803" },
-    { name: "a term past 2^53 - 1", hex: "1001 08 8080808080808010" },
-    { name: "a round past 2^53 - 1", hex: "1001 a006 8080808080808010" },
-    { name: "an entry without payload", hex: "1001 2a02 0801" },
-    { name: "an entry that runs into the next field", hex: "1001 2a02 0880 3001" },
-  ])("refuses to take $name", ({ hex }) => {
+    { name: "a term above 2^53 - 1", hex: "1001 08 8080808080808010" },
+    { name: "a round above 2^53 - 1", hex: "1001 a006 8080808080808010" },
+    { name: "an entry without a payload", hex: "1001 2a02 0801" },
+    { name: "an entry that overruns into the next field", hex: "1001 2a02 0880 3001" },
+  ])("rejects $name when decoding", ({ hex }) => {
     expect(() => decodeAppendEntriesRequest(bytesOf(hex))).toThrow(CodecError);
   });
 
-  it("takes 32 bits of a leader id, as the wire format has it", () => {
+  it("truncates a leader id to 32 bits, as protobuf specifies", () => {
     expect(decodeAppendEntriesRequest(bytesOf("10 8180808010")).leaderId).toBe(1);
   });
 });
 
 describe("AppendEntriesResponse", () => {
-  it("tells a round that was not echoed from round 0 (rule R4)", () => {
+  it("distinguishes a missing round from round 0", () => {
     for (const round of [undefined, 0]) {
       const bytes = encodeAppendEntriesResponse(2 as NodeId, { ...accepted, round });
       expect(decodeAppendEntriesResponse(bytes).response.round).toBe(round);
     }
   });
 
-  it("fits every field at its longest", () => {
+  it("round-trips a response with every field at its maximum", () => {
     const max = Number.MAX_SAFE_INTEGER;
     const response = {
       ...accepted,
@@ -80,7 +80,7 @@ describe("AppendEntriesResponse", () => {
     expect(decodeAppendEntriesResponse(bytes)).toEqual({ nodeId: 0xffff_ffff, response });
   });
 
-  it("takes a match that is left out as the origin, which claims nothing", () => {
+  it("decodes an omitted match as term 0, index 0", () => {
     const { response } = decodeAppendEntriesResponse(bytesOf("0802 1a00"));
     expect(response.result).toEqual({ kind: "success", lastMatch: { term: 0, index: 0 } });
   });
@@ -88,27 +88,27 @@ describe("AppendEntriesResponse", () => {
   it.each([
     { name: "merges", hex: "1a04 0a020803 1a04 0a021005", lastMatch: { term: 3, index: 5 } },
     {
-      name: "begins anew after another result, with",
+      name: "resets",
       hex: "1a04 0a020803 2803 1a04 0a021005",
       lastMatch: { term: 0, index: 5 },
     },
-  ])("$name a match that occurs twice", ({ hex, lastMatch }) => {
+  ])("$name the match in a repeated success result", ({ hex, lastMatch }) => {
     const { response } = decodeAppendEntriesResponse(bytesOf(`0802 ${hex}`));
     expect(response.result).toEqual({ kind: "success", lastMatch });
   });
 
-  it("begins a conflict anew after another result", () => {
+  it("resets a conflict after a different result kind", () => {
     const { response } = decodeAppendEntriesResponse(bytesOf("0802 2204 08011002 2803 2202 1007"));
     expect(response.result).toEqual({ kind: "conflict", term: undefined, index: 7 });
   });
 
   it.each([
     { name: "node id 0", hex: "1003 2803" },
-    { name: "no result", hex: "0802 1003" },
-    { name: "a conflict without index", hex: "0802 2202 0801" },
-    { name: "a match past 2^53 - 1", hex: "0802 1a0b 0a09 10 8080808080808010" },
-    { name: "a higher term past 2^53 - 1", hex: "0802 28 8080808080808010" },
-  ])("refuses to take $name", ({ hex }) => {
+    { name: "a missing result", hex: "0802 1003" },
+    { name: "a conflict without an index", hex: "0802 2202 0801" },
+    { name: "a match index above 2^53 - 1", hex: "0802 1a0b 0a09 10 8080808080808010" },
+    { name: "a higher term above 2^53 - 1", hex: "0802 28 8080808080808010" },
+  ])("rejects $name when decoding", ({ hex }) => {
     expect(() => decodeAppendEntriesResponse(bytesOf(hex))).toThrow(CodecError);
   });
 
@@ -120,14 +120,14 @@ describe("AppendEntriesResponse", () => {
       nodeId: 1,
       response: { ...accepted, minElectionTimeoutMs: 0.1 },
     },
-  ])("refuses to send $field out of range", ({ field, nodeId, response }) => {
+  ])("rejects an out-of-range $field when encoding", ({ field, nodeId, response }) => {
     const encode = () => encodeAppendEntriesResponse(nodeId as NodeId, response);
     expect(encode).toThrow(CodecError);
     expect(encode).toThrow(`AppendEntriesResponse.${field}: `);
   });
 });
 
-it("refuses a flood of fields or of empty entries where it begins", () => {
+it("fails early on a flood of fields or empty entries", () => {
   const flood = (unit: string) => () =>
     decodeAppendEntriesRequest(bytesOf(`1001${unit.repeat(5_000)}`));
   expect(flood("0801")).toThrow("more than 1024 fields");

@@ -14,9 +14,11 @@ import { newerVersion, refuseUnknownField } from "./unknown-field.js";
 import { uintFieldSize } from "./wire-type.js";
 import type { Writer } from "./writer.js";
 
-/** `d_engine.kv.v1.AuthChange`. Names are one-byte strings, as keys are. */
+/**
+ * Codec for `d_engine.kv.v1.AuthChange`. Like keys, names are strings with one character per byte.
+ */
 
-/** By their numbers on the wire; 0 is no kind. */
+/** Change kinds, indexed by wire value. 0 is unspecified. */
 export const authChangeKinds: readonly (AuthChangeKind | undefined)[] = [
   undefined,
   "enable",
@@ -34,10 +36,10 @@ export const authChangeKinds: readonly (AuthChangeKind | undefined)[] = [
   "deleteToken",
 ];
 
-/** By their numbers on the wire. */
+/** Access rights, indexed by wire value. */
 export const authRights: readonly AuthRight[] = ["read", "write", "readwrite"];
 
-/** While it is read; the kinds are numbers until the whole is there. */
+/** A partially decoded auth change. Enums stay numeric until the whole message has been read. */
 export interface AuthDraft {
   readonly kind: "auth";
   changeNumber: number;
@@ -69,18 +71,18 @@ export function readAuthChange(reader: Reader, draft: AuthDraft): void {
   }
   const { changeNumber, rightNumber } = draft;
   if (changeNumber >= authChangeKinds.length) {
-    throw newerVersion(`an AuthChange is of kind ${changeNumber}`);
+    throw newerVersion(`AuthChange has kind ${changeNumber}`);
   }
   if (rightNumber >= authRights.length) {
-    throw newerVersion(`an AuthChange has right ${rightNumber}`);
+    throw newerVersion(`AuthChange has right ${rightNumber}`);
   }
 }
 
-/** @throws CodecError for a change that says not what it is */
+/** @throws CodecError if the change has no kind */
 export function finishAuthChange(reader: Reader, draft: AuthDraft): AuthCommand {
   const change = authChangeKinds[draft.changeNumber];
   const right = authRights[draft.rightNumber];
-  if (change === undefined || right === undefined) reader.fail("AuthChange", "has no kind");
+  if (change === undefined || right === undefined) reader.fail("AuthChange", "missing kind");
   return { kind: "auth", change, ...draft.fields, right };
 }
 

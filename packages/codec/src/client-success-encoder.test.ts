@@ -13,7 +13,7 @@ function generated(successResult: client.ClientResponse["successResult"]): Uint8
   return toBinary(client.ClientResponseSchema, response);
 }
 
-it("encodes the answer to a write as the generated code does", () => {
+it("encodes a write response like the generated code", () => {
   const success = fc.record({
     succeeded: fc.boolean(),
     revision: fc.oneof(fc.nat(1), fc.maxSafeNat()),
@@ -21,16 +21,16 @@ it("encodes the answer to a write as the generated code does", () => {
     detail: fc.option(fewBytes, { nil: undefined }),
   });
   fc.assert(
-    fc.property(success, (told) => {
-      const { revision, detail = new Uint8Array(0), ...flags } = told;
+    fc.property(success, (written) => {
+      const { revision, detail = new Uint8Array(0), ...flags } = written;
       const fields = { ...flags, detail, revision: BigInt(revision) };
       const value = create(client.WriteResultSchema, fields);
-      expect(encodeWriteSuccess(slab, told)).toEqual(generated({ case: "writeResult", value }));
+      expect(encodeWriteSuccess(slab, written)).toEqual(generated({ case: "writeResult", value }));
     }),
   );
 });
 
-it("encodes the answer to a read as the generated code does, without the keys that are absent", () => {
+it("encodes a read response like the generated code, omitting missing keys", () => {
   const found = fc.array(fc.tuple(fewBytes, fc.option(fewBytes, { nil: undefined })));
   fc.assert(
     fc.property(found, (pairs) => {

@@ -2,7 +2,7 @@ import type { Slab } from "./slab.js";
 import { varintSize } from "./wire-type.js";
 import { Writer } from "./writer.js";
 
-/** What the caller of `HandleClientWrite` is told. `detail` is encoded already. */
+/** The result of a successful `HandleClientWrite` call. `detail` is already encoded. */
 export interface WriteSuccess {
   readonly succeeded: boolean;
   readonly revision: number;
@@ -10,7 +10,7 @@ export interface WriteSuccess {
   readonly detail: Uint8Array | undefined;
 }
 
-/** A `d_engine.client.ClientResponse` with a `write_result`, in memory of `slab`. */
+/** Encodes a `d_engine.client.ClientResponse` with a `write_result` into `slab`. */
 export function encodeWriteSuccess(slab: Slab, success: WriteSuccess): Uint8Array {
   const { succeeded, revision, existed, detail = noBytes } = success;
   const size =
@@ -26,7 +26,10 @@ export function encodeWriteSuccess(slab: Slab, success: WriteSuccess): Uint8Arra
   return writer.finish();
 }
 
-/** The same with `read_data`. A key whose value is `undefined` is left out. */
+/**
+ * Encodes a `ClientResponse` with `read_data` into `slab`. Keys whose value is `undefined` are
+ * omitted.
+ */
 export function encodeReadSuccess(
   slab: Slab,
   keys: readonly Uint8Array[],
@@ -52,7 +55,10 @@ export function encodeReadSuccess(
 const detailTag = (102 << 3) | 2;
 const noBytes = new Uint8Array(0);
 
-/** A writer with room for a message of `size` bytes, behind its tag and length. */
+/**
+ * Allocates a nested message of `size` bytes and returns a writer positioned after its tag and
+ * length.
+ */
 function nested(slab: Slab, tag: number, size: number): Writer {
   const writer = new Writer(slab.take(nestedSize(size)));
   writer.byte(tag);

@@ -1,13 +1,13 @@
 /**
- * Bytes that are not what they should be, or a value that has no encoding. Nothing was changed by
- * the call that threw it. At the edge it becomes `INVALID_REQUEST` (a client's bytes), a dropped
- * and counted message (a peer's), or `DATA_CORRUPTION` (our own disk's).
+ * Thrown for malformed bytes or a value that cannot be encoded. The failed call had no effect.
+ * Callers map it to `INVALID_REQUEST` for client input, drop and count the message for peer input,
+ * and report `DATA_CORRUPTION` for data from the local disk.
  */
 export class CodecError extends Error {
   override readonly name = "CodecError";
-  /** `Message.field` as the proto files have it, or the message alone. */
+  /** `Message.field` as named in the proto files, or just the message name. */
   readonly field: string;
-  /** Where in the input reading stopped; `undefined` when encoding. */
+  /** The input offset at which decoding stopped; `undefined` when encoding. */
   readonly offset: number | undefined;
 
   constructor(field: string, reason: string, offset?: number) {
@@ -18,13 +18,14 @@ export class CodecError extends Error {
 }
 
 /**
- * A membership change that holds more than this version understands. It was agreed on by a newer
- * majority, so a node that skipped it would count other voters than its peers do: the node must
- * stop (rule R12). Not a `CodecError`, so that nothing which drops bad messages can swallow it.
+ * Thrown for a membership change that this version cannot fully decode. A majority on a newer
+ * version agreed on the change, so the node must stop: skipping it would leave the node with a
+ * different voter set than its peers. This is deliberately not a `CodecError`, so code that drops
+ * malformed messages cannot swallow it.
  */
 export class UnknownChangeError extends Error {
   override readonly name = "UnknownChangeError";
-  /** The message that holds the unknown part. */
+  /** The name of the message that contains the unknown field. */
   readonly field: string;
   readonly fieldNumber: number;
 

@@ -15,8 +15,9 @@ import { delimitedSize, LENGTH_DELIMITED, uintFieldSize, VARINT, varintSize } fr
 import { checkNodeId, Writer } from "./writer.js";
 
 /**
- * `d_engine.system.v1.Configuration`: the membership configuration in a snapshot. Both halves of a
- * joint one, the addresses and the entry that made it (rule R12).
+ * Codec for `d_engine.system.v1.Configuration`, the membership configuration in a snapshot. It
+ * includes both halves of a joint configuration, the addresses, and the id of the entry that
+ * created it (rule: membership-changes).
  */
 
 const name = "Configuration";
@@ -30,10 +31,10 @@ const addressTag = 0x12;
 const statusTag = 0x18;
 
 /**
- * The value of the configuration's record.
+ * Encodes the value of a snapshot's configuration record.
  *
- * @throws CodecError for what no configuration can be: no members, members that are not in the
- *   order of their ids, a joint one without outgoing voters
+ * @throws CodecError if the configuration has no members, its members are not sorted by id, or it
+ *   is joint but has no outgoing voters
  */
 export function encodeConfigurationRecord(configuration: MembershipConfiguration): Uint8Array {
   checkConfiguration(configuration);
@@ -54,9 +55,9 @@ export function encodeConfigurationRecord(configuration: MembershipConfiguration
 }
 
 /**
- * @throws CodecError for bytes that are no configuration
- * @throws EngineError `VERSION_MISMATCH` for a field or a status of a newer version: it decides
- *   who votes, so that nothing of it may be left out
+ * @throws CodecError if the bytes are not a valid configuration
+ * @throws EngineError `VERSION_MISMATCH` for a field or status from a newer version. The
+ *   configuration decides who votes, so no part of it may be skipped.
  */
 export function decodeConfigurationRecord(bytes: Uint8Array): MembershipConfiguration {
   const reader = new Reader(bytes);
@@ -130,7 +131,7 @@ function readMember(reader: Reader): Member {
   return { id: id as NodeId, address, status };
 }
 
-/** Packed, as it is written, or one element at a time. */
+/** Accepts both the packed encoding, which we write, and the unpacked one. */
 function readOutgoing(reader: Reader, tag: number, into: NodeId[]): void {
   const field = `${name}.outgoing_voters`;
   if ((tag & 7) === VARINT) {
@@ -145,7 +146,7 @@ function readOutgoing(reader: Reader, tag: number, into: NodeId[]): void {
 
 function checkConfiguration(configuration: MembershipConfiguration, offset?: number): void {
   const { members, outgoingVoters, leaving = [] } = configuration;
-  if (members.length === 0) throw new CodecError(`${name}.members`, "there are none", offset);
+  if (members.length === 0) throw new CodecError(`${name}.members`, "must not be empty", offset);
   checkIds(
     members.map(({ id }) => id),
     `${name}.members`,
@@ -153,28 +154,41 @@ function checkConfiguration(configuration: MembershipConfiguration, offset?: num
   );
   for (const { id, status } of members) {
     if (nodeStatusNumber(status) > 0) continue;
-    throw new CodecError(`${memberName}.status`, `member ${id} has status ${status}`, offset);
+    throw new CodecError(
+      `${memberName}.status`,
+      `member ${id} has invalid status ${status}`,
+      offset,
+    );
   }
   if (outgoingVoters === undefined && leaving.length > 0) {
-    throw new CodecError(`${name}.leaving`, "nobody leaves outside of a joint one", offset);
+    throw new CodecError(
+      `${name}.leaving`,
+      "must be empty unless the configuration is joint",
+      offset,
+    );
   }
   if (outgoingVoters === undefined) return;
   const gone = leaving.map(({ id }) => id);
   checkIds(gone, `${name}.leaving`, offset);
   if (!gone.every((id) => outgoingVoters.includes(id))) {
-    throw new CodecError(`${name}.leaving`, `${gone} are not all outgoing voters`, offset);
+    throw new CodecError(`${name}.leaving`, `nodes ${gone} must all be outgoing voters`, offset);
   }
   const field = `${name}.outgoing_voters`;
-  if (outgoingVoters.length === 0) throw new CodecError(field, "there are none", offset);
+  if (outgoingVoters.length === 0) throw new CodecError(field, "must not be empty", offset);
   checkIds(outgoingVoters, field, offset);
 }
 
-/** In ascending order, so that equal configurations have equal bytes, and each once. */
+/** Ids must be unique and ascending, so that equal configurations encode to equal bytes. */
 function checkIds(ids: readonly NodeId[], field: string, offset: number | undefined): void {
   let previous = 0;
   for (const id of ids) {
     if (offset === undefined) checkNodeId(id, field);
-    if (id <= previous) throw new CodecError(field, `node ${id} after node ${previous}`, offset);
+    if (id <= previous)
+      throw new CodecError(
+        field,
+        `node ${id} after node ${previous}: ids must be unique and ascending`,
+        offset,
+      );
     previous = id;
   }
 }

@@ -1,15 +1,16 @@
 /**
- * Fields put straight into an array, for what every acknowledged write passes: written out by hand,
- * as a `Writer` for each would cost more than the writing. Each returns where the next one begins.
+ * Helpers that write fields directly into an array. Every acknowledged write takes this path, where
+ * creating a `Writer` would cost more than the encoding itself. Each helper returns the offset of
+ * the next field.
  */
 
-/** Tag and length of a message of `size` bytes at the beginning of `target`. */
+/** Writes the tag and length of a `size`-byte message at the start of `target`. */
 export function putHeader(target: Uint8Array, tag: number, size: number): number {
   target[0] = tag;
   return putVarint(target, 1, size);
 }
 
-/** An empty byte field without presence is left out. */
+/** Writes a bytes field with implicit presence, omitting it if empty. */
 export function putBytesField(
   target: Uint8Array,
   at: number,
@@ -31,14 +32,14 @@ export function putBytes(target: Uint8Array, at: number, tag: number, bytes: Uin
   return start + length;
 }
 
-/** Up to here a loop beats the fixed cost of a call to `set`. */
+/** Up to this length, a copy loop beats the fixed cost of calling `set`. */
 const copyByHandMax = 24;
 
 export function putVarint(target: Uint8Array, from: number, value: number): number {
   let at = from;
   let rest = value;
   while (rest > 0x7fff_ffff) {
-    // Bit operations would cut this off at 32 bits.
+    // Bitwise operators would truncate the value to 32 bits.
     target[at++] = (rest % 0x80) | 0x80;
     rest = Math.floor(rest / 0x80);
   }

@@ -1,8 +1,8 @@
 /**
- * A message while it is read. Protobuf merges a nested message that occurs twice into the first,
- * so a decoder fills an object of the final shape, and hands it on when the whole was read.
+ * A partially decoded message. Protobuf merges repeated occurrences of a nested message, so a
+ * decoder fills in a mutable object of the final shape and returns it once all input is read.
  */
 export type Draft<T> = { -readonly [Field in keyof T]: T[Field] };
 
-/** What a byte field holds that was not sent. */
+/** The default value of an omitted bytes field. */
 export const noBytes: Uint8Array = new Uint8Array(0);

@@ -10,20 +10,20 @@ import { Reader } from "./reader.js";
 import type { Slab } from "./slab.js";
 
 /**
- * Reads `d_engine.common.Entry`. The command is a view of `bytes`, or a copy in `slab`. Throws
- * `CodecError` for malformed bytes, an index or term past 2^53 - 1 or an entry without a payload;
- * `UnknownChangeError` for a membership change that this version cannot read (rule R12).
+ * Decodes a `d_engine.common.Entry`. The command is a view of `bytes`, or a copy in `slab` if
+ * given. Throws `CodecError` for malformed bytes, an index or term above 2^53 - 1, or a missing
+ * payload. Throws `UnknownChangeError` for a membership change that this version cannot read.
  */
 export function decodeEntry(bytes: Uint8Array, slab?: Slab): Entry {
   return readEntry(new Reader(bytes, slab));
 }
 
-/** As `decodeEntry`, up to the reader's limit. */
+/** Like `decodeEntry`, but reads from `reader` up to its limit. */
 export function readEntry(reader: Reader): Entry {
   return finishEntry(reader, readEntryDraft(reader));
 }
 
-/** An entry of which only the wire format was checked so far. */
+/** An entry whose wire format has been checked but whose contents are not yet validated. */
 export interface EntryDraft {
   readonly index: LogIndex;
   readonly term: Term;
@@ -31,8 +31,8 @@ export interface EntryDraft {
 }
 
 /**
- * The first half of `readEntry`. A message with several entries is read as a whole before any of
- * them is finished: a change that must stop the node has to come from an intact message.
+ * The parsing step of `readEntry`. All entries of a message are parsed before any is validated,
+ * because an unknown membership change may stop the node only if it came in an intact message.
  */
 export function readEntryDraft(reader: Reader): EntryDraft {
   let index = 0;
@@ -60,21 +60,21 @@ export function readEntryDraft(reader: Reader): EntryDraft {
   return { index: index as LogIndex, term: term as Term, payload };
 }
 
-/** The second half of `readEntry`. */
+/** The validation step of `readEntry`. */
 export function finishEntry(reader: Reader, draft: EntryDraft): Entry {
   const payload = finishPayload(reader, draft.payload, "Entry");
-  // Everything but a change is finished as it was read, and the draft is the entry.
+  // Only membership changes need converting; any other draft is already a valid entry.
   if (payload === draft.payload) return draft as Entry;
   return { index: draft.index, term: draft.term, payload };
 }
 
-/** Reads `d_engine.common.EntryPayload`; otherwise as `decodeEntry`. */
+/** Decodes a `d_engine.common.EntryPayload`. Memory ownership and errors match `decodeEntry`. */
 export function decodePayload(bytes: Uint8Array, slab?: Slab): Payload {
   const reader = new Reader(bytes, slab);
   return finishPayload(reader, readPayloadDraft(reader, undefined), "EntryPayload");
 }
 
-/** A payload while it is read: a second occurrence is merged into the first. */
+/** A partially decoded payload. A repeated occurrence is merged into the first. */
 type PayloadDraft = NoopPayload | CommandPayload | ChangeDraft;
 
 function readPayloadDraft(
@@ -111,7 +111,7 @@ function readPayloadDraft(
 }
 
 function finishPayload(reader: Reader, draft: PayloadDraft | undefined, message: string): Payload {
-  if (draft === undefined) reader.fail(message, "no payload that this version knows");
+  if (draft === undefined) reader.fail(message, "no payload of a known type");
   if (draft.kind !== "configDraft") return draft;
   return { kind: "config", change: finishMembershipChange(draft) };
 }

@@ -5,9 +5,9 @@ import { delimitedSize, uintFieldSize } from "./wire-type.js";
 import { Writer } from "./writer.js";
 
 /**
- * `d_engine.common.Entry` and `EntryPayload`: the unit of the log on the wire and on the disk, so
- * the same bytes serve both. Throws `CodecError` for an index or term past 2^53 - 1, and what
- * `writeMembershipChange` throws.
+ * Encoder for `d_engine.common.Entry` and `EntryPayload`. The same bytes are used on the wire and
+ * on disk. Throws `CodecError` for an index or term above 2^53 - 1, and any error from
+ * `writeMembershipChange`.
  */
 
 const indexTag = 0x08;
@@ -26,13 +26,13 @@ export function entrySize(entry: Entry): number {
   );
 }
 
-/** Appends the `entrySize(entry)` bytes of one entry. */
+/** Appends one entry, which takes `entrySize(entry)` bytes. */
 export function writeEntry(writer: Writer, entry: Entry): void {
   writer.ensure(entrySize(entry));
   writeEntryFields(writer, entry);
 }
 
-/** As `writeEntry`, into room that is there already. */
+/** Like `writeEntry`, but the caller must have reserved the space. */
 export function writeEntryFields(writer: Writer, entry: Entry): void {
   writer.uint64Field(indexTag, entry.index, "Entry.index");
   writer.uint64Field(termTag, entry.term, "Entry.term");
@@ -41,7 +41,7 @@ export function writeEntryFields(writer: Writer, entry: Entry): void {
   writePayloadFields(writer, entry.payload);
 }
 
-/** One entry in an array of its own. */
+/** Encodes one entry into a new array. */
 export function encodeEntry(entry: Entry): Uint8Array {
   const writer = new Writer(new Uint8Array(entrySize(entry)));
   writeEntryFields(writer, entry);
@@ -64,7 +64,7 @@ export function payloadSize(payload: Payload): number {
 
 const noopSize = 2;
 
-/** One payload in an array of its own. */
+/** Encodes one payload into a new array. */
 export function encodePayload(payload: Payload): Uint8Array {
   const writer = new Writer(new Uint8Array(payloadSize(payload)));
   writePayloadFields(writer, payload);

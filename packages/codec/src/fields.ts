@@ -1,7 +1,10 @@
 import { delimitedSize } from "./wire-type.js";
 import type { Writer } from "./writer.js";
 
-/** Fields with a one-byte tag (numbers 1 to 15), as proto3 writes them: what is empty is left out. */
+/**
+ * Helpers for fields with a one-byte tag (field numbers 1 to 15). As in proto3, empty values are
+ * omitted.
+ */
 
 export function bytesFieldSize(bytes: Uint8Array): number {
   return bytes.length === 0 ? 0 : delimitedSize(bytes.length);
@@ -11,7 +14,7 @@ export function writeBytesField(writer: Writer, tag: number, bytes: Uint8Array):
   if (bytes.length > 0) writeBytes(writer, tag, bytes);
 }
 
-/** For explicit presence: absent when `undefined`, written when empty. */
+/** Size of a bytes field with explicit presence: omitted if `undefined`, but written if empty. */
 export function optionalBytesSize(bytes: Uint8Array | undefined): number {
   return bytes === undefined ? 0 : delimitedSize(bytes.length);
 }
@@ -24,7 +27,7 @@ export function writeOptionalBytes(
   if (bytes !== undefined) writeBytes(writer, tag, bytes);
 }
 
-/** Written when empty too: an element of a list, or a member of a oneof. */
+/** Writes the field even if it is empty, as list elements and oneof members require. */
 export function writeBytes(writer: Writer, tag: number, bytes: Uint8Array): void {
   writer.byte(tag);
   writer.varint(bytes.length);
@@ -41,7 +44,7 @@ export function writeFlag(writer: Writer, tag: number, flag: boolean): void {
   writer.byte(1);
 }
 
-/** Tag and length of a nested message of `size` bytes, which the caller writes next. */
+/** Writes the tag and length of a nested message. The caller writes its `size` bytes next. */
 export function writeHeader(writer: Writer, tag: number, size: number): void {
   writer.byte(tag);
   writer.varint(size);

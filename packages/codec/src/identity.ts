@@ -5,7 +5,7 @@ import { Reader } from "./reader.js";
 import { uintFieldSize } from "./wire-type.js";
 import type { Writer } from "./writer.js";
 
-/** `d_engine.client.Identity`, field 103 of a `WriteCommand`. */
+/** Encoded size of a `d_engine.client.Identity`, field 103 of `WriteCommand`. */
 
 export function identitySize({ user, epoch, local }: Identity): number {
   return bytesFieldSize(stringToKey(user)) + uintFieldSize(epoch) + flagSize(local);
@@ -18,7 +18,7 @@ export function writeIdentity(writer: Writer, identity: Identity): void {
 }
 
 /**
- * An identity by itself.
+ * Decodes a standalone `Identity` message.
  *
  * @throws CodecError for malformed bytes
  */
@@ -26,9 +26,9 @@ export function decodeIdentity(bytes: Uint8Array): Identity {
   return readIdentity(new Reader(bytes), undefined);
 }
 
-/** A second occurrence is merged into the first. */
+/** Reads an identity, merging it into `first` if the field occurred before. */
 export function readIdentity(reader: Reader, first: Identity | undefined): Identity {
-  let { user, epoch, local } = first ?? nobody;
+  let { user, epoch, local } = first ?? emptyIdentity;
   while (reader.hasMore()) {
     const tag = reader.tag("Identity");
     if (tag === 0x0a) user = keyToString(reader.byteField("Identity.user"));
@@ -39,4 +39,4 @@ export function readIdentity(reader: Reader, first: Identity | undefined): Ident
   return { user, epoch, local };
 }
 
-const nobody: Identity = { user: "", epoch: 0, local: false };
+const emptyIdentity: Identity = { user: "", epoch: 0, local: false };

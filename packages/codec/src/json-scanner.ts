@@ -1,8 +1,11 @@
 import { LimitError } from "./request-limits.js";
 
-/** Objects and arrays inside one another. */
+/** Maximum nesting depth of objects and arrays. */
 const JSON_DEPTH_MAX = 100;
-/** `JSON.parse` takes ten times as long for a digit as for a character of a string. */
+/**
+ * Number length is limited because `JSON.parse` is ten times slower per digit than per string
+ * character.
+ */
 const numberLengthMax = 128;
 
 const [quote, backslash, comma, colon] = [0x22, 0x5c, 0x2c, 0x3a];
@@ -15,7 +18,7 @@ const [openArray, closeArray, openObject, closeObject] = [0x5b, 0x5d, 0x7b, 0x7d
 export class JsonScanner {
   readonly #bytes: Uint8Array;
   position = 0;
-  /** Objects skipped so far. */
+  /** Number of objects skipped so far. */
   objects = 0;
 
   constructor(bytes: Uint8Array) {
@@ -46,7 +49,7 @@ export class JsonScanner {
    * Skips the next value, and returns the number of values in it, including itself. An empty object or
    * array counts twice. Stops within the value as soon as the count exceeds `valuesMax`.
    *
-   * @throws LimitError for nesting deeper than `JSON_DEPTH_MAX`, and for an absurdly long number
+   * @throws LimitError if nesting exceeds `JSON_DEPTH_MAX` or a number is too long
    */
   skipValue(valuesMax: number): number {
     const first = this.peek();
@@ -80,7 +83,7 @@ export class JsonScanner {
   }
 }
 
-/** The position after the closing quote of a string whose contents begin at `from`. */
+/** Returns the position after the closing quote of a string whose contents start at `from`. */
 function stringEnd(bytes: Uint8Array, from: number): number {
   for (let at = from; at < bytes.length; at++) {
     const byte = bytes[at];
@@ -90,7 +93,10 @@ function stringEnd(bytes: Uint8Array, from: number): number {
   return bytes.length;
 }
 
-/** The position after a number, `true`, `false` or `null` whose second character is at `from`. */
+/**
+ * Returns the position after a number, `true`, `false` or `null` whose second character is at
+ * `from`.
+ */
 function literalEnd(bytes: Uint8Array, from: number): number {
   let at = from;
   while (at < bytes.length && !endsLiteral(bytes[at]!)) {

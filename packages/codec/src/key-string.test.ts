@@ -5,7 +5,7 @@ import { keyToString, stringToKey } from "./key-string.js";
 
 describe("keyToString and stringToKey", () => {
   it.each([0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 16, 64, 4095, 4096, 4097, 20_000])(
-    "map %i bytes to as many characters and back",
+    "round-trip a %i-byte key with one character per byte",
     (length) => {
       const key = Uint8Array.from({ length }, (_, i) => (i * 37 + length) & 0xff);
       const text = keyToString(key);
@@ -14,15 +14,12 @@ describe("keyToString and stringToKey", () => {
     },
   );
 
-  it.each([0, 1, 7, 8, 12, 13, 100])(
-    "take a part of %i bytes as they take a whole key",
-    (length) => {
-      const key = Uint8Array.from({ length: 130 }, (_, i) => 255 - i);
-      expect(keyToString(key, 3, 3 + length)).toBe(keyToString(key.slice(3, 3 + length)));
-    },
-  );
+  it.each([0, 1, 7, 8, 12, 13, 100])("convert a %i-byte subrange like a whole key", (length) => {
+    const key = Uint8Array.from({ length: 130 }, (_, i) => 255 - i);
+    expect(keyToString(key, 3, 3 + length)).toBe(keyToString(key.slice(3, 3 + length)));
+  });
 
-  it("keep the order of the bytes", () => {
+  it("preserve byte order", () => {
     const key = fc.uint8Array({ maxLength: 20 });
     fc.assert(
       fc.property(key, key, (a, b) => {
@@ -33,7 +30,7 @@ describe("keyToString and stringToKey", () => {
     );
   });
 
-  it("stop at a character that is no byte", () => {
+  it("throw on a character above U+00FF", () => {
     expect(() => stringToKey("a\u0100")).toThrow(InvariantViolation);
   });
 });

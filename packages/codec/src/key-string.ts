@@ -1,21 +1,26 @@
 import { invariant } from "@d-engine/core";
 
 /**
- * Keys as strings of one character per byte (U+0000 to U+00FF): what maps hash fastest, what
- * compares as the bytes do, and what the engine stores in one byte per character.
+ * Keys as strings with one character per byte (U+0000 to U+00FF). Maps hash these fastest, they
+ * sort in byte order, and V8 stores them in one byte per character.
  */
 
-/** The string whose code units are the bytes of `key`, or of its part [`from`, `to`). */
+/** Returns the string whose code units are the bytes of `key` in the range [`from`, `to`). */
 export function keyToString(key: Uint8Array, from = 0, to: number = key.length): string {
   return to - from <= shortKeyMax
     ? shortKeyToString(key, from, to)
     : longKeyToString(key, from, to);
 }
 
-/** Up to here the runtime joins strings by copying; longer ones become trees to be flattened. */
+/**
+ * Up to this length V8 concatenates by copying. Longer results become ropes that need flattening.
+ */
 const shortKeyMax = 12;
 
-/** A call with a fixed number of arguments is inlined; one with an array of them is not. */
+/**
+ * Uses calls with a fixed number of arguments, which V8 inlines, unlike calls with an argument
+ * array.
+ */
 function shortKeyToString(key: Uint8Array, from: number, to: number): string {
   let text = "";
   let i = from;
@@ -44,7 +49,10 @@ function shortKeyToString(key: Uint8Array, from: number, to: number): string {
   return text;
 }
 
-/** In pieces, as arguments lie on the stack. `apply` is faster with a plain array than a typed one. */
+/**
+ * Converts in chunks because arguments go on the stack. `apply` is faster with a plain array than a
+ * typed array.
+ */
 function longKeyToString(key: Uint8Array, from: number, to: number): string {
   let text = "";
   for (let at = from; at < to; at += argumentsMax) {
@@ -62,7 +70,7 @@ const argumentArrays = Array.from({ length: argumentsMax + 1 }, (_, length) =>
   new Array<number>(length).fill(0),
 );
 
-/** The bytes of a string that `keyToString` made; the caller owns them. */
+/** The inverse of `keyToString`. Returns a new array that the caller owns. */
 export function stringToKey(text: string): Uint8Array {
   const key = new Uint8Array(text.length);
   for (let i = 0; i < text.length; i++) {

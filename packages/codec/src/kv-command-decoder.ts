@@ -27,14 +27,14 @@ import { refuseUnknownField } from "./unknown-field.js";
 import { LENGTH_DELIMITED } from "./wire-type.js";
 
 /**
- * Reads one `d_engine.kv.v1.Command`. Keys and values are views of `bytes`. `origin` is where in
- * a longer input these begin, for the errors. A command is agreed on by all nodes, so one that
- * passed over a part of it would do something else than its peers: unlike in messages between
- * client and server, what this version does not know is refused.
+ * Decodes a `d_engine.kv.v1.Command`. Keys and values are views of `bytes`. `origin` is the offset
+ * of `bytes` within a larger input, used in error messages. Unlike in client-server messages,
+ * unknown fields are rejected: a node that skipped part of a replicated command would diverge from
+ * its peers.
  *
- * @throws CodecError for malformed bytes, for a command or an operation of a transaction that holds
- * none, and for transactions nested deeper than 8
- * @throws EngineError `VERSION_MISMATCH` for an unknown field, or kind of compare or change
+ * @throws CodecError for malformed bytes, an empty command or transaction operation, or
+ *   transactions nested deeper than 8
+ * @throws EngineError `VERSION_MISMATCH` for an unknown field, compare kind or change kind
  */
 export function decodeKvCommand(bytes: Uint8Array, origin = 0): KvCommand {
   return readKvCommand(new Reader(bytes, undefined, origin));
@@ -54,10 +54,10 @@ export function readKvCommand(reader: Reader, counts?: TxnCounts): KvCommand {
     reader.leave(outer);
   }
   if (command?.kind === "auth") return finishAuthChange(reader, command);
-  return command ?? reader.fail("Command", "holds no operation");
+  return command ?? reader.fail("Command", "missing operation");
 }
 
-/** By the field numbers of `Command.operation`, which begin at 1. */
+/** Command kinds in the field order of `Command.operation`, starting at field 1. */
 const commandKinds: readonly KvCommand["kind"][] = [
   "txn",
   "put",
@@ -170,7 +170,7 @@ function readLeaseGrant(reader: Reader, grant: Draft<LeaseGrantCommand>): void {
   }
 }
 
-/** An explicit 0, which no encoder writes, means the same as a field left out. */
+/** Treats an explicit 0, which no encoder writes, as an omitted field. */
 function readKeysMax(reader: Reader, grant: Draft<LeaseGrantCommand>): void {
   const keysMax = reader.uint64("LeaseGrant.keys_max");
   if (keysMax === 0) delete grant.keysMax;

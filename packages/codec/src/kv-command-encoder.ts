@@ -11,9 +11,9 @@ import { Writer } from "./writer.js";
 type GivenCommand = KvCommand | LeasePutCommand;
 
 /**
- * `d_engine.kv.v1.Command` by itself; in a write, as `encodeKvWrite` puts it there. Throws
- * `CodecError` for numbers that are not integers from 0 to 2^53 - 1, and for transactions nested
- * deeper than 8.
+ * Encodes a standalone `d_engine.kv.v1.Command`, the same bytes that `encodeKvWrite` embeds in a
+ * write. Throws `CodecError` for numbers that are not integers from 0 to 2^53 - 1, and for
+ * transactions nested deeper than 8.
  */
 export function encodeKvCommand(command: GivenCommand): Uint8Array {
   const writer = new Writer(new Uint8Array(kvCommandSize(command)));
@@ -25,7 +25,7 @@ export function kvCommandSize(command: GivenCommand): number {
   return delimitedSize(memberSize(command));
 }
 
-/** Writes exactly `kvCommandSize(command)` bytes, for which there is room. */
+/** Writes exactly `kvCommandSize(command)` bytes. The caller must have reserved the space. */
 export function writeKvCommand(writer: Writer, command: GivenCommand): void {
   writeHeader(writer, commandTags[command.kind], memberSize(command));
   switch (command.kind) {

@@ -1,17 +1,21 @@
 import type { PutCommand } from "./put-command.js";
 
 /**
- * The commands, results and queries of `d_engine.kv.v1`, as plain values: what the key-value store
- * can do beyond the contract's three writes. Byte arrays that were decoded are views of the message.
+ * The commands, results and queries of `d_engine.kv.v1` as plain values. They cover the store's
+ * features beyond the three basic writes of the upstream protocol. Decoded byte arrays are views of
+ * the message.
  */
 
-/** Keys from `key` up to, without, `rangeEnd`; `undefined`: the key alone; empty: to the last. */
+/**
+ * The key range [`key`, `rangeEnd`). An `undefined` end selects only `key`; an empty end means no
+ * upper bound.
+ */
 export interface KeySpan {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array | undefined;
 }
 
-/** What `WriteCommand.kv_command` holds. */
+/** The contents of `WriteCommand.kv_command`. */
 export type KvCommand =
   | TxnCommand
   | PutCommand
@@ -25,7 +29,7 @@ export type KvCommand =
   | AuthCommand
   | BeginCommand;
 
-/** If all compares hold, `success`, otherwise `failure`; one revision for all changes. */
+/** Runs `success` if all compares hold, otherwise `failure`. All changes share one revision. */
 export interface TxnCommand {
   readonly kind: "txn";
   readonly compares: readonly Compare[];
@@ -36,15 +40,17 @@ export interface TxnCommand {
 export type CompareTarget = "version" | "createRevision" | "modRevision" | "value" | "lease";
 export type CompareResult = "equal" | "greater" | "less" | "notEqual";
 
-/** Holds when every key of the span is so; of a key that does not exist every number is 0. */
+/**
+ * A condition that every key in the span must satisfy. All numeric fields of a missing key are 0.
+ */
 export interface Compare extends KeySpan {
   readonly target: CompareTarget;
   readonly result: CompareResult;
-  /** For every target but `value`. */
+  /** The operand for every target except `value`. */
   readonly number: number;
-  /** For the target `value`, which no key without a value fulfils. */
+  /** The operand for the `value` target. The compare always fails for a missing key. */
   readonly value: Uint8Array;
-  /** For the target `lease`, in place of `number`: what clients of etcd call the lease. */
+  /** Replaces `number` for the `lease` target: the lease ID as etcd clients know it. */
   readonly alias?: bigint;
 }
 
@@ -56,41 +62,44 @@ export interface DeleteRangeCommand extends KeySpan {
 
 export interface LeaseGrantCommand {
   readonly kind: "leaseGrant";
-  /** 0: the store chooses. */
+  /** The lease id, or 0 to let the store choose one. */
   readonly id: number;
   readonly ttlMs: number;
-  /** Whether writes can be repeated in it (rule R17). */
+  /** Whether the lease is a session, in which writes can be retried safely. */
   readonly session: boolean;
   /**
-   * What clients of etcd call it, any number of 64 bits with a sign that is no id of ours. `id` is 0
-   * then. Left out: they call it by its id.
+   * The lease ID chosen by an etcd client: any signed 64-bit integer outside the range of native
+   * ids. `id` must then be 0. If omitted, etcd clients use the native id.
    */
   readonly alias?: bigint;
-  /** Keys that it may have. Left out: 1,000. */
+  /** Maximum number of keys attached to the lease. Defaults to 1,000. */
   readonly keysMax?: number;
 }
 
 export interface LeaseKeepAliveCommand {
   readonly kind: "leaseKeepAlive";
   readonly id: number;
-  /** In place of the id, which is 0 then. */
+  /** Identifies the lease by its etcd alias. `id` must then be 0. */
   readonly alias?: bigint;
 }
 
 export interface LeaseRevokeCommand {
   readonly kind: "leaseRevoke";
   readonly id: number;
-  /** In place of the id, which is 0 then. */
+  /** Identifies the lease by its etcd alias. `id` must then be 0. */
   readonly alias?: bigint;
 }
 
-/** Gives up what was overwritten or deleted before `revision`, the oldest readable one then. */
+/**
+ * Discards values overwritten or deleted before `revision`, which becomes the oldest readable
+ * revision.
+ */
 export interface CompactCommand {
   readonly kind: "compact";
   readonly revision: number;
 }
 
-/** From the leader alone: ends those whose deadline is still the one named (rule R15). */
+/** Expires each listed lease whose deadline is unchanged. Only the leader proposes this command. */
 export interface ExpireCommand {
   readonly kind: "expire";
   readonly leases: readonly LeaseDeadline[];
@@ -101,12 +110,12 @@ export interface LeaseDeadline {
   readonly deadlineMs: number;
 }
 
-/** From the leader alone: nothing but the stamp around it. */
+/** Carries only the timestamp of the enclosing write. Only the leader proposes this command. */
 export interface TimeCommand {
   readonly kind: "time";
 }
 
-/** Makes the revision of a store in which nothing was ever changed 1, where etcd begins to count. */
+/** Sets the revision of a never-modified store to 1, the revision at which etcd starts. */
 export interface BeginCommand {
   readonly kind: "begin";
 }
@@ -128,48 +137,53 @@ export type AuthChangeKind =
 
 export type AuthRight = "read" | "write" | "readwrite";
 
-/** From a node alone: a change of who may do what. What a kind does not speak of is empty. */
+/**
+ * Changes users, roles, permissions or tokens. Only nodes propose this command. Fields that do not
+ * apply to the kind of change are empty.
+ */
 export interface AuthCommand extends KeySpan {
   readonly kind: "auth";
   readonly change: AuthChangeKind;
   readonly user: string;
   readonly role: string;
   readonly right: AuthRight;
-  /** What a password or a token is checked by, or the key that signs tokens. */
+  /** The verifier for a password or token, or the token signing key. */
   readonly secret: Uint8Array;
-  /** What a token is known by. */
+  /** The token's identifier. */
   readonly token: string;
   /**
-   * By the rules of etcd's API: users and roles have names of any text, whose UTF-8 the characters here
-   * stand for, and the role root is added, changed and deleted like others.
+   * Applies etcd's rules: user and role names may be any text (stored here as UTF-8, one character
+   * per byte), and the root role can be added, changed and deleted like any other.
    */
   readonly etcd?: boolean;
 }
 
-/** On whose behalf a write is executed; set by the leader. */
+/** The user on whose behalf a write is executed. Set by the leader. */
 export interface Identity {
-  /** Empty for `local`. */
+  /** The user name; empty if `local` is true. */
   readonly user: string;
-  /** The change of the users that its password, or the user, came with. */
+  /** The auth epoch at which the user was created or the password was last set. */
   readonly epoch: number;
-  /** The program that a node runs in. */
+  /** True for the program that embeds the node. */
   readonly local: boolean;
 }
 
-/** What makes a write repeatable: applied once, whatever happens on its way (rule R17). */
+/**
+ * Identifies a write within a session, so that it is applied only once however often it is retried.
+ */
 export interface SessionMark {
-  /** The session's lease. */
+  /** The id of the session's lease. */
   readonly id: number;
-  /** From 1 up, one for each write of the session. */
+  /** The write's sequence number in the session, starting at 1. */
   readonly sequence: number;
-  /** The client has the results of all writes up to here, this one included. */
+  /** The client has received the results of all writes up to and including this sequence number. */
   readonly acknowledged: number;
 }
 
-/** One key of the store, whole. */
+/** A key with its value and metadata. */
 export interface KvPair {
   readonly key: Uint8Array;
-  /** Empty where only keys were asked for. */
+  /** Empty in a keys-only read. */
   readonly value: Uint8Array;
   readonly createRevision: number;
   readonly modRevision: number;
@@ -177,7 +191,7 @@ export interface KvPair {
   readonly lease: number;
 }
 
-/** What a command did, beyond what `WriteResult` says of it. */
+/** The details of a command's outcome that `WriteResult` does not cover. */
 export type CommandResult =
   | ({ readonly kind: "txn" } & TxnResult)
   | ({ readonly kind: "lease" } & LeaseResult)
@@ -185,7 +199,7 @@ export type CommandResult =
 
 export interface TxnResult {
   readonly succeeded: boolean;
-  /** One for each operation that was executed, in their order. */
+  /** One result per executed operation, in order. */
   readonly results: readonly TxnOperationResult[];
 }
 
@@ -202,38 +216,40 @@ export interface LeaseResult {
 
 export interface RangeResult {
   readonly entries: readonly KvPair[];
-  /** Keys in the range, whatever the limit. */
+  /** Total number of keys in the range, regardless of the limit. */
   readonly count: number;
-  /** Whether the limit, or the bound of an answer, cut it off. */
+  /** Whether the result was truncated by the limit or the maximum response size. */
   readonly more: boolean;
   /** The revision that was read. */
   readonly revision: number;
 }
 
-/** A read beyond the contract's. */
+/** A read that the upstream protocol does not offer. */
 export type KvQuery = SelectiveRangeQuery | LeaseTimeToLiveQuery | LeaseListQuery;
 
 export interface RangeQuery extends KeySpan {
   readonly kind: "range";
-  /** 0: no limit. */
+  /** Maximum number of keys to return, or 0 for no limit. */
   readonly limit: number;
-  /** 0: the present state. Within a transaction a revision before it. */
+  /**
+   * The revision to read, or 0 for the current state. In a transaction, it must precede the
+   * transaction's own revision.
+   */
   readonly revision: number;
   readonly keysOnly: boolean;
   readonly countOnly: boolean;
   readonly descending: boolean;
 }
 
-/** A range that is read by itself. Transactions have no selections. */
+/** A standalone range read. Ranges inside transactions cannot have a selection. */
 export interface SelectiveRangeQuery extends RangeQuery {
-  /** Older nodes pass over it: the answer says whether it was obeyed. */
+  /** Older nodes ignore the selection, so the response reports whether it was applied. */
   readonly selection?: RangeSelection;
 }
 
 /**
- * Which keys of a range are answered, and by what they are ordered, before the limit; `descending`
- * begins with the highest. What is equal is in the order of the keys. All bounds belong to what they
- * bound.
+ * Filters and sorts the keys of a range before the limit is applied. `descending` puts the highest
+ * first, and ties are ordered by key. All bounds are inclusive.
  */
 export interface RangeSelection {
   readonly sortTarget: SortTarget;
@@ -261,15 +277,15 @@ export type KvQueryResult =
   | { readonly kind: "leases"; readonly ids: readonly number[] };
 
 export interface SelectedRangeResult extends RangeResult {
-  /** Whether the selection of the query was obeyed; absent without one, and from older nodes. */
+  /** Set if the query's selection was applied. Absent if it had none or the node is too old. */
   readonly selected?: true;
 }
 
 export interface LeaseStatus {
   readonly id: number;
-  /** 0: there is no such lease. */
+  /** The granted TTL, or 0 if the lease does not exist. */
   readonly ttlMs: number;
-  /** Until it ends, by the time of the cluster. */
+  /** Time until the lease expires, in cluster time. */
   readonly remainingMs: number;
   readonly keys: readonly Uint8Array[];
 }

@@ -8,8 +8,8 @@ import { skipUnknownField } from "./unknown-field.js";
 import { LENGTH_DELIMITED } from "./wire-type.js";
 
 /**
- * Reads one `d_engine.kv.v1.Query`. Keys are views of `bytes`. Throws `CodecError` for malformed
- * bytes, for a query of no kind that this version knows, and for far more fields than a query has.
+ * Decodes a `d_engine.kv.v1.Query`. Keys are views of `bytes`. Throws `CodecError` for malformed
+ * bytes, an unknown kind of query, or an excessive number of fields.
  */
 export function decodeKvQuery(bytes: Uint8Array): KvQuery {
   const reader = new Reader(bytes);
@@ -35,17 +35,17 @@ export function decodeKvQuery(bytes: Uint8Array): KvQuery {
     readMember(reader, query);
     reader.leave(outer);
   }
-  if (query === undefined) return reader.fail("Query", "holds no query that this version knows");
+  if (query === undefined) return reader.fail("Query", "no query of a known type");
   const selection = selectionOf(selected);
   return query.kind === "range" && selection !== undefined ? { ...query, selection } : query;
 }
 
-/** The largest query has 14. */
+/** The largest valid query has 14 fields. */
 const fieldsMax = 64;
 
 type QueryDraft = Draft<RangeQuery> | Draft<LeaseTimeToLiveQuery> | LeaseListQuery;
 
-/** By the field numbers of `Query.query`, which begin at 1. */
+/** Query kinds in the field order of `Query.query`, starting at field 1. */
 const queryKinds: readonly KvQuery["kind"][] = ["range", "leaseTimeToLive", "leaseList"];
 
 function newQuery(kind: KvQuery["kind"]): QueryDraft {

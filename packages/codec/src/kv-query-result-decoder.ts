@@ -9,8 +9,8 @@ import { Reader } from "./reader.js";
 import { LENGTH_DELIMITED } from "./wire-type.js";
 
 /**
- * Reads one `d_engine.kv.v1.QueryResult`. Keys and values are views of `bytes`. Throws
- * `CodecError` for malformed bytes and for a result of no kind that this version knows.
+ * Decodes a `d_engine.kv.v1.QueryResult`. Keys and values are views of `bytes`. Throws `CodecError`
+ * for malformed bytes or an unknown kind of result.
  */
 export function decodeKvQueryResult(bytes: Uint8Array): KvQueryResult {
   const reader = new Reader(bytes);
@@ -33,7 +33,7 @@ export function decodeKvQueryResult(bytes: Uint8Array): KvQueryResult {
     reader.leave(outer);
   }
   if (result === undefined) {
-    return reader.fail("QueryResult", "holds no result that this version knows");
+    return reader.fail("QueryResult", "no result of a known type");
   }
   return result.kind === "range" && selected ? { ...result, selected } : result;
 }
@@ -53,7 +53,7 @@ interface LeaseIdsDraft {
 
 type ResultDraft = RangeResultDraft | LeaseStatusDraft | LeaseIdsDraft;
 
-/** By the field numbers of `QueryResult.result`, which begin at 1. */
+/** Result kinds in the field order of `QueryResult.result`, starting at field 1. */
 const resultKinds: readonly KvQueryResult["kind"][] = ["range", "lease", "leases"];
 
 function newResult(kind: KvQueryResult["kind"]): ResultDraft {
@@ -96,7 +96,7 @@ function readLeaseStatus(reader: Reader, lease: LeaseStatusDraft): void {
   }
 }
 
-/** Packed, as it is written, or one element at a time; both append. */
+/** Appends ids from both the packed encoding, which we write, and the unpacked one. */
 function readLeaseIds(reader: Reader, ids: number[]): void {
   while (reader.hasMore()) {
     const tag = reader.tag("LeaseIds");

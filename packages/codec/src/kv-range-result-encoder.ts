@@ -3,7 +3,9 @@ import type { KvPair, RangeResult } from "./kv-command.js";
 import { delimitedSize, uintFieldSize } from "./wire-type.js";
 import type { Writer } from "./writer.js";
 
-/** `d_engine.kv.v1.RangeResult`, in the answer to a query and in the result of a transaction. */
+/**
+ * Encoded size of a `d_engine.kv.v1.RangeResult`, used in query responses and transaction results.
+ */
 
 export function rangeResultSize(range: RangeResult): number {
   let size = uintFieldSize(range.count) + flagSize(range.more) + uintFieldSize(range.revision);
@@ -11,7 +13,7 @@ export function rangeResultSize(range: RangeResult): number {
   return size;
 }
 
-/** Bytes that one key adds to a range's result. */
+/** The number of bytes that one key adds to a range result. */
 export function kvPairSize(pair: KvPair): number {
   return delimitedSize(pairSize(pair));
 }
@@ -38,7 +40,7 @@ export function pairSize(pair: KvPair): number {
   );
 }
 
-/** Writes exactly `pairSize(pair)` bytes, for which there is room. */
+/** Writes exactly `pairSize(pair)` bytes. The caller must have reserved the space. */
 export function writePair(writer: Writer, pair: KvPair): void {
   writeBytesField(writer, 0x0a, pair.key);
   writeBytesField(writer, 0x12, pair.value);

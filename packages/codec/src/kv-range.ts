@@ -14,7 +14,9 @@ import type { OnUnknownField } from "./unknown-field.js";
 import { uintFieldSize } from "./wire-type.js";
 import type { Writer } from "./writer.js";
 
-/** `d_engine.kv.v1.Range`: a query by itself, and an operation of a transaction. */
+/**
+ * Encoded size of a `d_engine.kv.v1.Range`, used both as a query and as a transaction operation.
+ */
 
 export function rangeSize(range: RangeQuery): number {
   return (

@@ -8,9 +8,9 @@ import { txnDepthMax } from "./kv-txn-depth.js";
 import { Reader } from "./reader.js";
 
 /**
- * Reads one `d_engine.kv.v1.CommandResult`. Keys and values are views of `bytes`. Throws
- * `CodecError` for malformed bytes, for a result of no kind that this version knows, and for
- * transactions nested deeper than 8.
+ * Decodes a `d_engine.kv.v1.CommandResult`. Keys and values are views of `bytes`. Throws
+ * `CodecError` for malformed bytes, an unknown kind of result, or transactions nested deeper than
+ * 8.
  */
 export function decodeCommandResult(bytes: Uint8Array): CommandResult {
   const reader = new Reader(bytes);
@@ -39,7 +39,7 @@ export function decodeCommandResult(bytes: Uint8Array): CommandResult {
         reader.skipUnknown("CommandResult", tag, tag >>> 3 <= 3);
     }
   }
-  return result ?? reader.fail("CommandResult", "holds no result that this version knows");
+  return result ?? reader.fail("CommandResult", "no result of a known type");
 }
 
 interface TxnResultDraft {
@@ -65,7 +65,7 @@ function newTxnResult(): TxnResultDraft {
   return { kind: "txn", succeeded: false, results: [] };
 }
 
-/** `depth` counts transactions from the outermost, which is 1. */
+/** `depth` is the nesting level, 1 for the outermost transaction. */
 function readTxnResult(reader: Reader, txn: TxnResultDraft, depth: number): void {
   if (depth > txnDepthMax) {
     reader.fail("TxnResult", `transactions nested deeper than ${txnDepthMax}`);
@@ -129,5 +129,5 @@ function readOperationResult(reader: Reader, depth: number): TxnOperationResult 
         reader.skipUnknown("TxnOperationResult", tag, tag >>> 3 <= 4);
     }
   }
-  return result ?? reader.fail("TxnOperationResult", "holds no result that this version knows");
+  return result ?? reader.fail("TxnOperationResult", "no result of a known type");
 }

@@ -45,7 +45,7 @@ function resultSize(result: CommandResult): number {
   }
 }
 
-/** `depth` counts transactions from the outermost, which is 1. */
+/** `depth` is the nesting level, 1 for the outermost transaction. */
 function txnResultSize(txn: TxnResult, depth: number): number {
   if (depth > txnDepthMax) {
     throw new CodecError("TxnResult", `transactions nested deeper than ${txnDepthMax}`);

@@ -5,9 +5,9 @@ import type { Reader } from "./reader.js";
 import { uintFieldSize, varintSize } from "./wire-type.js";
 import type { Writer } from "./writer.js";
 
-/** `d_engine.kv.v1.RangeSelection`. */
+/** Codec for `d_engine.kv.v1.RangeSelection`. */
 
-/** By the numbers of `RangeSelection.SortTarget`. */
+/** Sort targets, indexed by their `RangeSelection.SortTarget` value. */
 const sortTargets: readonly SortTarget[] = [
   "key",
   "version",
@@ -16,7 +16,7 @@ const sortTargets: readonly SortTarget[] = [
   "value",
 ];
 
-/** The bounds with their tags. */
+/** The revision bounds and their wire tags. */
 const bounds = [
   ["minModRevision", 0x50, "RangeSelection.min_mod_revision"],
   ["maxModRevision", 0x58, "RangeSelection.max_mod_revision"],
@@ -44,10 +44,12 @@ export function writeSelection(writer: Writer, selection: RangeSelection): void 
 function targetNumber({ sortTarget }: RangeSelection): number {
   const number = sortTargets.indexOf(sortTarget);
   if (number >= 0) return number;
-  throw new CodecError("RangeSelection.sort_target", `unknown ${JSON.stringify(sortTarget)}`);
+  throw new CodecError("RangeSelection.sort_target", `unknown value ${JSON.stringify(sortTarget)}`);
 }
 
-/** As it is sent: a newer client may name a target that this version does not know. */
+/**
+ * A selection with its sort target still numeric, since a newer client may send an unknown target.
+ */
 export type SelectionDraft = Draft<Omit<RangeSelection, "sortTarget">> & { sortTarget: number };
 
 export function newSelection(): SelectionDraft {
@@ -69,8 +71,8 @@ function isKnown(field: number): boolean {
 }
 
 /**
- * What was read, or nothing if it orders by what this version does not know: then it is passed over
- * as a whole, which the answer shows.
+ * Returns `undefined` for an unknown sort target. The whole selection is then ignored, and the
+ * response says so.
  */
 export function selectionOf(draft: SelectionDraft | undefined): RangeSelection | undefined {
   const sortTarget = draft && sortTargets[draft.sortTarget];

@@ -21,18 +21,18 @@ export function newTxn(): TxnDraft {
   return { kind: "txn", compares: [], success: [], failure: [] };
 }
 
-/** Counts the parts of a client's transaction, including those of inner ones. */
+/** Counts the compares and operations of a client's transaction, including nested transactions. */
 export class TxnCounts {
   readonly #max: number;
   #compares = 0;
   #operations = 0;
 
-  /** `max` bounds the operations, and separately the compares. */
+  /** `max` applies separately to operations and to compares. */
   constructor(max: number) {
     this.#max = max;
   }
 
-  /** @throws LimitError */
+  /** @throws LimitError if the count exceeds the maximum */
   add(isCompare: boolean): void {
     const count = isCompare ? ++this.#compares : ++this.#operations;
     if (count <= this.#max) return;
@@ -40,7 +40,7 @@ export class TxnCounts {
   }
 }
 
-/** `depth` counts transactions from the outermost, which is 1. */
+/** `depth` is the nesting level, 1 for the outermost transaction. */
 export function readTxn(reader: Reader, txn: TxnDraft, depth: number, counts?: TxnCounts): void {
   if (depth > txnDepthMax) reader.fail("Txn", `transactions nested deeper than ${txnDepthMax}`);
   while (reader.hasMore()) {
@@ -103,14 +103,14 @@ function readCompare(reader: Reader): Compare {
 
 function nameOf<Name>(names: readonly Name[], number: number, field: string): Name {
   const name = names[number];
-  // As bad as a field that we cannot read: it decides what the transaction does.
-  if (name === undefined) throw newerVersion(`a Compare has ${field} ${number}`);
+  // An unknown enum value is as serious as an unknown field: it changes what the transaction does.
+  if (name === undefined) throw newerVersion(`Compare has ${field} ${number}`);
   return name;
 }
 
 type OperationDraft = Draft<PutCommand> | Draft<DeleteRangeCommand> | Draft<RangeQuery> | TxnDraft;
 
-/** By the field numbers of `TxnOperation.operation`, which begin at 1. */
+/** Operation kinds in the field order of `TxnOperation.operation`, starting at field 1. */
 const operationKinds: readonly TxnOperation["kind"][] = ["put", "deleteRange", "range", "txn"];
 
 function readOperation(reader: Reader, depth: number, counts?: TxnCounts): TxnOperation {
@@ -126,7 +126,7 @@ function readOperation(reader: Reader, depth: number, counts?: TxnCounts): TxnOp
     readMember(reader, operation, depth, counts);
     reader.leave(outer);
   }
-  return operation ?? reader.fail("TxnOperation", "holds no operation");
+  return operation ?? reader.fail("TxnOperation", "missing operation");
 }
 
 function newOperation(kind: TxnOperation["kind"]): OperationDraft {

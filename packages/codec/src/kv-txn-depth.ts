@@ -1,2 +1,2 @@
-/** Transactions within one another, results of them too: a bound for what recurses over them. */
+/** Maximum nesting depth of transactions and their results, which bounds recursion. */
 export const txnDepthMax = 8;

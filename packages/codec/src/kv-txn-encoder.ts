@@ -22,9 +22,12 @@ import { type LeasePutCommand, putSize, writePut } from "./put-command.js";
 import { delimitedSize, uintFieldSize } from "./wire-type.js";
 import type { Writer } from "./writer.js";
 
-/** `d_engine.kv.v1.Txn` and what it is made of. Throws `CodecError` for what has no encoding. */
+/**
+ * Encoder for `d_engine.kv.v1.Txn` and its parts. Throws `CodecError` for values that cannot be
+ * encoded.
+ */
 
-/** `depth` counts transactions from the outermost, which is 1. */
+/** `depth` is the nesting level, 1 for the outermost transaction. */
 export function txnSize(txn: TxnCommand, depth: number): number {
   if (depth > txnDepthMax) {
     throw new CodecError("Txn", `transactions nested deeper than ${txnDepthMax}`);
@@ -54,7 +57,7 @@ export function writeDeleteRange(writer: Writer, range: DeleteRangeCommand): voi
   writeOptionalBytes(writer, 0x12, range.rangeEnd);
 }
 
-/** By the numbers of `Compare.Target`. */
+/** Compare targets, indexed by their `Compare.Target` value. */
 export const compareTargets: readonly CompareTarget[] = [
   "version",
   "createRevision",
@@ -63,7 +66,7 @@ export const compareTargets: readonly CompareTarget[] = [
   "lease",
 ];
 
-/** By the numbers of `Compare.Result`. */
+/** Compare operators, indexed by their `Compare.Result` value. */
 export const compareResults: readonly CompareResult[] = ["equal", "greater", "less", "notEqual"];
 
 function compareSize(compare: Compare): number {
@@ -92,7 +95,7 @@ function writeCompare(writer: Writer, compare: Compare): void {
 
 function numberOf(names: readonly string[], name: string, field: string): number {
   const number = names.indexOf(name);
-  if (number < 0) throw new CodecError(field, `unknown ${JSON.stringify(name)}`);
+  if (number < 0) throw new CodecError(field, `unknown value ${JSON.stringify(name)}`);
   return number;
 }
 

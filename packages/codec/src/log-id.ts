@@ -4,13 +4,16 @@ import { refuseUnknownField } from "./unknown-field.js";
 import { delimitedSize, uintFieldSize } from "./wire-type.js";
 import type { Writer } from "./writer.js";
 
-/** `d_engine.common.LogId` as a field of stored messages, present also at (0, 0). */
+/**
+ * Encoded size of a `d_engine.common.LogId` field in a stored message. The field is written even
+ * for (0, 0).
+ */
 
 export function logIdFieldSize(logId: LogId): number {
   return delimitedSize(logIdSize(logId));
 }
 
-/** Writes exactly `logIdFieldSize(logId)` bytes, for which there is room. */
+/** Writes exactly `logIdFieldSize(logId)` bytes. The caller must have reserved the space. */
 export function writeLogIdField(writer: Writer, tag: number, logId: LogId, field: string): void {
   writer.byte(tag);
   writer.varint(logIdSize(logId));
@@ -18,7 +21,10 @@ export function writeLogIdField(writer: Writer, tag: number, logId: LogId, field
   writer.uint64Field(indexTag, logId.index, `${field}.index`);
 }
 
-/** Reads one occurrence, merged into `before` as protobuf merges a message that occurs twice. */
+/**
+ * Reads one occurrence of the field and merges it into `before`, as protobuf does for a repeated
+ * message.
+ */
 export function readLogIdField(reader: Reader, before: LogId, field: string): LogId {
   let { term, index } = before;
   const outer = reader.enter(field);

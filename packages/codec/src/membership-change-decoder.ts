@@ -7,14 +7,14 @@ import { bytesToUtf8 } from "./utf8.js";
 import { LENGTH_DELIMITED, VARINT } from "./wire-type.js";
 
 /**
- * A change while it is read. Protobuf merges a message that occurs twice, so nothing can be judged
- * before the whole entry was read: an id of zero may yet be overwritten, and a member with an
- * unknown field be replaced by another member of the oneof.
+ * A partially decoded membership change. Validation must wait for the end of the entry because
+ * protobuf merges repeated messages: a zero id may still be overwritten, and a oneof member with an
+ * unknown field may still be replaced.
  */
 export interface ChangeDraft {
   readonly kind: "configDraft";
   member: MemberDraft | undefined;
-  /** A field number; 0 when all were known. */
+  /** The number of an unknown field, or 0 if there was none. */
   unknownField: number;
 }
 
@@ -29,7 +29,7 @@ interface MemberDraft {
 
 type MemberKind = Exclude<MembershipChange["kind"], "leaveJoint">;
 
-/** By the field numbers of `MembershipChange.change`, which begin at 1. */
+/** Change kinds in the field order of `MembershipChange.change`, starting at field 1. */
 const memberKinds: readonly MemberKind[] = [
   "addNode",
   "removeNode",
@@ -52,7 +52,7 @@ export function newChangeDraft(): ChangeDraft {
   return { kind: "configDraft", member: undefined, unknownField: 0 };
 }
 
-/** Reads one occurrence, up to the reader's limit, into `draft`. */
+/** Reads one occurrence of the message into `draft`, up to the reader's limit. */
 export function readMembershipChange(reader: Reader, draft: ChangeDraft): void {
   while (reader.hasMore()) {
     const tag = reader.tag(messageName);
@@ -71,8 +71,8 @@ export function readMembershipChange(reader: Reader, draft: ChangeDraft): void {
 }
 
 /**
- * What the draft stands for. Throws `UnknownChangeError` when it holds fields or a status of a
- * newer version, and `CodecError` for node id 0.
+ * Validates the draft and converts it to a change. Throws `UnknownChangeError` for a field or
+ * status from a newer version, and `CodecError` for node id 0.
  */
 export function finishMembershipChange(draft: ChangeDraft): MembershipChange {
   if (draft.unknownField !== 0) throw new UnknownChangeError(messageName, draft.unknownField);
@@ -126,7 +126,7 @@ function readMember(reader: Reader, member: MemberDraft): void {
   }
 }
 
-/** The number of the status field; 0 where there is none. */
+/** Field number of the status for each kind of change, or 0 if it has no status. */
 const statusFields: Readonly<Record<MemberKind, number>> = {
   addNode: 3,
   removeNode: 0,
@@ -135,7 +135,7 @@ const statusFields: Readonly<Record<MemberKind, number>> = {
   batchRemove: 0,
 };
 
-/** The highest field number; they are contiguous from 1. */
+/** Highest field number for each kind of change. Field numbers are contiguous from 1. */
 const knownFields: Readonly<Record<MemberKind, number>> = {
   addNode: 3,
   removeNode: 1,
@@ -144,7 +144,9 @@ const knownFields: Readonly<Record<MemberKind, number>> = {
   batchRemove: 1,
 };
 
-/** Packed, as it is written, or one element at a time, as old writers did; both append. */
+/**
+ * Appends ids from both the packed encoding, which we write, and the unpacked one of older writers.
+ */
 function readNodeIds(reader: Reader, into: number[], wireType: number, name: string): void {
   const field = `${name}.node_ids`;
   if (wireType === VARINT) {
@@ -157,7 +159,7 @@ function readNodeIds(reader: Reader, into: number[], wireType: number, name: str
 }
 
 function checkedNodeId(id: number, name: string): NodeId {
-  if (id === 0) throw new CodecError(name, "node id 0; ids begin at 1");
+  if (id === 0) throw new CodecError(name, "invalid node id 0: ids start at 1");
   return id as NodeId;
 }
 
@@ -167,7 +169,7 @@ function nodeIdsOf(member: MemberDraft, name: string): readonly NodeId[] {
 
 function statusOf(member: MemberDraft, field: number): NodeStatus | "unspecified" {
   const status = nodeStatusOf(member.status);
-  // A status decides who votes: one that we cannot read is as bad as a field we cannot read.
+  // The status decides who votes, so an unknown status is as serious as an unknown field.
   if (status === undefined) throw new UnknownChangeError(messageNames[member.kind], field);
   return status;
 }

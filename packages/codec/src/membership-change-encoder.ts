@@ -7,16 +7,16 @@ import { delimitedSize, uintFieldSize, varintSize } from "./wire-type.js";
 import { checkNodeId, type Writer } from "./writer.js";
 
 /**
- * `d_engine.common.MembershipChange`. Leaving a joint configuration is the change with none set,
- * which is exactly zero bytes (rule R12). Throws `CodecError` for a node id outside 1 to 2^32 - 1,
- * an address with a lone surrogate, or an unknown status.
+ * Encoder for `d_engine.common.MembershipChange`. Leaving a joint configuration is encoded as an
+ * empty message of zero bytes (rule: membership-changes). Throws `CodecError` for a node id outside
+ * 1 to 2^32 - 1, an address with a lone surrogate, or an unknown status.
  */
 
 export function membershipChangeSize(change: MembershipChange): number {
   return change.kind === "leaveJoint" ? 0 : delimitedSize(memberSize(change));
 }
 
-/** Writes exactly `membershipChangeSize(change)` bytes, for which there is room. */
+/** Writes exactly `membershipChangeSize(change)` bytes. The caller must have reserved the space. */
 export function writeMembershipChange(writer: Writer, change: MembershipChange): void {
   if (change.kind === "leaveJoint") return;
   writer.byte(changeTags[change.kind]);
@@ -105,7 +105,7 @@ function writeStatus(
   writer.byte(number);
 }
 
-/** Packed; an empty list is left out. */
+/** Size of the ids as a packed field. An empty list is omitted. */
 function nodeIdsSize(ids: readonly NodeId[]): number {
   return ids.length === 0 ? 0 : delimitedSize(packedSize(ids));
 }

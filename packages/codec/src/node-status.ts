@@ -1,6 +1,6 @@
 import type { NodeStatus } from "@d-engine/core";
 
-/** `d_engine.common.NodeStatus` by number. */
+/** Node statuses, indexed by their `d_engine.common.NodeStatus` value. */
 const statuses: readonly (NodeStatus | "unspecified")[] = [
   "unspecified",
   "promotable",
@@ -12,7 +12,7 @@ export function nodeStatusNumber(status: NodeStatus | "unspecified"): number {
   return statuses.indexOf(status);
 }
 
-/** `undefined` for a number that this version does not know. */
+/** Returns `undefined` for an unknown status number. */
 export function nodeStatusOf(number: number): NodeStatus | "unspecified" | undefined {
   return statuses[number];
 }

@@ -17,7 +17,7 @@ const commandEntries = fc
   );
 
 describe("plainEntry", () => {
-  it("reads what the encoder makes of a command, between other bytes", () => {
+  it("decodes a command entry in the middle of a buffer", () => {
     fc.assert(
       fc.property(commandEntries, (entry) => {
         const bytes = Uint8Array.of(0x08, ...encodeEntry(entry), 0x12);
@@ -26,7 +26,7 @@ describe("plainEntry", () => {
     );
   });
 
-  it("accepts damaged or cut bytes only where decodeEntry finds the same in them", () => {
+  it("agrees with decodeEntry on any corrupt or truncated input that it accepts", () => {
     const damage = fc.tuple(fc.nat(24), fc.nat(255), fc.nat(3));
     fc.assert(
       fc.property(commandEntries, damage, (entry, [at, byte, cut]) => {
@@ -41,16 +41,16 @@ describe("plainEntry", () => {
   });
 
   it.each([
-    { name: "an index past 2^53", hex: "088080808080808010 1001 1a02 1200" },
+    { name: "an index above 2^53", hex: "088080808080808010 1001 1a02 1200" },
     { name: "a noop", hex: "0801 1001 1a02 0a00" },
-    { name: "a field behind the payload", hex: "0801 1001 1a02 1200 2001" },
-    { name: "an end within a varint", hex: "0801 1081" },
-  ])("leaves $name to the decoder", ({ hex }) => {
+    { name: "a field after the payload", hex: "0801 1001 1a02 1200 2001" },
+    { name: "a truncated varint", hex: "0801 1081" },
+  ])("defers to the full decoder for $name", ({ hex }) => {
     const bytes = Buffer.from(hex.replaceAll(" ", ""), "hex");
     expect(plainEntry(bytes, 0, bytes.length)).toBeUndefined();
   });
 
-  it("copies the command into a slab, so that it does not keep the bytes it was read from", () => {
+  it("copies the command into a slab, so the input is not retained", () => {
     const bytes = Uint8Array.of(0x08, 1, 0x10, 1, 0x1a, 3, 0x12, 1, 7);
     const entry = plainEntry(bytes, 0, bytes.length, new Slab());
     bytes.fill(0);

@@ -2,11 +2,13 @@ import type { Entry, LogIndex, Term } from "@d-engine/core";
 import type { Slab } from "./slab.js";
 
 /**
- * Reads the entry in [`from`, `to`) of `bytes` if it has a command and is laid out as every encoder lays it
- * out. The command is a view of `bytes`, or a copy in `slab`. Anything else, odd or broken, gives `undefined`
- * and goes through `decodeEntry`, which finds the same in what both accept.
+ * Fast path that decodes a command entry in the canonical layout from [`from`, `to`) of `bytes`.
+ * The command is a view of `bytes`, or a copy in `slab` if given. Returns `undefined` for any other
+ * input, which the caller passes to `decodeEntry`. Both functions agree on any input that both
+ * accept.
  *
- * It is a single loop because a start reads its log before V8 has optimized anything, so each call is slow.
+ * Written as a single loop because the log is read at startup, before V8 has optimized anything and
+ * while calls are still slow.
  */
 export function plainEntry(
   bytes: Uint8Array,
@@ -35,7 +37,10 @@ export function plainEntry(
   return { index: index as LogIndex, term: term as Term, payload };
 }
 
-/** Of the index, the term, the payload and its command. A varint follows each; the last two are lengths. */
+/**
+ * Tags of the index, term, payload and command. Each is followed by a varint; the last two are
+ * lengths.
+ */
 const tags = [0x08, 0x10, 0x1a, 0x12];
-/** Varints of up to seven bytes, which are below 2^53. */
+/** Limits varints to seven bytes, which keeps them below 2^53. */
 const scaleMax = 0x80 ** 6;

@@ -10,49 +10,49 @@ import { insertTag, kvCommandTag } from "./write-tags.js";
 import { checkUint64, Writer } from "./writer.js";
 
 /**
- * The put, which has two forms on the wire and in the log:
- * - `WriteCommand.insert`, the contract's own, which every version reads: a put that neither names
- *   a lease nor keeps one.
+ * A put has two encodings, on the wire and in the log:
+ * - `WriteCommand.insert`, from the upstream protocol, which every version reads. Used for a put
+ *   that neither sets nor keeps a lease.
  * - `d_engine.kv.v1.Put`, in `WriteCommand.kv_command` and in transactions.
  *
- * Readers take either for the same command. `encodePut` alone decides which is written.
+ * Both decode to the same command. Only `encodePut` decides which one to write.
  */
 
-/** Sets a key, and ends what bound it to a lease or a time to live before. */
+/** Sets a key, clearing any previous lease or TTL. */
 export interface PutCommand {
   readonly kind: "put";
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-  /** Time to live in milliseconds; 0 for ever. Not together with `lease`. */
+  /** TTL in milliseconds, or 0 for no expiry. Cannot be combined with `lease`. */
   readonly ttlMs: number;
-  /** What the key ends with; 0, or left out: nothing. Decoders always say it. */
+  /** The lease to attach the key to; 0 or omitted for none. Decoders always set this field. */
   readonly lease?: number;
   /**
-   * The key keeps the lease or the time to live that it has; one that does not exist is refused. Not
-   * together with `lease` or `ttlMs`. Left out: false.
+   * Keeps the key's current lease or TTL, and fails if the key does not exist. Cannot be combined
+   * with `lease` or `ttlMs`. Defaults to false.
    */
   readonly keepLease?: boolean;
   /**
-   * The key keeps the value that it has; one that does not exist is refused. `value` is empty then.
-   * Left out: false.
+   * Keeps the key's current value, and fails if the key does not exist. `value` must be empty.
+   * Defaults to false.
    */
   readonly keepValue?: boolean;
-  /** The lease by the name that clients of etcd have given it, in place of `lease`. */
+  /** Identifies the lease by its etcd alias instead of `lease`. */
   readonly leaseAlias?: bigint;
 }
 
-/** A put by the name that it had when it was for leases alone. Encoders take it for a put. */
+/** The former name of a put with a lease. Encoders treat it as a put. */
 export interface LeasePutCommand extends Omit<PutCommand, "kind" | "lease"> {
   readonly kind: "leasePut";
   readonly lease: number;
 }
 
-/** What stands in a put, whichever name it goes by. */
+/** The fields shared by `PutCommand` and `LeasePutCommand`. */
 type PutFields = Omit<PutCommand, "kind">;
 
 /**
- * A write of one put; the bytes passed in are copied. Throws `CodecError` unless the numbers are
- * integers from 0 to 2^53 - 1; a `ttlMs` of 0 is for ever.
+ * Encodes a put as a write command, copying the key and value. A `ttlMs` of 0 means no expiry.
+ * Throws `CodecError` unless the numbers are integers from 0 to 2^53 - 1.
  */
 export function encodePut(
   slab: Slab,
@@ -75,18 +75,21 @@ export function encodePut(
 }
 
 export function encodePutCommand(slab: Slab, put: PutCommand): Uint8Array {
-  const isOfEtcd = put.keepValue === true || put.leaseAlias !== undefined;
-  if (isOfEtcd) return encodeWithLease(slab, put);
+  const usesEtcdOptions = put.keepValue === true || put.leaseAlias !== undefined;
+  if (usesEtcdOptions) return encodeWithLease(slab, put);
   return encodePut(slab, put.key, put.value, put.ttlMs, put.lease || undefined, put.keepLease);
 }
 
-/** Field 100 as a varint: two bytes. */
+/** The two-byte tag of varint field 100. */
 const ttlMsTag = 800;
 
-/** Both fields are written, seconds rounded up, for readers that know only those (rule R15). */
+/**
+ * Writes both TTL fields. Seconds are rounded up, for readers that do not know the millisecond
+ * field (rule: cluster-time).
+ */
 function encodeExpiring(slab: Slab, key: Uint8Array, value: Uint8Array, ttlMs: number): Uint8Array {
   checkUint64(ttlMs, "WriteCommand.Insert.ttl_ms");
-  // Exact up to 2^53 - 1: a thousandth is still more than half a unit in the quotient's last place.
+  // Exact up to 2^53 - 1, where 1/1000 is still more than half an ulp of the quotient.
   const ttlSecs = Math.ceil(ttlMs / 1000);
   const size =
     bytesFieldSize(key) + bytesFieldSize(value) + uintFieldSize(ttlSecs) + 2 + varintSize(ttlMs);
@@ -104,7 +107,7 @@ function encodeExpiring(slab: Slab, key: Uint8Array, value: Uint8Array, ttlMs: n
 /** The field of `Command` that holds a put. */
 export const commandPutTag = 0x12;
 
-/** `kv_command`, which holds a `Command`, which holds the put. */
+/** Encodes the put inside a `Command`, inside `WriteCommand.kv_command`. */
 function encodeWithLease(slab: Slab, put: PutFields): Uint8Array {
   const size = putSize(put);
   const commandSize = delimitedSize(size);
@@ -116,7 +119,7 @@ function encodeWithLease(slab: Slab, put: PutFields): Uint8Array {
   return writer.finish();
 }
 
-/** Of `d_engine.kv.v1.Put`. */
+/** Encoded size of a `d_engine.kv.v1.Put`. */
 export function putSize(put: PutFields): number {
   return (
     bytesFieldSize(put.key) +
@@ -143,7 +146,7 @@ export function newPut(): Draft<PutCommand> {
   return { kind: "put", key: noBytes, value: noBytes, ttlMs: 0, lease: 0 };
 }
 
-/** Refuses what this version does not know, as all of `d_engine.kv.v1` does. */
+/** Rejects unknown fields, like all `d_engine.kv.v1` commands. */
 export function readPut(reader: Reader, put: Draft<PutCommand>): void {
   while (reader.hasMore()) {
     const tag = reader.tag("Put");
@@ -158,13 +161,13 @@ export function readPut(reader: Reader, put: Draft<PutCommand>): void {
   }
 }
 
-/** An explicit `false` on the wire, which no encoder writes, means the same as a field left out. */
+/** Treats an explicit `false`, which no encoder writes, as an omitted field. */
 function readKept(reader: Reader, put: Draft<PutCommand>, what: "keepLease" | "keepValue"): void {
   if (reader.flag(`Put.${what}`)) put[what] = true;
   else delete put[what];
 }
 
-/** `WriteCommand.Insert` while it is read. */
+/** A partially decoded `WriteCommand.Insert`. */
 export class InsertDraft {
   key: Uint8Array = noBytes;
   value: Uint8Array = noBytes;
@@ -172,7 +175,7 @@ export class InsertDraft {
   ttlMs = 0;
 }
 
-/** Passes over what this version does not know, as all of the contract does. */
+/** Skips unknown fields, like all messages of the upstream protocol. */
 export function readInsert(reader: Reader, insert: InsertDraft): void {
   while (reader.hasMore()) {
     const tag = reader.tag("WriteCommand.Insert");
@@ -184,7 +187,7 @@ export function readInsert(reader: Reader, insert: InsertDraft): void {
   }
 }
 
-/** `ttl_ms` wins over `ttl_secs` when it is not 0 (rule R15). */
+/** A nonzero `ttl_ms` takes precedence over `ttl_secs`. */
 export function finishInsert(reader: Reader, insert: InsertDraft): PutCommand {
   const ttlMs = insert.ttlMs === 0 ? insert.ttlSecs * 1000 : insert.ttlMs;
   if (ttlMs > Number.MAX_SAFE_INTEGER) {

@@ -14,10 +14,10 @@ import {
 } from "./wire-type.js";
 
 /**
- * Reads protobuf fields from a byte array. Never looks past `limit`, the end of the message that
- * is being read: what would cross it is a `CodecError`, also where bytes of an outer message
- * follow. Stricter than the generated code in that, in refusing a known field under a foreign
- * wire type, and in refusing integers past 2^53 - 1; otherwise both accept the same bytes.
+ * Reads protobuf fields from a byte array. It never reads past `limit`, the end of the current
+ * message: a field that crosses it is a `CodecError`, even if bytes of an outer message follow. It
+ * also rejects known fields with the wrong wire type and integers above 2^53 - 1. Apart from these
+ * three checks, it accepts the same input as the generated code.
  */
 export class Reader {
   readonly bytes: Uint8Array;
@@ -26,14 +26,14 @@ export class Reader {
   private readonly slab: Slab | undefined;
   private readonly origin: number;
   private depth = 1;
-  /** 0 without a limit: the countdown then starts below zero, and never reaches it. */
+  /** 0 means no limit: the countdown then goes negative and never reaches zero. */
   private fieldsMax = 0;
-  /** Counts down to the first field that is one too many. */
+  /** Reaches zero at the first field over the limit. */
   private fieldCountdown = 0;
 
   /**
-   * With a slab, byte fields are copied into it; without, they are views of `bytes`. `origin` is
-   * where in a longer input `bytes` begin: errors count from the beginning of that.
+   * Byte fields are copied into `slab` if given, and are views of `bytes` otherwise. `origin` is
+   * the offset of `bytes` within a larger input, and is added to offsets in errors.
    */
   constructor(bytes: Uint8Array, slab?: Slab, origin = 0) {
     this.bytes = bytes;
@@ -42,7 +42,7 @@ export class Reader {
     this.origin = origin;
   }
 
-  /** Where in the input the next byte lies. */
+  /** The offset of the next byte within the whole input. */
   get offset(): number {
     return this.origin + this.position;
   }
@@ -53,7 +53,10 @@ export class Reader {
     this.fieldCountdown = max + 1;
   }
 
-  /** Allows `count` more fields for a list item. What items leave unused never adds up beyond the limit. */
+  /**
+   * Allows `count` more fields for a list item. Unused allowance never accumulates beyond the
+   * limit.
+   */
   allowFields(count: number): void {
     if (this.fieldsMax === 0) return;
     this.fieldCountdown = Math.min(this.fieldCountdown + count, this.fieldsMax + 1);
@@ -64,19 +67,20 @@ export class Reader {
     return this.position < this.limit;
   }
 
-  /** The next tag, `fieldNumber << 3 | wireType`; at most 32 bits. */
+  /** Reads the next tag, `fieldNumber << 3 | wireType`, of at most 32 bits. */
   tag(message: string): number {
-    if (this.position >= this.limit) this.fail(message, "ends where a field should begin");
+    if (this.position >= this.limit)
+      this.fail(message, "unexpected end of message, expected a field");
     if (--this.fieldCountdown === 0) throw new LimitError(message, "fields", this.fieldsMax);
     let tag = this.bytes[this.position]!;
     if (tag < 0x80) this.position++;
     else tag = this.longTag(message);
-    if (tag < 8) this.fail(message, "field number 0");
-    if ((tag & 7) > FIXED32) this.fail(message, `wire type ${tag & 7}`);
+    if (tag < 8) this.fail(message, "invalid field number 0");
+    if ((tag & 7) > FIXED32) this.fail(message, `invalid wire type ${tag & 7}`);
     return tag;
   }
 
-  /** An integer from 0 to 2^53 - 1; greater ones are refused. */
+  /** Reads an integer from 0 to 2^53 - 1 and rejects larger values. */
   uint64(field: string): number {
     const bytes = this.bytes;
     const limit = this.limit;
@@ -84,9 +88,9 @@ export class Reader {
     let value = 0;
     let scale = 1;
     for (let count = 0; count < varintBytesMax; count++) {
-      if (position >= limit) this.fail(field, "ends within a varint");
+      if (position >= limit) this.fail(field, "truncated varint");
       const byte = bytes[position++]!;
-      // Exact up to 2^53; beyond, rounding is monotone, so the comparison below still holds.
+      // Exact up to 2^53. Above that, rounding is monotonic, so the range check below still holds.
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) {
         if (value > Number.MAX_SAFE_INTEGER) this.fail(field, "exceeds 2^53 - 1");
@@ -98,38 +102,41 @@ export class Reader {
     return this.fail(field, `varint longer than ${varintBytesMax} bytes`);
   }
 
-  /** A `bool`: whatever is not 0 is true. */
+  /** Reads a `bool`. Any nonzero value is true. */
   flag(field: string): boolean {
     return this.uint64(field) !== 0;
   }
 
-  /** A `fixed64` from 0 to 2^53 - 1; greater ones are refused. */
+  /** Reads a `fixed64` from 0 to 2^53 - 1 and rejects larger values. */
   fixed64(field: string): number {
     const rest = this.limit - this.position;
-    if (rest < 8) this.fail(field, `8 bytes announced, ${rest} left`);
+    if (rest < 8) this.fail(field, `expected 8 bytes, only ${rest} left`);
     const low = this.littleEndian32();
     const value = this.littleEndian32() * 2 ** 32 + low;
-    // Rounding beyond 2^53 is monotone, as in `uint64`.
+    // Rounding above 2^53 is monotonic, so the range check still holds.
     if (value > Number.MAX_SAFE_INTEGER) this.fail(field, "exceeds 2^53 - 1");
     return value;
   }
 
-  /** An `sfixed64`: any number of 64 bits with a sign. */
+  /** Reads an `sfixed64`, a signed 64-bit integer. */
   signed64(field: string): bigint {
     const rest = this.limit - this.position;
-    if (rest < 8) this.fail(field, `8 bytes announced, ${rest} left`);
+    if (rest < 8) this.fail(field, `expected 8 bytes, only ${rest} left`);
     const low = BigInt(this.littleEndian32());
     return BigInt.asIntN(64, (BigInt(this.littleEndian32()) << 32n) | low);
   }
 
-  /** The low 32 bits of a varint, unsigned: what a 32-bit reader makes of a 64-bit field. */
+  /**
+   * Reads a varint and truncates it to its low 32 bits, unsigned, as protobuf does for 32-bit
+   * fields.
+   */
   uint32(field: string): number {
     const bytes = this.bytes;
     const limit = this.limit;
     let position = this.position;
     let value = 0;
     for (let count = 0; count < varintBytesMax; count++) {
-      if (position >= limit) this.fail(field, "ends within a varint");
+      if (position >= limit) this.fail(field, "truncated varint");
       const byte = bytes[position++]!;
       if (count < 5) value |= (byte & 0x7f) << (7 * count);
       if (byte < 0x80) {
@@ -140,18 +147,18 @@ export class Reader {
     return this.fail(field, `varint longer than ${varintBytesMax} bytes`);
   }
 
-  /** The length of what follows, which lies within the message. */
+  /** Reads a length prefix and checks that the data fits within the message. */
   length(field: string): number {
-    // At the limit, a byte that is no length by itself sends us to `uint64`, which says so.
+    // At the limit, fake a continuation byte so that `uint64` reports the truncation.
     let length = this.position < this.limit ? this.bytes[this.position]! : 0x80;
     if (length < 0x80) this.position++;
     else length = this.uint64(field);
     const rest = this.limit - this.position;
-    if (length > rest) this.fail(field, `${length} bytes announced, ${rest} left`);
+    if (length > rest) this.fail(field, `expected ${length} bytes, only ${rest} left`);
     return length;
   }
 
-  /** A byte field: a view of the input, or a copy in the slab. */
+  /** Reads a bytes field as a view of the input, or as a copy in the slab. */
   byteField(field: string): Uint8Array {
     const length = this.length(field);
     const from = this.position;
@@ -160,7 +167,7 @@ export class Reader {
     return this.slab === undefined ? view : this.slab.copy(view);
   }
 
-  /** Narrows `limit` to the nested message that follows. `leave` takes what this returns. */
+  /** Narrows `limit` to the nested message that follows. Pass the return value to `leave`. */
   enter(field: string): number {
     const length = this.length(field);
     const outer = this.limit;
@@ -174,7 +181,10 @@ export class Reader {
     this.depth--;
   }
 
-  /** Skips a field of a number that `message` does not have; refuses one that it has. */
+  /**
+   * Skips an unknown field. Throws if `isKnown`, because a known field only gets here with the
+   * wrong wire type.
+   */
   skipUnknown(message: string, tag: number, isKnown: boolean): void {
     if (isKnown) this.fail(`${message} field ${tag >>> 3}`, `unexpected wire type ${tag & 7}`);
     this.skip(message, tag, depthMax - this.depth);
@@ -193,7 +203,7 @@ export class Reader {
   private longTag(message: string): number {
     const start = this.position;
     const tag = this.uint64(message);
-    // Five bytes at most, also where leading zeros would make the value small.
+    // A tag has at most five bytes, even if zero padding keeps its value small.
     if (this.position - start > 5 || tag > uint32Max) this.fail(message, "tag exceeds 32 bits");
     return tag;
   }
@@ -216,7 +226,7 @@ export class Reader {
         this.skipGroup(message, tag >>> 3, groupsLeft);
         return;
       default:
-        this.fail(message, `end of group ${tag >>> 3} without its start`);
+        this.fail(message, `end of group ${tag >>> 3} without a matching start`);
     }
   }
 
@@ -229,13 +239,13 @@ export class Reader {
         continue;
       }
       if (tag >>> 3 === fieldNumber) return;
-      this.fail(message, `group ${fieldNumber} ended as group ${tag >>> 3}`);
+      this.fail(message, `group ${fieldNumber} closed by the end tag of group ${tag >>> 3}`);
     }
   }
 
   private advance(message: string, count: number): void {
     const rest = this.limit - this.position;
-    if (count > rest) this.fail(message, `${count} bytes announced, ${rest} left`);
+    if (count > rest) this.fail(message, `expected ${count} bytes, only ${rest} left`);
     this.position += count;
   }
 }

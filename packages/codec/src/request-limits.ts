@@ -6,13 +6,13 @@ import { CodecError } from "./codec-error.js";
  * this applies to the log or to snapshots, which must always decode.
  */
 
-/** Fields of a request outside its lists, including unknown and duplicate ones. */
+/** Maximum number of request fields outside lists, including unknown and duplicate fields. */
 export const REQUEST_FIELDS_MAX = 1_024;
 
 /** Further fields allowed per list item. The largest item, an etcd range in a transaction, has 15. */
 export const ITEM_FIELDS_MAX = 20;
 
-/** Thrown as soon as a decoder has counted more of something than a request may have. */
+/** Thrown as soon as a decoder counts more items than a request may contain. */
 export class LimitError extends CodecError {
   /** The plural noun for the message: "fields", "operations". */
   readonly what: string;

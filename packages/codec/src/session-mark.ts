@@ -3,7 +3,7 @@ import type { Reader } from "./reader.js";
 import { uintFieldSize } from "./wire-type.js";
 import type { Writer } from "./writer.js";
 
-/** `d_engine.client.SessionMark`, field 102 of a `WriteCommand`. */
+/** Encoded size of a `d_engine.client.SessionMark`, field 102 of `WriteCommand`. */
 
 export function sessionMarkSize(mark: SessionMark): number {
   return uintFieldSize(mark.id) + uintFieldSize(mark.sequence) + uintFieldSize(mark.acknowledged);
@@ -15,7 +15,7 @@ export function writeSessionMark(writer: Writer, mark: SessionMark): void {
   writer.uint64Field(0x18, mark.acknowledged, "SessionMark.acknowledged");
 }
 
-/** A second occurrence is merged into the first. */
+/** Reads a session mark, merging it into `first` if the field occurred before. */
 export function readSessionMark(reader: Reader, first: SessionMark | undefined): SessionMark {
   let { id, sequence, acknowledged } = first ?? noMark;
   while (reader.hasMore()) {

@@ -1,14 +1,17 @@
 /**
- * The messages of `d_engine.session.v1`: many operations in one request, many results in one
- * answer. Consistency levels and error codes are the numbers of the contract, left as they are.
+ * The messages of `d_engine.session.v1`. A request carries many operations and a response carries
+ * many results. Consistency levels and error codes keep their numeric wire values.
  */
 export interface SessionRequest {
   readonly operations: readonly SessionOperation[];
-  /** Wants a `pong` of the same number. */
+  /** Requests a `pong` with the same number. */
   readonly ping?: number | undefined;
 }
 
-/** What a client asks for; `Decoded` is what a node reads, `none` being a kind of a later version. */
+/**
+ * An operation sent by a client. The decoded form adds `none` for an operation from a newer
+ * version.
+ */
 export type SessionOperation =
   | SessionWrite
   | SessionRead
@@ -18,9 +21,9 @@ export type SessionOperation =
 export type DecodedSessionOperation = SessionOperation | SessionUnknown;
 
 interface Identified {
-  /** From 1 up, unlike that of every other unanswered operation of the stream. */
+  /** At least 1, and unique among the stream's pending operations. */
   readonly id: number;
-  /** Milliseconds, below 2^32; 0 leaves it to the node. */
+  /** Timeout in milliseconds, below 2^32. 0 selects the node's default. */
   readonly timeoutMs: number;
 }
 
@@ -51,7 +54,7 @@ export interface SessionQuery extends Identified {
 
 export interface SessionCancel {
   readonly kind: "cancel";
-  /** The operation that is no longer wanted. */
+  /** The id of the operation to cancel. */
   readonly target: number;
 }
 
@@ -68,19 +71,19 @@ export interface SessionResponse {
 }
 
 export interface SessionHello {
-  /** 0 when the node did not say. */
+  /** The node's id, or 0 if it did not send one. */
   readonly nodeId: number;
 }
 
 export interface SessionWindow {
   readonly operationsMax: number;
-  /** Of `sessionOperationSize`, summed over what is unanswered. */
+  /** Limit on the total `sessionOperationSize` of all pending operations. */
   readonly operationBytesMax: number;
-  /** Of one `SessionRequest`. */
+  /** Maximum size of one `SessionRequest`. */
   readonly messageBytesMax: number;
 }
 
-/** How one operation ended; `more` says that another part of it follows. */
+/** The result of one operation. `more` is true if another part of the result follows. */
 export type SessionResult =
   | SessionWriteResult
   | SessionReadResult
@@ -95,14 +98,17 @@ export interface SessionWriteResult {
   readonly succeeded: boolean;
   readonly revision: number;
   readonly existed: boolean;
-  /** An encoded `d_engine.kv.v1.CommandResult`; `undefined` for the contract's own writes. */
+  /**
+   * An encoded `d_engine.kv.v1.CommandResult`; `undefined` for basic put, delete and
+   * compare-and-swap.
+   */
   readonly detail?: Uint8Array | undefined;
 }
 
 export interface SessionQueryResult {
   readonly kind: "query";
   readonly id: number;
-  /** An encoded `d_engine.kv.v1.QueryResult`, whole. */
+  /** A complete encoded `d_engine.kv.v1.QueryResult`. */
   readonly answer: Uint8Array;
 }
 
@@ -129,10 +135,10 @@ export interface SessionScanEntry {
 export interface SessionFailure {
   readonly kind: "failure";
   readonly id: number;
-  /** Of the contract, or from 10000 up of the session service (rule R20). */
+  /** A wire error code. Codes from 10000 up are specific to the session service. */
   readonly code: number;
   readonly message: string;
-  /** 0 when the node knows no leader. */
+  /** The leader's id, or 0 if unknown. */
   readonly leaderId: number;
   readonly leaderAddress: string;
   readonly retryAfterMs: number | undefined;

@@ -4,11 +4,11 @@ import { ITEM_FIELDS_MAX, LimitError, REQUEST_FIELDS_MAX } from "./request-limit
 import type { DecodedSessionOperation, SessionRead, SessionRequest } from "./session-message.js";
 import type { Slab } from "./slab.js";
 
-/** What a node reads of one request. */
+/** A request as decoded by a node. */
 export interface DecodedSessionRequest<Operation = DecodedSessionOperation>
   extends Omit<SessionRequest, "operations"> {
   readonly operations: readonly Operation[];
-  /** Bytes of each operation, by which windows count. */
+  /** Encoded size of each operation, which counts against the flow-control window. */
   readonly sizes: readonly number[];
 }
 
@@ -20,12 +20,12 @@ export interface SessionLongRead extends Omit<SessionRead, "kind" | "keys"> {
   readonly encoded: Uint8Array;
 }
 
-/** A read with more keys is a `SessionLongRead`. */
+/** A read with more keys than this is decoded as a `SessionLongRead`. */
 const shortReadKeysMax = 16;
 
 /**
- * Reads one `SessionRequest`. Commands and keys are copied into `slab`, so that a small one which
- * is kept does not hold on to a large request. Throws `CodecError` for malformed bytes.
+ * Decodes a `SessionRequest`. Commands and keys are copied into `slab`, so that keeping a small one
+ * does not retain a large request. Throws `CodecError` for malformed bytes.
  */
 export function decodeSessionRequest(bytes: Uint8Array, slab: Slab): DecodedSessionRequest {
   const draft = new OperationDraft(Number.POSITIVE_INFINITY);
@@ -35,9 +35,9 @@ export function decodeSessionRequest(bytes: Uint8Array, slab: Slab): DecodedSess
 }
 
 /**
- * Like `decodeSessionRequest`, at a cost that a client cannot inflate.
+ * Like `decodeSessionRequest`, but bounds the work that a client can cause.
  *
- * @throws LimitError as soon as it has counted too many fields, or more than `operationsMax` operations
+ * @throws LimitError as soon as it counts too many fields, or more than `operationsMax` operations
  */
 export function decodeSessionRequestWithin(
   bytes: Uint8Array,
@@ -55,14 +55,14 @@ export function decodeSessionRequestWithin(
   });
 }
 
-/** The keys of a long read, as views of its copy. */
+/** Decodes the keys of a long read as views of its `encoded` bytes. */
 export function decodeLongRead({ encoded }: SessionLongRead): readonly Uint8Array[] {
   const draft = new OperationDraft(Number.POSITIVE_INFINITY);
   readOperation(new Reader(encoded), draft);
   return draft.keys;
 }
 
-/** `finish` makes an operation of the draft, and is given the position where it began. */
+/** `finish` converts the draft to an operation. It receives the operation's start position. */
 function readRequest<Operation>(
   reader: Reader,
   draft: OperationDraft,
@@ -109,7 +109,7 @@ const prefixTag = 0x0a;
 const queryBytesTag = 0x0a;
 const policyTag = 0x10;
 
-/** An operation while it is read: of the members of the oneof the last one counts. */
+/** A partially decoded operation. The last oneof member wins. */
 class OperationDraft {
   id = 0;
   timeoutMs = 0;
@@ -118,7 +118,7 @@ class OperationDraft {
   keys: Uint8Array[] = [];
   policy: number | undefined = undefined;
   target = 0;
-  /** Includes keys that were not kept, and those of a read that a later member has replaced. */
+  /** Includes keys that were not kept, and keys of a read that a later oneof member replaced. */
   keyCount = 0;
   readonly keptKeysMax: number;
 
@@ -133,7 +133,7 @@ class OperationDraft {
     this.kind = 0;
   }
 
-  /** The same member again is merged into the first, another begins anew. */
+  /** Merges into the current oneof member if it repeats, and resets the draft otherwise. */
   begin(tag: number): void {
     if (this.kind === tag) return;
     this.kind = tag;

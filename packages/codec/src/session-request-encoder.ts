@@ -14,7 +14,7 @@ export function encodeSessionRequest({ operations, ping }: SessionRequest): Uint
   return writer.finish();
 }
 
-/** Bytes of the `Operation` message, by which windows count. */
+/** Encoded size of the `Operation` message, which counts against the flow-control window. */
 export function sessionOperationSize(operation: SessionOperation): number {
   if (operation.kind === "cancel") return 1 + varintSize(operation.target);
   return (
@@ -40,7 +40,7 @@ const policyTag = 0x10;
 
 type Sized = Exclude<SessionOperation, { readonly kind: "cancel" }>;
 
-/** Bytes of the field that holds the operation itself, without its tag and length. */
+/** Size of the operation's oneof field, excluding its tag and length. */
 function kindSize(operation: Sized): number {
   switch (operation.kind) {
     case "write":

@@ -10,15 +10,15 @@ import type {
 import type { Slab } from "./slab.js";
 import { bytesToUtf8 } from "./utf8.js";
 
-/** What a client reads of one answer. */
+/** A response as decoded by a client. */
 export interface DecodedSessionResponse extends Omit<SessionResponse, "results"> {
   readonly results: readonly DecodedSessionResult[];
   readonly draining: boolean;
 }
 
 /**
- * Reads one `SessionResponse`. Keys and values are copied into `slab`: they are handed to users,
- * who may keep them. Throws `CodecError` for malformed bytes.
+ * Decodes a `SessionResponse`. Keys and values are copied into `slab` because users may retain
+ * them. Throws `CodecError` for malformed bytes.
  */
 export function decodeSessionResponse(bytes: Uint8Array, slab: Slab): DecodedSessionResponse {
   const reader = new Reader(bytes, slab);
@@ -65,7 +65,7 @@ const scanTag = 0x2a;
 const failureTag = 0x32;
 const queryTag = 0x3a;
 
-/** A result while it is read: of the members of the oneof the last one counts. */
+/** A partially decoded result. The last oneof member wins. */
 class ResultDraft {
   id = 0;
   more = false;
@@ -73,7 +73,7 @@ class ResultDraft {
   succeeded = false;
   existed = false;
   revision = 0;
-  /** The detail of a write, or the answer to a query. */
+  /** The detail of a write, or the result of a query. */
   bytes: Uint8Array = noBytes;
   values: (Uint8Array | undefined)[] = [];
   entries: SessionScanEntry[] = [];
@@ -89,7 +89,7 @@ class ResultDraft {
     this.kind = 0;
   }
 
-  /** The same member again is merged into the first, another begins anew. */
+  /** Merges into the current oneof member if it repeats, and resets the draft otherwise. */
   begin(tag: number): void {
     if (this.kind === tag) return;
     this.kind = tag;
@@ -138,7 +138,7 @@ function nested<T>(reader: Reader, field: string, read: () => T): T {
   return value;
 }
 
-/** A second occurrence is merged into the first, here as with windows. */
+/** Merges a repeated `Hello` into the first, as `readWindow` does for `Window`. */
 function readHello(reader: Reader, first: SessionHello | undefined): SessionHello {
   let nodeId = first?.nodeId ?? 0;
   while (reader.hasMore()) {

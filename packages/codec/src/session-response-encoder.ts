@@ -21,7 +21,7 @@ import { utf8Size, writeUtf8 } from "./utf8.js";
 import { delimitedSize, uintFieldSize, varintSize } from "./wire-type.js";
 import { checkUint64, Writer } from "./writer.js";
 
-/** Encodes one answer. Throws `CodecError` for numbers out of range. */
+/** Encodes one response. Throws `CodecError` for numbers out of range. */
 export function encodeSessionResponse(response: SessionResponse): Uint8Array {
   const { hello, window, results, pong, draining } = response;
   let size = pong === undefined ? 0 : 1 + varintSize(pong);
@@ -38,18 +38,18 @@ export function encodeSessionResponse(response: SessionResponse): Uint8Array {
   return writer.finish();
 }
 
-/** Bytes of the `Result` message. */
+/** Encoded size of the `Result` message. */
 export function sessionResultSize(result: SessionResult): number {
   const size = uintFieldSize(result.id) + delimitedSize(kindSize(result));
   return size + flagSize("more" in result && result.more);
 }
 
-/** Bytes that one value adds to a read's result. */
+/** The number of bytes that one value adds to a read result. */
 export function sessionValueSize(value: Uint8Array | undefined): number {
   return delimitedSize(value === undefined ? 0 : delimitedSize(value.length));
 }
 
-/** Bytes that one entry adds to a scan's result. */
+/** The number of bytes that one entry adds to a scan result. */
 export function sessionEntrySize(entry: SessionScanEntry): number {
   return delimitedSize(entrySize(entry));
 }
@@ -94,7 +94,7 @@ function writeWindow(writer: Writer, window: SessionWindow): void {
   writer.uint64Field(messageBytesMaxTag, window.messageBytesMax, "Window.message_bytes_max");
 }
 
-/** Bytes of the field that holds what came of the operation, without its tag and length. */
+/** Size of the result's oneof field, excluding its tag and length. */
 function kindSize(result: SessionResult): number {
   switch (result.kind) {
     case "write":

@@ -3,14 +3,14 @@ import { describe, expect, it } from "vitest";
 import { Slab } from "./slab.js";
 
 describe("Slab", () => {
-  it("goes on after the memory of a piece was transferred, as to a worker", () => {
+  it("keeps working after a chunk is transferred to another thread", () => {
     const slab = new Slab();
     const piece = slab.copy(Uint8Array.of(1));
     structuredClone(piece, { transfer: [piece.buffer as ArrayBuffer] });
     expect(slab.copy(Uint8Array.of(2))).toEqual(Uint8Array.of(2));
   });
 
-  it("hands out zeroed pieces that never overlap", () => {
+  it("returns zeroed slices that never overlap", () => {
     fc.assert(
       fc.property(fc.array(fc.nat({ max: 100 }), { maxLength: 60 }), (sizes) => {
         const slab = new Slab(256);
@@ -26,7 +26,7 @@ describe("Slab", () => {
     );
   });
 
-  it("cuts small pieces from one chunk until it is full, then begins another", () => {
+  it("allocates small slices from one chunk until it is full, then starts another", () => {
     const slab = new Slab(1024);
     const pieces = Array.from({ length: 9 }, () => slab.take(120));
     const chunks = new Set(pieces.map((piece) => piece.buffer));
@@ -34,7 +34,7 @@ describe("Slab", () => {
     expect(chunks.size).toBe(2);
   });
 
-  it("gives a quarter of a chunk and more an array of its own, and goes on with the chunk", () => {
+  it("allocates a separate array for a quarter chunk or more, and keeps the current chunk", () => {
     const slab = new Slab(1024);
     const first = slab.take(10);
     const large = slab.take(256);
@@ -43,7 +43,7 @@ describe("Slab", () => {
     expect(second.buffer).toBe(first.buffer);
   });
 
-  it("never holds more than one chunk for a small value, whatever it was cut from", () => {
+  it("retains at most one chunk for a small value copied from a large buffer", () => {
     const received = new Uint8Array(1 << 20).fill(7);
     const kept = new Slab().copy(received.subarray(1000, 1256));
     expect(kept.buffer.byteLength).toBe(8192);

@@ -1,41 +1,41 @@
 /**
- * Hands out small pieces of larger arrays. Two uses: an allocation costs a fraction of a typed
- * array of its own, and a small value that is kept for long holds on to one chunk at most, not to
- * the megabyte of received bytes that it was cut from.
+ * Allocates small slices from larger chunks. This is much cheaper than creating a separate typed
+ * array, and a small long-lived value retains at most one chunk rather than the whole receive
+ * buffer it came from.
  *
- * Pieces are never reused or returned: a chunk is freed when the last piece of it is garbage.
+ * Slices are never reused. A chunk is freed once all of its slices have been garbage collected.
  */
 export class Slab {
   private readonly chunkBytes: number;
   private chunk: ArrayBuffer;
   private position = 0;
 
-  /** A quarter of `chunkBytes` and more gets an array of its own. */
+  /** Allocations of at least a quarter of `chunkBytes` get their own array. */
   constructor(chunkBytes: number = defaultChunkBytes) {
     this.chunkBytes = chunkBytes;
     this.chunk = new ArrayBuffer(chunkBytes);
   }
 
-  /** `count` zero bytes, the caller's for ever. */
+  /** Returns `count` zeroed bytes, which the caller owns. */
   take(count: number): Uint8Array {
     const from = this.position;
     const to = from + count;
-    // A chunk that the owner of a piece has transferred to another thread has no length.
-    if (to > this.chunk.byteLength) return this.takeElsewhere(count);
+    // A chunk has length 0 if the owner of a slice transferred it to another thread.
+    if (to > this.chunk.byteLength) return this.takeFromNewBuffer(count);
     if (count * 4 >= this.chunkBytes) return new Uint8Array(count);
     this.position = to;
-    // A quarter faster than `subarray`.
+    // About 25% faster than `subarray`.
     return new Uint8Array(this.chunk, from, count);
   }
 
-  /** A copy of `bytes`, independent of the array they lie in. */
+  /** Returns a copy of `bytes` that does not retain their underlying buffer. */
   copy(bytes: Uint8Array): Uint8Array {
     const copy = this.take(bytes.length);
     copy.set(bytes);
     return copy;
   }
 
-  private takeElsewhere(count: number): Uint8Array {
+  private takeFromNewBuffer(count: number): Uint8Array {
     if (count * 4 >= this.chunkBytes) return new Uint8Array(count);
     this.chunk = new ArrayBuffer(this.chunkBytes);
     this.position = count;

@@ -5,26 +5,25 @@ import { decodeSnapshotRecord, snapshotRecordTag } from "./snapshot-records.js";
 import { newerVersion } from "./unknown-field.js";
 import { END_GROUP, FIXED32, uint32Max } from "./wire-type.js";
 
-/** Bounds of a `SnapshotDecoder`. */
+/** Limits for a `SnapshotDecoder`. */
 export interface SnapshotDecoderOptions {
   /**
-   * Longest record, in bytes. A longer one is refused before it is gathered.
-   * @defaultValue 2^30 + 2^20: the longest value of a store, its key, and room for both frames
+   * Maximum record size in bytes. Larger records are rejected before they are buffered.
+   * @defaultValue 2^30 + 2^20, enough for the largest value, its key and their framing
    */
   readonly recordBytesMax?: number;
 }
 
 /**
- * Reads a snapshot file piece by piece: one `d_engine.common.Snapshot`, that is the meta and then
- * the records, each a frame of tag, length and body.
+ * Incrementally decodes a snapshot file. The file is one `d_engine.common.Snapshot`: the metadata
+ * followed by the records, each in a frame of tag, length and body.
  *
- * Stricter than protobuf where a mistake would lose data: the meta comes first and once, and what
- * only a newer version can have written is refused with `VERSION_MISMATCH`. Everything else that
- * is not a snapshot is a `CodecError` with the offset in the file. After an error the decoder
- * repeats it.
+ * The decoder is stricter than protobuf where a mistake would lose data. The metadata must come
+ * first and only once, and anything from a newer version is rejected with `VERSION_MISMATCH`. Other
+ * invalid input throws a `CodecError` with the file offset. After an error, every call rethrows it.
  *
- * What is held between two pieces is the part of one frame that came already: bounded by
- * `recordBytesMax`, and never more than twice what was received of it.
+ * Between pieces the decoder buffers only one incomplete frame. The buffer never exceeds
+ * `recordBytesMax` or twice the bytes received for that frame.
  *
  * @example
  * const decoder = new SnapshotDecoder();
@@ -37,24 +36,24 @@ export class SnapshotDecoder {
   readonly #recordBytesMax: number;
   #meta: SnapshotMeta | undefined;
   #failure: { readonly error: unknown } | undefined;
-  /** Offset in the file of the piece that is being read, and of the next one in between. */
+  /** File offset of the piece being decoded, or of the next piece between calls. */
   #origin = 0;
   #expected: "tag" | "length" | "body" = "tag";
   #varint = 0;
   #varintBytes = 0;
-  /** What the next byte of it counts for. */
+  /** The multiplier for the next byte of the varint. */
   #varintScale = 1;
   #tag = 0;
   #bodyBytes = 0;
   #bodyOffset = 0;
-  #gathered = noBytes;
-  #gatheredBytes = 0;
+  #body = noBytes;
+  #receivedBytes = 0;
 
   constructor(options: SnapshotDecoderOptions = {}) {
     this.#recordBytesMax = options.recordBytesMax ?? recordBytesMaxDefault;
   }
 
-  /** The head of the file; `undefined` until enough of it was pushed. */
+  /** The snapshot's metadata; `undefined` until enough bytes have been pushed. */
   get meta(): SnapshotMeta | undefined {
     return this.#meta;
   }
@@ -65,16 +64,17 @@ export class SnapshotDecoder {
   }
 
   /**
-   * Takes the next piece, of any size, and returns the records that end in it. They are views of
-   * the piece: copy what outlives it.
+   * Decodes the next piece, of any size, and returns the records that it completes. Records are
+   * views of the piece, so copy any that must outlive it.
    */
   push(piece: Uint8Array): readonly SnapshotRecord[] {
     return this.#guarded(() => {
       const records: SnapshotRecord[] = [];
       let at = 0;
       while (at < piece.length) {
-        at = this.#expected === "body" ? this.#gather(piece, at) : this.#head(piece, at);
-        if (this.#expected === "body" && this.#bodyBytes === this.#gatheredBytes) {
+        at =
+          this.#expected === "body" ? this.#readBody(piece, at) : this.#readHeaderByte(piece, at);
+        if (this.#expected === "body" && this.#bodyBytes === this.#receivedBytes) {
           const record = this.#finishFrame();
           if (record !== undefined) records.push(record);
         }
@@ -84,11 +84,11 @@ export class SnapshotDecoder {
     });
   }
 
-  /** To be called behind the last piece: throws when the file was cut within a frame. */
+  /** Call after the last piece. Throws if the file was truncated in the middle of a frame. */
   end(): SnapshotMeta {
     return this.#guarded(() => {
       if (this.#expected !== "tag" || this.#varintBytes > 0) {
-        this.#fail("Snapshot", "ends within a frame", 0);
+        this.#fail("Snapshot", "file ends in the middle of a frame", 0);
       }
       return this.#meta ?? this.#fail("Snapshot.meta", "missing", 0);
     });
@@ -104,8 +104,8 @@ export class SnapshotDecoder {
     }
   }
 
-  /** Takes one byte of a frame's tag or length. */
-  #head(piece: Uint8Array, at: number): number {
+  /** Consumes one byte of a frame's tag or length. */
+  #readHeaderByte(piece: Uint8Array, at: number): number {
     const byte = piece[at]!;
     this.#varint += (byte & 0x7f) * this.#varintScale;
     this.#varintScale *= 128;
@@ -113,7 +113,7 @@ export class SnapshotDecoder {
     const isTag = this.#expected === "tag";
     if (byte >= 0x80) {
       if (this.#varintBytes < (isTag ? 5 : 8)) return at + 1;
-      this.#fail("Snapshot", `the ${this.#expected} of a frame is longer than any`, at);
+      this.#fail("Snapshot", `frame ${this.#expected} varint is too long`, at);
     }
     const value = this.#varint;
     this.#varint = 0;
@@ -128,13 +128,14 @@ export class SnapshotDecoder {
     const number = Math.floor(tag / 8);
     const wireType = tag % 8;
     const isBroken = tag > uint32Max || number === 0 || wireType > FIXED32;
-    if (isBroken || wireType === END_GROUP) this.#fail("Snapshot", `no field has tag ${tag}`, at);
+    if (isBroken || wireType === END_GROUP) this.#fail("Snapshot", `invalid tag ${tag}`, at);
     if (number > 2) throw newerVersion(`the snapshot has field ${number} at byte ${this.#at(at)}`);
     if (tag !== snapshotMetaTag && tag !== snapshotRecordTag) {
       this.#fail(`Snapshot field ${number}`, `unexpected wire type ${wireType}`, at);
     }
     const isMeta = tag === snapshotMetaTag;
-    if (isMeta && this.#meta !== undefined) this.#fail("Snapshot.meta", "comes twice", at);
+    if (isMeta && this.#meta !== undefined)
+      this.#fail("Snapshot.meta", "occurs more than once", at);
     if (!isMeta && this.#meta === undefined) {
       this.#fail("Snapshot.meta", "missing before the first record", at);
     }
@@ -147,40 +148,42 @@ export class SnapshotDecoder {
     const bound = isMeta ? metaBytesMax : this.#recordBytesMax;
     if (length > bound) {
       const field = isMeta ? "Snapshot.meta" : "Snapshot.data";
-      this.#fail(field, `${length} bytes announced, at most ${bound} are allowed`, at);
+      this.#fail(field, `length of ${length} bytes exceeds the limit of ${bound}`, at);
     }
     this.#expected = "body";
     this.#bodyBytes = length;
     this.#bodyOffset = this.#at(at + 1);
-    this.#gathered = noBytes;
-    this.#gatheredBytes = 0;
+    this.#body = noBytes;
+    this.#receivedBytes = 0;
   }
 
-  /** Takes what the piece has of the body: as a view when that is all of it. */
-  #gather(piece: Uint8Array, at: number): number {
-    const end = Math.min(piece.length, at + this.#bodyBytes - this.#gatheredBytes);
+  /**
+   * Consumes the part of the body that is in this piece, without copying if it is the whole body.
+   */
+  #readBody(piece: Uint8Array, at: number): number {
+    const end = Math.min(piece.length, at + this.#bodyBytes - this.#receivedBytes);
     const part = piece.subarray(at, end);
     if (part.length === this.#bodyBytes) {
-      this.#gathered = part;
+      this.#body = part;
     } else {
-      this.#makeRoom(this.#gatheredBytes + part.length);
-      this.#gathered.set(part, this.#gatheredBytes);
+      this.#ensureCapacity(this.#receivedBytes + part.length);
+      this.#body.set(part, this.#receivedBytes);
     }
-    this.#gatheredBytes += part.length;
+    this.#receivedBytes += part.length;
     return end;
   }
 
-  /** Grows with what has come, so that a damaged length alone costs no memory. */
-  #makeRoom(bytes: number): void {
-    if (bytes <= this.#gathered.length) return;
+  /** Grows the buffer only as data arrives, so a corrupt length alone allocates nothing. */
+  #ensureCapacity(bytes: number): void {
+    if (bytes <= this.#body.length) return;
     const grown = new Uint8Array(Math.min(this.#bodyBytes, bytes * 2));
-    grown.set(this.#gathered.subarray(0, this.#gatheredBytes));
-    this.#gathered = grown;
+    grown.set(this.#body.subarray(0, this.#receivedBytes));
+    this.#body = grown;
   }
 
   #finishFrame(): SnapshotRecord | undefined {
-    const body = this.#gathered;
-    this.#gathered = noBytes;
+    const body = this.#body;
+    this.#body = noBytes;
     this.#expected = "tag";
     if (this.#tag === snapshotRecordTag) return decodeSnapshotRecord(body, this.#bodyOffset);
     this.#meta = decodeSnapshotMeta(body, this.#bodyOffset);
@@ -198,5 +201,5 @@ export class SnapshotDecoder {
 
 const noBytes: Uint8Array = new Uint8Array(0);
 const recordBytesMaxDefault = 2 ** 30 + 2 ** 20;
-/** Many times what any meta takes. */
+/** Far larger than any valid metadata. */
 const metaBytesMax = 4096;

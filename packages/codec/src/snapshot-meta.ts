@@ -6,25 +6,24 @@ import { delimitedSize, uintFieldSize } from "./wire-type.js";
 import { checkNodeId, checkUint64, Writer } from "./writer.js";
 
 /**
- * The head of a snapshot: `d_engine.common.SnapshotMeta`, whose numbers of 128 bits are used as
- * follows.
+ * The header of a snapshot, `d_engine.common.SnapshotMeta`. Its 128-bit numbers are used as
+ * follows:
  *
- * - `version_low` is the format, 1 in this version. A reader refuses every other one.
- * - `version_high` is a set of bits, one for each feature that a reader must know to read the
- *   records right. There is none yet, and a reader refuses every bit that it does not know.
- * - `created_at_low` counts the milliseconds from the beginning of 1970, UTC; 0 when nobody looked
- *   at a clock. `created_at_high` is 0.
+ * - `version_low` is the format version, currently 1. Readers reject any other.
+ * - `version_high` has one bit for each feature that a reader needs to decode the records. None is
+ *   defined yet, and readers reject unknown bits.
+ * - `created_at_low` is the Unix time in milliseconds, or 0 if unknown. `created_at_high` is 0.
  */
 export interface SnapshotMeta {
-  /** Milliseconds since 1970, for people; 0: unknown. */
+  /** Unix time in milliseconds, for display only; 0 if unknown. */
   readonly createdAtMs: number;
-  /** The node that wrote it. */
+  /** The node that wrote the snapshot. */
   readonly authorId: NodeId;
-  /** The last entry whose effect the snapshot holds. */
+  /** The last log entry included in the snapshot. */
   readonly lastIncluded: LogId;
 }
 
-/** The format of snapshots that this version writes and reads. */
+/** The snapshot format version that this release reads and writes. */
 export const SNAPSHOT_FORMAT = 1;
 
 export const snapshotMetaTag = 0x0a;
@@ -37,9 +36,9 @@ const authorTag = 0x28;
 const lastIncludedTag = 0x32;
 
 /**
- * The beginning of a snapshot file, before its records.
+ * Encodes the header of a snapshot file, which precedes its records.
  *
- * @throws CodecError for a number that has no encoding
+ * @throws CodecError for an out-of-range number
  */
 export function encodeSnapshotMeta(meta: SnapshotMeta): Uint8Array {
   checkUint64(meta.createdAtMs, "SnapshotMeta.created_at_low");
@@ -59,7 +58,7 @@ export function encodeSnapshotMeta(meta: SnapshotMeta): Uint8Array {
   return writer.finish();
 }
 
-/** Reads `SnapshotMeta` from all of `bytes`, which lie at `origin` of the file. */
+/** Decodes all of `bytes` as a `SnapshotMeta`. `origin` is their offset in the file. */
 export function decodeSnapshotMeta(bytes: Uint8Array, origin: number): SnapshotMeta {
   const reader: Reader = new Reader(bytes, undefined, origin);
   let features = 0;
@@ -82,7 +81,7 @@ export function decodeSnapshotMeta(bytes: Uint8Array, origin: number): SnapshotM
   if (format !== SNAPSHOT_FORMAT) throw newerVersion(`the snapshot has format ${format}`);
   if (features !== 0) throw newerVersion(`the snapshot has features 0x${features.toString(16)}`);
   if (createdAtHigh !== 0) reader.fail(`${name}.created_at_high`, `${createdAtHigh}, not 0`);
-  if (authorId === 0) reader.fail(`${name}.author_id`, "missing; node ids begin at 1");
+  if (authorId === 0) reader.fail(`${name}.author_id`, "missing or 0: node ids start at 1");
   if (lastIncluded === undefined) reader.fail(`${name}.last_included`, "missing");
   return { createdAtMs, authorId: authorId as NodeId, lastIncluded };
 }

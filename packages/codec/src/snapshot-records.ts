@@ -5,7 +5,10 @@ import { refuseUnknownField } from "./unknown-field.js";
 import { delimitedSize } from "./wire-type.js";
 import { Writer } from "./writer.js";
 
-/** The records of a snapshot: `d_engine.common.SnapshotEntry`, one after another in its field 2. */
+/**
+ * Snapshot records are `d_engine.common.SnapshotEntry` messages in repeated field 2 of the
+ * snapshot.
+ */
 
 export const snapshotRecordTag = 0x12;
 
@@ -13,9 +16,9 @@ const keyTag = 0x0a;
 const valueTag = 0x12;
 
 /**
- * The part of a snapshot file that holds these records, in one array.
+ * Encodes records into one array, ready to append to a snapshot file.
  *
- * @throws CodecError for an empty key, which would name no namespace
+ * @throws CodecError for an empty key, since every key starts with its namespace
  */
 export function encodeSnapshotRecords(records: readonly SnapshotRecord[]): Uint8Array {
   let total = 0;
@@ -36,11 +39,12 @@ export function encodeSnapshotRecords(records: readonly SnapshotRecord[]): Uint8
 }
 
 function recordSize({ key, value }: SnapshotRecord): number {
-  if (key.length === 0) throw new CodecError("SnapshotEntry.key", "empty; it names no namespace");
+  if (key.length === 0)
+    throw new CodecError("SnapshotEntry.key", "empty key: a namespace prefix is required");
   return delimitedSize(key.length) + (value.length === 0 ? 0 : delimitedSize(value.length));
 }
 
-/** Reads `SnapshotEntry` from all of `bytes`, which lie at `origin` of the file. */
+/** Decodes all of `bytes` as a `SnapshotEntry`. `origin` is their offset in the file. */
 export function decodeSnapshotRecord(bytes: Uint8Array, origin: number): SnapshotRecord {
   const reader = new Reader(bytes, undefined, origin);
   let key: Uint8Array = noBytes;
@@ -51,7 +55,8 @@ export function decodeSnapshotRecord(bytes: Uint8Array, origin: number): Snapsho
     else if (tag === valueTag) value = reader.byteField("SnapshotEntry.value");
     else refuseUnknownField(reader, "SnapshotEntry", tag, tag >>> 3 <= 2);
   }
-  if (key.length === 0) reader.fail("SnapshotEntry.key", "empty; it names no namespace");
+  if (key.length === 0)
+    reader.fail("SnapshotEntry.key", "empty key: a namespace prefix is required");
   return { key, value };
 }
 

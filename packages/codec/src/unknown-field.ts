@@ -1,7 +1,7 @@
 import { EngineError } from "@d-engine/core";
 import type { Reader } from "./reader.js";
 
-/** What to do about a field whose tag was read last: `refuseUnknownField` or `skipUnknownField`. */
+/** Handles an unknown field whose tag was just read: `refuseUnknownField` or `skipUnknownField`. */
 export type OnUnknownField = (
   reader: Reader,
   message: string,
@@ -9,18 +9,17 @@ export type OnUnknownField = (
   isKnown: boolean,
 ) => void;
 
-/** Passes over it; for messages that client and server send each other. */
+/** Skips the field. Used for messages between client and server. */
 export const skipUnknownField: OnUnknownField = (reader, message, tag, isKnown) => {
   reader.skipUnknown(message, tag, isKnown);
 };
 
 /**
- * Refuses a field of a stored message whose tag was read last. Unlike a message on the wire, a
- * snapshot or a command of the log must not be read without a part of it: what it leaves out would
- * be lost for good.
+ * Rejects the field whose tag was just read. Unlike wire messages, snapshots and log commands must
+ * be decoded in full, because anything skipped would be lost permanently.
  *
  * @throws EngineError `VERSION_MISMATCH` for a field number that `message` does not have
- * @throws CodecError for a known one (`isKnown`) under a foreign wire type, and for a broken field
+ * @throws CodecError for a known field (`isKnown`) with the wrong wire type, or a malformed field
  */
 export function refuseUnknownField(
   reader: Reader,
@@ -33,7 +32,7 @@ export function refuseUnknownField(
   throw newerVersion(`${message} before byte ${offset} has field ${tag >>> 3}`);
 }
 
-/** The error for something stored that only a newer version can have written. */
+/** Creates the error for stored data that was written by a newer version. */
 export function newerVersion(what: string): EngineError {
   return new EngineError(
     "VERSION_MISMATCH",

@@ -6,7 +6,7 @@ import { bytesToUtf8, utf8Size, utf8ToBytes } from "./utf8.js";
 const platform = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 describe("utf8ToBytes and bytesToUtf8", () => {
-  it("encode as the platform does, and read it back", () => {
+  it("match TextEncoder and round-trip any string", () => {
     fc.assert(
       fc.property(fc.string({ unit: "binary", maxLength: 200 }), (text) => {
         const bytes = utf8ToBytes(text);
@@ -17,7 +17,7 @@ describe("utf8ToBytes and bytesToUtf8", () => {
     );
   });
 
-  it("accept every code point but the surrogates", () => {
+  it("accept every code point except surrogates", () => {
     for (let point = 0; point <= 0x10_ffff; point += point < 0x1_0000 ? 1 : 61) {
       if (point >= 0xd800 && point <= 0xdfff) continue;
       const text = String.fromCodePoint(point);
@@ -26,14 +26,14 @@ describe("utf8ToBytes and bytesToUtf8", () => {
   });
 
   it.each(["\ud800", "a\udc00", "\udbffx", "\udc00\ud800", "\ud800\ud800\udc00"])(
-    "refuse to encode lone surrogates: %j",
+    "reject lone surrogates: %j",
     (text) => {
       expect(() => utf8ToBytes(text, "AddNode.address")).toThrow(CodecError);
       expect(() => utf8ToBytes(text, "AddNode.address")).toThrow(/^AddNode.address: lone surrog/);
     },
   );
 
-  it("agree with the platform on which bytes are UTF-8", () => {
+  it("agree with TextDecoder on which bytes are valid UTF-8", () => {
     const lead = fc.constantFrom(0x00, 0x7f, 0x80, 0xbf, 0xc0, 0xc1, 0xc2, 0xdf, 0xe0, 0xed, 0xef);
     const far = fc.constantFrom(0xf0, 0xf4, 0xf5, 0xff, 0x8f, 0x90, 0x9f, 0xa0);
     const byte = fc.oneof(lead, far, fc.nat({ max: 255 }));
@@ -46,7 +46,7 @@ describe("utf8ToBytes and bytesToUtf8", () => {
     );
   });
 
-  it("names the offset of the first bad byte", () => {
+  it("report the offset of the first invalid byte", () => {
     expect(() => bytesToUtf8(Uint8Array.of(0x61, 0xc3, 0xa9, 0xff), "AddNode.address")).toThrow(
       "AddNode.address at byte 3: not UTF-8",
     );

@@ -1,19 +1,19 @@
 import { CodecError } from "./codec-error.js";
 
 /**
- * UTF-8 without the platform's encoders, which pure packages do not see. Strict both ways: a lone
- * surrogate has no encoding and malformed bytes have no text, where the platform's would quietly
- * put U+FFFD. A byte order mark is text like any other.
+ * UTF-8 conversion for pure packages, which have no `TextEncoder` or `TextDecoder`. Lone surrogates
+ * and malformed bytes throw instead of silently becoming U+FFFD. A byte order mark is treated as
+ * ordinary text.
  */
 
-/** Bytes of `text`. Throws `CodecError` for a lone surrogate. */
+/** Encodes `text` as UTF-8. Throws `CodecError` for a lone surrogate. */
 export function utf8ToBytes(text: string, field = "text"): Uint8Array {
   const bytes = new Uint8Array(utf8Size(text, field));
   writeUtf8(bytes, 0, text);
   return bytes;
 }
 
-/** How many bytes `utf8ToBytes` makes. Throws `CodecError` for a lone surrogate. */
+/** Returns the UTF-8 length of `text` in bytes. Throws `CodecError` for a lone surrogate. */
 export function utf8Size(text: string, field: string): number {
   let size = text.length;
   for (let i = 0; i < text.length; i++) {
@@ -22,13 +22,13 @@ export function utf8Size(text: string, field: string): number {
     size += unit < 0x800 ? 1 : 2;
     if (unit < 0xd800 || unit > 0xdfff) continue;
     if (!isPair(text, i)) throw new CodecError(field, `lone surrogate at character ${i}`);
-    // Two units make four bytes: two for each. The second is done with the first.
+    // A surrogate pair takes four bytes, all counted by now, so skip its second unit.
     i++;
   }
   return size;
 }
 
-/** Writes text that `utf8Size` has measured; returns the position after it. */
+/** Writes text that `utf8Size` has already validated, and returns the end position. */
 export function writeUtf8(target: Uint8Array, from: number, text: string): number {
   let position = from;
   for (let i = 0; i < text.length; i++) {
@@ -54,7 +54,7 @@ export function writeUtf8(target: Uint8Array, from: number, text: string): numbe
   return position;
 }
 
-/** The text of `bytes`. Throws `CodecError`, with the offset, for anything but UTF-8. */
+/** Decodes UTF-8 `bytes`. Throws `CodecError` with the offset for invalid input. */
 export function bytesToUtf8(bytes: Uint8Array, field = "text"): string {
   let text = "";
   let position = 0;
@@ -80,7 +80,7 @@ function isPair(text: string, index: number): boolean {
   return high <= 0xdbff && low >= 0xdc00 && low <= 0xdfff;
 }
 
-/** 0 for a byte that begins no sequence. */
+/** Returns 0 if the byte cannot start a multi-byte sequence. */
 function sequenceLength(lead: number): number {
   if (lead >= 0xc2 && lead <= 0xdf) return 2;
   if (lead >= 0xe0 && lead <= 0xef) return 3;
@@ -88,7 +88,7 @@ function sequenceLength(lead: number): number {
   return 0;
 }
 
-/** The code point of one sequence of two to four bytes, or -1. */
+/** Returns the code point of a two- to four-byte sequence, or -1 if it is invalid. */
 function readSequence(bytes: Uint8Array, from: number, length: number): number {
   if (length === 0 || from + length > bytes.length) return -1;
   let point = bytes[from]! & (0xff >> (length + 1));

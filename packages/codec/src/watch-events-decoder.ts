@@ -5,43 +5,43 @@ import type { Slab } from "./slab.js";
 import { bytesToUtf8 } from "./utf8.js";
 import type { WatchedChange } from "./watch-events-encoder.js";
 
-/** What a stream of watches says of one of them. */
+/** A response for one watch on a watch stream. */
 export type WatchAnswer = { readonly id: number } & (
   | { readonly kind: "created" | "progress"; readonly revision: number }
   | {
       readonly kind: "events";
       readonly changes: readonly WatchedChange[];
-      /** The last one; all up to it have been told. */
+      /** The last revision in this response. All events up to it have been delivered. */
       readonly revision: number;
     }
   | {
       readonly kind: "canceled";
       readonly code: number;
       readonly message: string;
-      /** The oldest revision that is left, where that is the reason; otherwise 0. */
+      /** The oldest available revision if the watch was canceled by compaction; otherwise 0. */
       readonly compactRevision: number;
     }
-  /** Of a later version. */
+  /** A response type from a newer version. */
   | { readonly kind: "unknown" }
 );
 
 /**
- * Reads a `d_engine.kv.v1.WatchStreamResponse`: its own answer, and those that follow it. Keys and values
- * are copies in `slab`: views of the message would keep all of it for as long as one of them.
+ * Decodes a `d_engine.kv.v1.WatchStreamResponse` and the responses batched with it. Keys and values
+ * are copied into `slab`, since a view would retain the whole message.
  *
- * @throws CodecError for what is none, an event without a key among them
+ * @throws CodecError for a malformed message, including an event without a key
  */
 export function decodeWatchAnswers(body: Uint8Array, slab: Slab): readonly WatchAnswer[] {
   const reader = new Reader(body, slab);
   const others: WatchAnswer[] = [];
-  const first = readAnswer(reader, others);
+  const first = readResponse(reader, others);
   return [first, ...others];
 }
 
 const message = "WatchStreamResponse";
 
-function readAnswer(reader: Reader, others: WatchAnswer[] | undefined): WatchAnswer {
-  const draft = new AnswerDraft();
+function readResponse(reader: Reader, others: WatchAnswer[] | undefined): WatchAnswer {
+  const draft = new ResponseDraft();
   while (reader.hasMore()) {
     const tag = reader.tag(message);
     if (tag === 0x08) draft.id = reader.uint64(`${message}.id`);
@@ -55,16 +55,16 @@ function readAnswer(reader: Reader, others: WatchAnswer[] | undefined): WatchAns
   return draft.finish();
 }
 
-/** Answers that follow another one hold no others. */
+/** Reads a batched response. Batches do not nest, so inner batches are skipped. */
 function readMore(reader: Reader, others: WatchAnswer[] | undefined): void {
   const outer = reader.enter(`${message}.more`);
   if (others === undefined) reader.position = reader.limit;
-  else others.push(readAnswer(reader, undefined));
+  else others.push(readResponse(reader, undefined));
   reader.leave(outer);
 }
 
-/** An answer while it is read: of the members of the oneof the last one counts. */
-class AnswerDraft {
+/** A partially decoded response. The last oneof member wins. */
+class ResponseDraft {
   id = 0;
   kind: WatchAnswer["kind"] = "unknown";
   revision = 0;
@@ -73,7 +73,7 @@ class AnswerDraft {
   message = "";
   compactRevision = 0;
 
-  /** The same member again is merged into the first, another begins anew. */
+  /** Merges into the current oneof member if it repeats, and resets the draft otherwise. */
   begin(kind: WatchAnswer["kind"]): this {
     if (this.kind === kind) return this;
     this.kind = kind;
@@ -85,7 +85,7 @@ class AnswerDraft {
     return this;
   }
 
-  read(reader: Reader, into: (reader: Reader, draft: AnswerDraft) => void): void {
+  read(reader: Reader, into: (reader: Reader, draft: ResponseDraft) => void): void {
     const outer = reader.enter(message);
     into(reader, this);
     reader.leave(outer);
@@ -101,7 +101,7 @@ class AnswerDraft {
   }
 }
 
-function readCreated(reader: Reader, draft: AnswerDraft): void {
+function readCreated(reader: Reader, draft: ResponseDraft): void {
   while (reader.hasMore()) {
     const tag = reader.tag("WatchCreated");
     if (tag === 0x08) draft.revision = reader.uint64("WatchCreated.revision");
@@ -109,7 +109,7 @@ function readCreated(reader: Reader, draft: AnswerDraft): void {
   }
 }
 
-function readEvents(reader: Reader, draft: AnswerDraft): void {
+function readEvents(reader: Reader, draft: ResponseDraft): void {
   while (reader.hasMore()) {
     const tag = reader.tag("WatchEvents");
     if (tag === 0x0a) {
@@ -132,7 +132,7 @@ function readChange(reader: Reader): WatchedChange {
     else if (tag === 0x1a) previous = readNestedPair(reader, "WatchEvent.prev_kv");
     else reader.skipUnknown("WatchEvent", tag, tag >>> 3 <= 3);
   }
-  if (pair === undefined) reader.fail("WatchEvent.kv", "an event names no key");
+  if (pair === undefined) reader.fail("WatchEvent.kv", "event has no key");
   return { deleted, pair, previous };
 }
 
@@ -143,7 +143,7 @@ function readNestedPair(reader: Reader, field: string): KvPair {
   return pair;
 }
 
-function readCanceled(reader: Reader, draft: AnswerDraft): void {
+function readCanceled(reader: Reader, draft: ResponseDraft): void {
   while (reader.hasMore()) {
     const tag = reader.tag("WatchCanceled");
     if (tag === 0x08) draft.code = reader.uint32("WatchCanceled.code");

@@ -4,18 +4,17 @@ import { pairSize, writePair } from "./kv-range-result-encoder.js";
 import { delimitedSize, uintFieldSize } from "./wire-type.js";
 import { Writer } from "./writer.js";
 
-/** One change of one key, as watchers are told of it. */
+/** A change to one key, as delivered to watchers. */
 export interface WatchedChange {
   readonly deleted: boolean;
-  /** Of a delete: the key, and the revision of the delete as its mod revision. */
+  /** For a delete, holds the key with the revision of the delete as its mod revision. */
   readonly pair: KvPair;
   readonly previous: KvPair | undefined;
 }
 
 /**
- * Encodes `d_engine.kv.v1.WatchEvents`: all changes of one or of several whole revisions, of which
- * `revision` is the last. Encodings in a row are that of all their changes, if only the last one names
- * the revision and the others 0.
+ * Encodes a `d_engine.kv.v1.WatchEvents` with all changes of one or more complete revisions, the
+ * last of which is `revision`. Encodings can be concatenated if all but the last use revision 0.
  */
 export function encodeWatchEvents(changes: readonly WatchedChange[], revision: number): Uint8Array {
   const sizes = changes.map(changeSize);
@@ -29,24 +28,33 @@ export function encodeWatchEvents(changes: readonly WatchedChange[], revision: n
   return writer.finish();
 }
 
-/** Encodes the `d_engine.kv.v1.WatchStreamResponse` that gives encoded events to the watch `id`. */
+/**
+ * Encodes a `d_engine.kv.v1.WatchStreamResponse` that delivers already encoded events to watch
+ * `id`.
+ */
 export function encodeWatchAnswer(id: number, events: Uint8Array): Uint8Array {
   const size = uintFieldSize(id) + delimitedSize(events.length);
   const writer = new Writer(new Uint8Array(size));
-  writeAnswerHead(writer, id, events.length);
+  writeResponseHeader(writer, id, events.length);
   writer.raw(events);
   return writer.finish();
 }
 
-/** The beginning of the same for `eventsBytes` bytes of encoded events, which follow it as they are. */
+/**
+ * Encodes only the header of a watch response. The caller appends `eventsBytes` bytes of encoded
+ * events.
+ */
 export function encodeWatchAnswerHead(id: number, eventsBytes: number): Uint8Array {
   const size = uintFieldSize(id) + delimitedSize(eventsBytes) - eventsBytes;
   const writer = new Writer(new Uint8Array(size));
-  writeAnswerHead(writer, id, eventsBytes);
+  writeResponseHeader(writer, id, eventsBytes);
   return writer.finish();
 }
 
-/** One `WatchStreamResponse` of several, at least one, of which none holds others. */
+/**
+ * Batches one or more encoded responses into one `WatchStreamResponse`. None may be a batch
+ * already.
+ */
 export function joinWatchAnswers(answers: readonly Uint8Array[]): Uint8Array {
   const [first, ...others] = answers as readonly [Uint8Array, ...Uint8Array[]];
   if (others.length === 0) return first;
@@ -60,7 +68,7 @@ export function joinWatchAnswers(answers: readonly Uint8Array[]): Uint8Array {
   return writer.finish();
 }
 
-function writeAnswerHead(writer: Writer, id: number, eventsBytes: number): void {
+function writeResponseHeader(writer: Writer, id: number, eventsBytes: number): void {
   writer.uint64Field(0x08, id, "WatchStreamResponse.id");
   writeHeader(writer, 0x1a, eventsBytes);
 }

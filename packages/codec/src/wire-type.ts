@@ -1,7 +1,7 @@
 /**
- * The protobuf wire format, as far as the codecs need it. Every field begins with a tag, a varint
- * of `fieldNumber << 3 | wireType`; a varint holds 7 bits per byte, lowest first, with the high
- * bit set on all but the last byte, in at most 10 bytes.
+ * The parts of the protobuf wire format that the codecs need. Every field starts with a tag, the
+ * varint `fieldNumber << 3 | wireType`. A varint has at most 10 bytes of 7 bits each, lowest first,
+ * with the high bit set on all but the last.
  */
 export const VARINT = 0;
 export const FIXED64 = 1;
@@ -13,10 +13,10 @@ export const FIXED32 = 5;
 export const varintBytesMax = 10;
 export const uint32Max = 0xffff_ffff;
 
-/** Nested messages and groups below one another, the same bound as the generated code has. */
+/** Maximum nesting depth of messages and groups, matching the generated code. */
 export const depthMax = 100;
 
-/** Bytes that `value` takes as a varint. For integers from 0 to 2^53 - 1. */
+/** Size in bytes of `value` as a varint, for integers from 0 to 2^53 - 1. */
 export function varintSize(value: number): number {
   if (value < 0x80) return 1;
   if (value < 0x4000) return 2;
@@ -28,12 +28,12 @@ export function varintSize(value: number): number {
   return 8;
 }
 
-/** Bytes of an integer field with a one-byte tag (numbers 1 to 15); zero is left out. */
+/** Size of an integer field with a one-byte tag (field numbers 1 to 15). Zero is omitted. */
 export function uintFieldSize(value: number): number {
   return value === 0 ? 0 : 1 + varintSize(value);
 }
 
-/** Bytes of a length-delimited field with a one-byte tag, written even when it is empty. */
+/** Size of a length-delimited field with a one-byte tag, which is written even if empty. */
 export function delimitedSize(length: number): number {
   return 1 + varintSize(length) + length;
 }

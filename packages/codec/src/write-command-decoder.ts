@@ -25,22 +25,22 @@ import {
 } from "./write-tags.js";
 
 /**
- * Reads one `d_engine.client.WriteCommand`. Keys and values are views of `bytes`: nothing is
- * copied. A stamp is reported wherever it stands, one of 0 too.
+ * Decodes a `d_engine.client.WriteCommand`. Keys and values are views of `bytes`. A timestamp is
+ * decoded at any position in the message, even if it is 0.
  *
- * @throws CodecError for malformed bytes and for a time to live past 2^53 - 1 ms
- * @throws EngineError `VERSION_MISMATCH` for a kv command with a part that this version does not
- * know
+ * @throws CodecError for malformed bytes or a TTL above 2^53 - 1 ms
+ * @throws EngineError `VERSION_MISMATCH` for a kv command with an unknown field or value
  */
 export function decodeWriteCommand(bytes: Uint8Array): DecodedWriteCommand {
   return readCommand(new Reader(bytes), undefined);
 }
 
 /**
- * Like `decodeWriteCommand`, for a command that is not in the log yet.
+ * Like `decodeWriteCommand`, but enforces request limits. Use it for commands that are not in the
+ * log yet.
  *
- * @throws LimitError as soon as it has counted too many fields, or more than `txnOperationsMax`
- * operations or compares
+ * @throws LimitError as soon as it counts too many fields, or more than `txnOperationsMax`
+ *   operations or compares
  */
 export function decodeWriteCommandWithin(
   bytes: Uint8Array,
@@ -56,7 +56,7 @@ function readCommand(reader: Reader, counts: TxnCounts | undefined): DecodedWrit
   while (reader.hasMore()) {
     const tag = reader.tag("WriteCommand");
     if (tag !== insertTag && tag !== deleteTag && tag !== compareAndSwapTag) {
-      readBeyond(reader, draft, tag);
+      readExtensionField(reader, draft, tag);
       continue;
     }
     const outer = reader.enter("WriteCommand.operation");
@@ -71,23 +71,26 @@ function readCommand(reader: Reader, counts: TxnCounts | undefined): DecodedWrit
 
 const NO_COMMAND: NoCommand = Object.freeze({ kind: "none" });
 
-/** Of a command that is none. */
+/** Shared placeholder for commands other than inserts. */
 const noInsert = new InsertDraft();
 
-/** The operation while it is read: a second occurrence of the same is merged into the first. */
+/**
+ * A partially decoded command. A repeated occurrence of the same operation is merged into the
+ * first.
+ */
 class CommandDraft {
   tag = 0;
   key: Uint8Array = noBytes;
   value: Uint8Array = noBytes;
   expected: Uint8Array | undefined = undefined;
   insert: InsertDraft = noInsert;
-  /** Where in the bytes the kv command begins. */
+  /** The offset of the kv command in the input. */
   origin = 0;
   stampMs: number | undefined = undefined;
   mark: SessionMark | undefined = undefined;
   identity: Identity | undefined = undefined;
 
-  /** Another member of the oneof begins anew. */
+  /** Resets the draft when a different oneof member starts. */
   begin(tag: number): void {
     if (this.tag === tag) return;
     this.tag = tag;
@@ -98,8 +101,8 @@ class CommandDraft {
   }
 }
 
-/** What we added to the contract's message, or what neither has. */
-function readBeyond(reader: Reader, draft: CommandDraft, tag: number): void {
+/** Reads one of our extensions to the upstream message, or skips an unknown field. */
+function readExtensionField(reader: Reader, draft: CommandDraft, tag: number): void {
   switch (tag) {
     case stampTag:
       draft.stampMs = reader.fixed64("WriteCommand.stamp_ms");

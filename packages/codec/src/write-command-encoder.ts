@@ -8,8 +8,8 @@ import { appendStamp, encodeKvWrite, withIdentity, withSession } from "./write-m
 import { compareAndSwapTag, deleteTag } from "./write-tags.js";
 
 /**
- * Encoders of `d_engine.client.WriteCommand`, beside that of the put. Each writes one command into a
- * slab and returns it; the bytes passed in are copied.
+ * Encoders for `d_engine.client.WriteCommand`, except for puts. Each copies its arguments into a
+ * slab and returns the encoded command.
  */
 
 export function encodeDelete(slab: Slab, key: Uint8Array): Uint8Array {
@@ -19,7 +19,9 @@ export function encodeDelete(slab: Slab, key: Uint8Array): Uint8Array {
   return target;
 }
 
-/** With `expected` undefined, the key must not exist; an empty `expected` is an empty value. */
+/**
+ * An `undefined` `expected` requires the key to be missing; an empty one matches an empty value.
+ */
 export function encodeCompareAndSwap(
   slab: Slab,
   key: Uint8Array,
@@ -36,7 +38,7 @@ export function encodeCompareAndSwap(
   return target;
 }
 
-/** Any command; the same bytes as the encoder of its kind makes, then its marks. */
+/** Encodes a command of any kind, followed by its session mark, identity and timestamp. */
 export function encodeWriteCommand(slab: Slab, command: WriteCommand): Uint8Array {
   const { stampMs, mark, identity } = command;
   let encoded = encodeOperation(slab, command);

@@ -2,25 +2,28 @@ import type { Identity, KvCommand, SessionMark } from "./kv-command.js";
 import type { PutCommand } from "./put-command.js";
 
 /**
- * One write as the key-value engine sees it: `d_engine.client.WriteCommand`, whose encoding is
- * both what clients send and what log entries carry. Of a kind of the contract, or of `KvCommand`.
+ * A write to the key-value store: a basic write or a `KvCommand`. Its encoding,
+ * `d_engine.client.WriteCommand`, is used both in client requests and in log entries.
  */
 export type WriteCommand = ContractCommand | (KvCommand & Marks);
 
-/** The writes of the contract itself. */
+/** The basic writes defined by the upstream protocol. */
 export type ContractCommand = (PutCommand | DeleteCommand | CompareAndSwapCommand) & Marks;
 
-/** What any write may carry besides; absent from nearly all. */
+/** Optional metadata that any write may carry. Most writes have none. */
 export interface Marks {
-  /** The time of the cluster in milliseconds, from the leader alone (rules R14 and R15). */
+  /** Cluster time in milliseconds. Only the leader may set it. */
   readonly stampMs?: number;
-  /** Makes the write repeatable (rule R17). */
+  /** Makes the write safe to retry. */
   readonly mark?: SessionMark;
-  /** On whose behalf; from the leader alone. */
+  /** The user making the write. Only the leader may set it. */
   readonly identity?: Identity;
 }
 
-/** What decoding yields: `none` is an operation that is missing or newer; callers refuse it. */
+/**
+ * The result of decoding. `none` means a missing operation or one from a newer version; callers
+ * reject it.
+ */
 export type DecodedWriteCommand = WriteCommand | NoCommand;
 
 export interface DeleteCommand {
@@ -31,7 +34,7 @@ export interface DeleteCommand {
 export interface CompareAndSwapCommand {
   readonly kind: "compareAndSwap";
   readonly key: Uint8Array;
-  /** `undefined`: the key must not exist, which is not the same as holding an empty value. */
+  /** `undefined` requires the key to be missing, which is different from having an empty value. */
   readonly expected: Uint8Array | undefined;
   readonly value: Uint8Array;
 }

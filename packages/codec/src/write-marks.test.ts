@@ -12,25 +12,25 @@ const slab = new Slab();
 const key = Uint8Array.of(0x6b);
 const mark = { id: 1, sequence: 2, acknowledged: 1 };
 
-describe("marks stand behind the operation", () => {
+describe("write metadata after the operation", () => {
   it.each([
     {
-      name: "a kv command",
+      name: "encodes a kv command",
       bytes: encodeKvWrite(slab, { kind: "leaseRevoke", id: 5 }),
       hex: "aa0604 32020805",
     },
     {
-      name: "a kv command in a session",
+      name: "encodes a kv command in a session",
       bytes: encodeKvWrite(slab, { kind: "time" }, mark),
       hex: "aa0602 4a00 b20606 080110021801",
     },
     {
-      name: "a put in a session",
+      name: "encodes a put in a session",
       bytes: withSession(slab, encodePut(slab, key, key), mark),
       hex: "0a06 0a016b12016b b20606 080110021801",
     },
     {
-      name: "a stamp",
+      name: "encodes a timestamp",
       bytes: appendStamp(slab, encodePut(slab, key, key), 2 ** 53 - 2),
       hex: "0a06 0a016b12016b a106 feffffffffff1f00",
     },
@@ -38,16 +38,16 @@ describe("marks stand behind the operation", () => {
     expect(hexOf(bytes)).toBe(hex.replaceAll(" ", ""));
   });
 
-  it.each([-1, 0.5, Number.NaN, 2 ** 53])("a stamp of %d is refused", (stampMs) => {
+  it.each([-1, 0.5, Number.NaN, 2 ** 53])("rejects a timestamp of %d", (stampMs) => {
     expect(() => appendStamp(slab, key, stampMs)).toThrow(/stamp_ms/);
   });
 
-  it("a stamp past 2^53 - 1 is refused, and one that was cut", () => {
+  it("rejects a timestamp that is truncated or above 2^53 - 1", () => {
     expect(() => decodeWriteCommand(bytesOf("a106 0000000000002000"))).toThrow(CodecError);
     expect(() => decodeWriteCommand(bytesOf("a106 00000000000000"))).toThrow(CodecError);
   });
 
-  it("the errors of a kv command count bytes from the beginning of the write", () => {
+  it("reports error offsets in a kv command relative to the start of the write", () => {
     expect(() => decodeWriteCommand(bytesOf("aa0603 320108"))).toThrow(/LeaseRevoke.* at byte 6/);
   });
 });
@@ -55,7 +55,7 @@ describe("marks stand behind the operation", () => {
 describe("stampOf", () => {
   const stamp = bytesOf("a106 0100000000000000");
 
-  it("reads the stamp behind any operation, one of 0 too", () => {
+  it("reads the timestamp after any operation, including a timestamp of 0", () => {
     for (const stampMs of [0, 1, 2 ** 32, 2 ** 53 - 1]) {
       expect(stampOf(appendStamp(slab, encodePut(slab, key, key), stampMs))).toBe(stampMs);
       expect(stampOf(appendStamp(slab, new Uint8Array(0), stampMs))).toBe(stampMs);
@@ -64,7 +64,7 @@ describe("stampOf", () => {
     }
   });
 
-  it("does not take the end of a value for a stamp", () => {
+  it("does not mistake the end of a value for a timestamp", () => {
     expect(stampOf(encodePut(slab, key, stamp))).toBeUndefined();
     const put = { kind: "put", key, value: stamp, lease: 0, ttlMs: 0 } as const;
     expect(stampOf(encodeKvWrite(slab, put))).toBeUndefined();
@@ -73,11 +73,11 @@ describe("stampOf", () => {
   });
 
   it.each([
-    { name: "nothing", hex: "" },
-    { name: "a stamp that is not the last field", hex: "a106 0100000000000000 0a00" },
-    { name: "one that is too great", hex: "a106 0000000000002000" },
-    { name: "bytes that are no command", hex: "0aff a106 0100000000000000" },
-  ])("sees none in $name", ({ hex }) => {
+    { name: "empty input", hex: "" },
+    { name: "a command whose timestamp is not the last field", hex: "a106 0100000000000000 0a00" },
+    { name: "a command whose timestamp is too large", hex: "a106 0000000000002000" },
+    { name: "a malformed command", hex: "0aff a106 0100000000000000" },
+  ])("returns undefined for $name", ({ hex }) => {
     expect(stampOf(bytesOf(hex))).toBeUndefined();
   });
 });

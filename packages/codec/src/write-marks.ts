@@ -11,12 +11,12 @@ import { identityTag, kvCommandTag, sessionTag, stampTag } from "./write-tags.js
 import { checkUint64, Writer } from "./writer.js";
 
 /**
- * What a `WriteCommand` holds from field 100 up. All of it stands behind the contract's own
- * operation, so it is added to an encoded command without touching that: first the operation, then
- * the session, who writes, and the leader's stamp at the very end.
+ * `WriteCommand` fields 100 and above. They follow the operation, so they can be appended to an
+ * encoded command without re-encoding it. The order is operation, session, identity, and finally
+ * the leader's timestamp.
  */
 
-/** A command of the store's own, as field 101. */
+/** Encodes a kv command as field 101 of a `WriteCommand`. */
 export function encodeKvWrite(
   slab: Slab,
   command: KvCommand | LeasePutCommand,
@@ -33,7 +33,9 @@ export function encodeKvWrite(
   return writer.finish();
 }
 
-/** An encoded command without marks, copied, with the session that it belongs to. */
+/**
+ * Copies an encoded command and appends its session mark. The command must have no metadata yet.
+ */
 export function withSession(slab: Slab, command: Uint8Array, mark: SessionMark): Uint8Array {
   const size = command.length + longTagSize(sessionMarkSize(mark));
   const writer = new Writer(slab.take(size));
@@ -42,7 +44,10 @@ export function withSession(slab: Slab, command: Uint8Array, mark: SessionMark):
   return writer.finish();
 }
 
-/** An encoded command without an identity and without a stamp, copied, with who writes it. */
+/**
+ * Copies an encoded command and appends the writer's identity. The command must have no identity or
+ * timestamp yet.
+ */
 export function withIdentity(slab: Slab, command: Uint8Array, identity: Identity): Uint8Array {
   const size = identitySize(identity);
   const writer = new Writer(slab.take(command.length + longTagSize(size)));
@@ -54,8 +59,8 @@ export function withIdentity(slab: Slab, command: Uint8Array, identity: Identity
 }
 
 /**
- * An encoded command without a stamp, copied, with the leader's stamp behind it. Throws
- * `CodecError` unless `stampMs` is an integer from 0 to 2^53 - 1; 0 is a time like any other.
+ * Copies an encoded command that has no timestamp and appends the leader's. Throws `CodecError`
+ * unless `stampMs` is an integer from 0 to 2^53 - 1. 0 is a valid timestamp.
  */
 export function appendStamp(slab: Slab, command: Uint8Array, stampMs: number): Uint8Array {
   checkUint64(stampMs, "WriteCommand.stamp_ms");
@@ -70,10 +75,10 @@ export function appendStamp(slab: Slab, command: Uint8Array, stampMs: number): U
 }
 
 /**
- * The stamp at the end of an encoded command; `undefined` when there is none there, or when the
- * bytes are no command. Costs two comparisons for nearly everything that has no stamp. The bytes of
- * a value may look like a stamp: what looks like one is one only where a field of the command
- * itself begins, so then the fields before it are stepped over, unread.
+ * Returns the timestamp at the end of an encoded command, or `undefined` if there is none or the
+ * command is malformed. Almost all unstamped commands cost just two comparisons. The end of a value
+ * can look like a timestamp, so a match is confirmed by skipping the preceding fields to check that
+ * it starts on a field boundary.
  */
 export function stampOf(command: Uint8Array): number | undefined {
   const from = command.length - stampBytes;

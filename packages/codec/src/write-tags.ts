@@ -1,10 +1,10 @@
-/** The fields of `d_engine.client.WriteCommand`, which its encoders and decoders share. */
+/** Field tags of `d_engine.client.WriteCommand`, shared by its encoders and decoders. */
 
 export const insertTag = 0x0a;
 export const deleteTag = 0x12;
 export const compareAndSwapTag = 0x1a;
 
-/** Fields 100 to 103, which are ours (rule R14), as varints: two bytes each. */
+/** Tags of our extension fields 100 to 103. Each takes two bytes as a varint. */
 export const stampTag = 801;
 export const kvCommandTag = 810;
 export const sessionTag = 818;

@@ -3,21 +3,21 @@ import { CodecError } from "./codec-error.js";
 import { uint32Max } from "./wire-type.js";
 
 /**
- * Appends encoded fields to a byte array. Space is asked for once per message with `ensure`; the
- * methods below it do not check, so that a message costs one comparison and not one per byte.
+ * Appends encoded fields to a byte array. Call `ensure` once per message to reserve space. The
+ * other methods do not check capacity, so a message costs one comparison instead of one per byte.
  *
- * Owns `bytes` until the caller takes them; growing replaces the array and copies what is written.
+ * The writer owns `bytes` until the caller takes them. Growing copies the contents to a new array.
  */
 export class Writer {
   bytes: Uint8Array;
-  /** Where the next byte goes. Callers may set it back to reuse the array. */
+  /** The offset of the next byte. Callers may reset it to reuse the array. */
   position = 0;
 
   constructor(bytes: Uint8Array = new Uint8Array(initialBytes)) {
     this.bytes = bytes;
   }
 
-  /** Makes room for `count` more bytes. */
+  /** Reserves space for `count` more bytes. */
   ensure(count: number): void {
     const needed = this.position + count;
     if (needed <= this.bytes.length) return;
@@ -26,18 +26,18 @@ export class Writer {
     this.bytes = grown;
   }
 
-  /** One byte; also a tag of the field numbers 1 to 15. */
+  /** Writes one byte, such as the tag for field numbers 1 to 15. */
   byte(value: number): void {
     this.bytes[this.position++] = value;
   }
 
-  /** An integer from 0 to 2^53 - 1, which the caller has checked. */
+  /** Writes a varint. The caller must have checked that it is an integer from 0 to 2^53 - 1. */
   varint(value: number): void {
     const bytes = this.bytes;
     let position = this.position;
     let rest = value;
     while (rest > 0x7fff_ffff) {
-      // Bit operations would cut this off at 32 bits.
+      // Bitwise operators would truncate the value to 32 bits.
       bytes[position++] = (rest % 0x80) | 0x80;
       rest = Math.floor(rest / 0x80);
     }
@@ -49,15 +49,15 @@ export class Writer {
     this.position = position;
   }
 
-  /** Bytes as they are. */
+  /** Writes bytes without a tag or length. */
   raw(source: Uint8Array): void {
     this.bytes.set(source, this.position);
     this.position += source.length;
   }
 
   /**
-   * A 64-bit field with a one-byte tag; zero is left out, as proto3 does. Throws `CodecError` for
-   * anything but an integer from 0 to 2^53 - 1.
+   * Writes a 64-bit field with a one-byte tag, omitting zero as proto3 does. Throws `CodecError`
+   * unless the value is an integer from 0 to 2^53 - 1.
    */
   uint64Field(tag: number, value: number, field: string): void {
     checkUint64(value, field);
@@ -66,30 +66,33 @@ export class Writer {
     this.varint(value);
   }
 
-  /** As `uint64Field`, with a tag of any length, and written at zero too: for explicit presence. */
+  /**
+   * Like `uint64Field`, but accepts a tag of any length and also writes zero, for explicit
+   * presence.
+   */
   presentUint64Field(tag: number, value: number, field: string): void {
     checkUint64(value, field);
     this.varint(tag);
     this.varint(value);
   }
 
-  /** As `uint64Field`, with a tag of any length. */
+  /** Like `uint64Field`, but accepts a tag of any length. */
   longTagUint64Field(tag: number, value: number, field: string): void {
     if (value !== 0) this.presentUint64Field(tag, value, field);
   }
 
-  /** A node id with a one-byte tag. Throws `CodecError` outside 1 to 2^32 - 1. */
+  /** Writes a node id with a one-byte tag. Throws `CodecError` unless it is from 1 to 2^32 - 1. */
   nodeIdField(tag: number, id: number, field: string): void {
     checkNodeId(id, field);
     this.byte(tag);
     this.varint(id);
   }
 
-  /** What was written, as a view. */
+  /** Returns a view of the bytes written so far. */
   finish(): Uint8Array {
     invariant(
       this.position <= this.bytes.length,
-      () => `wrote ${this.position} bytes into ${this.bytes.length}`,
+      () => `wrote ${this.position} bytes into a buffer of ${this.bytes.length}`,
     );
     if (this.position === this.bytes.length) return this.bytes;
     return this.bytes.subarray(0, this.position);
@@ -105,5 +108,5 @@ export function checkUint64(value: number, field: string): void {
 
 export function checkNodeId(id: number, field: string): void {
   if (Number.isInteger(id) && id >= 1 && id <= uint32Max) return;
-  throw new CodecError(field, `${id} is not a node id, an integer from 1 to 2^32 - 1`);
+  throw new CodecError(field, `invalid node id ${id}: must be an integer from 1 to 2^32 - 1`);
 }

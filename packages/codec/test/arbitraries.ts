@@ -13,7 +13,10 @@ import type {
 } from "@d-engine/core";
 import fc from "fast-check";
 
-/** Values of core's types, with the edges of varint lengths and of presence well represented. */
+/**
+ * Arbitraries for the core's types, biased toward varint length boundaries and empty or absent
+ * fields.
+ */
 
 const varintEdges = [7, 14, 21, 28, 31, 32, 35, 42, 49, 53].flatMap((bits) => [
   2 ** bits - 2,
@@ -36,13 +39,13 @@ export const nodeId = fc.oneof(
   fc.integer({ min: 1, max: 0xffff_ffff }),
 ) as fc.Arbitrary<NodeId>;
 
-/** Empty ones, ones with a one-byte length and ones with a longer one. */
+/** Byte arrays that are empty, have a one-byte length prefix, or have a longer prefix. */
 export const bytes = fc.oneof(
   fc.uint8Array({ maxLength: 12 }),
   fc.uint8Array({ minLength: 120, maxLength: 300 }),
 );
 
-/** Well-formed Unicode of every plane, a byte order mark in front included. */
+/** Well-formed Unicode from every plane, including text with a leading byte order mark. */
 export const text = fc.oneof(
   fc.constantFrom("", "127.0.0.1:9081", "\ufeffhost:1", "\u{10ffff}\ud7ff\ue000\u07ff\u0800"),
   fc.string({ unit: "binary", maxLength: 60 }),

@@ -29,7 +29,7 @@ const simple: fc.Arbitrary<MembershipConfiguration> = fc.record({
   ),
   outgoingVoters: fc.constant(undefined),
 });
-/** A joint one; some voters of its old half leave. */
+/** A joint configuration in which some outgoing voters are leaving. */
 const joint: fc.Arbitrary<MembershipConfiguration> = simple.chain((configuration) =>
   sortedIds.chain((outgoingVoters) =>
     fc
@@ -75,8 +75,8 @@ const one: MembershipConfiguration = {
   outgoingVoters: undefined,
 };
 
-describe("the configuration's record of a snapshot", () => {
-  it("has the bytes of the generated code, and is read back", () => {
+describe("snapshot configuration record", () => {
+  it("matches the generated encoder and round-trips", () => {
     fc.assert(
       fc.property(configurations, (configuration) => {
         const bytes = encodeConfigurationRecord(configuration);
@@ -87,25 +87,31 @@ describe("the configuration's record of a snapshot", () => {
   });
 
   it.each([
-    { name: "no members", broken: { ...one, members: [] } },
-    { name: "members out of order", broken: { ...one, members: [...one.members].reverse() } },
-    { name: "a member twice", broken: { ...one, members: [one.members[0]!, one.members[0]!] } },
-    { name: "a joint one without an old half", broken: { ...one, outgoingVoters: [] } },
-    { name: "an old half out of order", broken: { ...one, outgoingVoters: [2, 1] as NodeId[] } },
-    { name: "somebody leaving outside of a joint one", broken: { ...one, leaving: one.members } },
+    { name: "an empty member list", broken: { ...one, members: [] } },
+    { name: "unsorted members", broken: { ...one, members: [...one.members].reverse() } },
+    { name: "a duplicate member", broken: { ...one, members: [one.members[0]!, one.members[0]!] } },
     {
-      name: "somebody leaving who did not vote",
+      name: "a joint configuration without outgoing voters",
+      broken: { ...one, outgoingVoters: [] },
+    },
+    { name: "unsorted outgoing voters", broken: { ...one, outgoingVoters: [2, 1] as NodeId[] } },
+    {
+      name: "leaving members outside a joint configuration",
+      broken: { ...one, leaving: one.members },
+    },
+    {
+      name: "a leaving member that is not an outgoing voter",
       broken: { ...one, outgoingVoters: [1, 3] as NodeId[], leaving: one.members },
     },
     { name: "node 0", broken: { ...one, members: [{ ...one.members[0]!, id: 0 as NodeId }] } },
-  ])("refuses $name, encoding and decoding", ({ name, broken }) => {
+  ])("rejects $name when encoding and decoding", ({ name, broken }) => {
     expect(() => encodeConfigurationRecord(broken)).toThrow(CodecError);
-    // On the wire no old half and an empty one are the same.
-    if (name === "a joint one without an old half") return;
+    // On the wire, an empty list of outgoing voters is the same as an absent one.
+    if (name === "a joint configuration without outgoing voters") return;
     expect(() => decodeConfigurationRecord(generated(broken))).toThrow(CodecError);
   });
 
-  it("refuses a member whose status is missing", () => {
+  it("rejects a member without a status", () => {
     expect(() => decodeConfigurationRecord(Uint8Array.of(0x12, 2, 0x08, 1))).toThrow(CodecError);
   });
 
@@ -113,12 +119,12 @@ describe("the configuration's record of a snapshot", () => {
     { name: "a field", bytes: [0x28, 1] },
     { name: "a member's field", bytes: [0x12, 6, 0x08, 1, 0x18, 3, 0x20, 1] },
     { name: "a status", bytes: [0x12, 4, 0x08, 1, 0x18, 9] },
-  ])("refuses $name of a newer version with VERSION_MISMATCH (rule R12)", ({ bytes }) => {
+  ])("rejects $name from a newer version with VERSION_MISMATCH", ({ bytes }) => {
     const error = thrownBy(() => decodeConfigurationRecord(Uint8Array.from(bytes)));
     expect(isEngineError(error, "VERSION_MISMATCH"), String(error)).toBe(true);
   });
 
-  it("is a configuration or a refusal, whatever the bytes", () => {
+  it("decodes or cleanly rejects arbitrary bytes", () => {
     const inputs = fc.oneof(
       wildBytes(systemSnapshot.ConfigurationSchema),
       damaged(configurations.map(encodeConfigurationRecord)),

@@ -21,13 +21,13 @@ import { statusNumbers } from "./generated.js";
 import { expectedKvCommand } from "./kv-expected.js";
 
 /**
- * What the decoders must make of a message that the generated code has read, as far as the rules
- * let them accept it: slow, obvious, and written without a look at the decoders.
+ * A reference model for the decoders: converts a message read by the generated code into the
+ * expected result or error. It is slow, simple, and written independently of the decoders.
  */
 
 export type Refusal = "CodecError" | "UnknownChangeError";
 
-/** Thrown where the rules refuse what protobuf accepts. */
+/** Thrown for input that protobuf accepts but our decoders must reject. */
 export class ExpectedRefusal extends Error {
   readonly refusal: Refusal;
 
@@ -98,7 +98,7 @@ export function expectedWriteCommand(message: client.WriteCommand): DecodedWrite
   const { stampMs, session, identity } = message;
   return {
     ...operation,
-    // One of 0 that was sent cannot be told from none here.
+    // The generated code cannot distinguish an explicit timestamp of 0 from a missing one.
     ...(stampMs === 0n ? {} : { stampMs: safe(stampMs) }),
     ...(session === undefined ? {} : { mark: expectedMark(session) }),
     ...(identity === undefined ? {} : { identity: expectedIdentity(identity) }),

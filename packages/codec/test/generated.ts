@@ -17,7 +17,10 @@ import {
 import { type KvCommand, stringToKey, type WriteCommand } from "../src/index.js";
 import { generatedKvCommand } from "./kv-generated.js";
 
-/** Encodes core's values with the generated code: the reference for the hand-written encoders. */
+/**
+ * Encodes the core's values with the generated code, as the reference for the hand-written
+ * encoders.
+ */
 
 type EntryInit = MessageInitShape<typeof common.EntrySchema>;
 type PayloadInit = MessageInitShape<typeof common.EntryPayloadSchema>;
@@ -66,7 +69,7 @@ export function generatedAppendEntriesResponse(
   return toBinary(schema, create(schema, init));
 }
 
-/** Without a stamp, which is appended to the bytes of the rest. */
+/** Omits the timestamp, which is appended to the encoded command separately. */
 export function generatedWriteCommand(command: WriteCommand): Uint8Array {
   const init: CommandInit = { operation: operationInit(command) };
   if (command.mark !== undefined) {

@@ -2,12 +2,12 @@ import { common, fromBinary } from "@d-engine/proto";
 import { describe, expect, it } from "vitest";
 import { decodeEntry } from "../src/index.js";
 
-/** `depth` unknown groups of number 15, one in the other. */
+/** Returns `depth` nested unknown groups with field number 15. */
 function groups(depth: number): number[] {
   return [...Array(depth).fill(0x7b), ...Array(depth).fill(0x7c)];
 }
 
-/** A length-delimited field; up to 16383 bytes. */
+/** Encodes a length-delimited field of up to 16383 bytes. */
 function delimited(tag: number, bytes: readonly number[]): number[] {
   return [tag, (bytes.length & 0x7f) | 0x80, bytes.length >> 7, ...bytes];
 }
@@ -20,18 +20,21 @@ const places = [
   { name: "Noop", place: (inner: number[]) => delimited(0x1a, delimited(0x0a, inner)) },
 ];
 
-describe("unknown groups are skipped to the depth that the generated code has", () => {
-  it.each(places)("in $name", ({ place }) => {
-    const accepted = { ours: 0, generated: 0 };
-    for (let depth = 90; depth <= 110; depth++) {
-      const bytes = Uint8Array.from(place(groups(depth)));
-      if (succeeds(() => decodeEntry(bytes))) accepted.ours = depth;
-      if (succeeds(() => fromBinary(common.EntrySchema, bytes))) accepted.generated = depth;
-    }
-    expect(accepted.ours).toBe(accepted.generated);
-    expect(accepted.ours).toBeGreaterThan(90);
-    expect(accepted.ours).toBeLessThan(110);
-  });
+describe("nested unknown groups", () => {
+  it.each(places)(
+    "are skipped to the same depth as in the generated code in $name",
+    ({ place }) => {
+      const accepted = { ours: 0, generated: 0 };
+      for (let depth = 90; depth <= 110; depth++) {
+        const bytes = Uint8Array.from(place(groups(depth)));
+        if (succeeds(() => decodeEntry(bytes))) accepted.ours = depth;
+        if (succeeds(() => fromBinary(common.EntrySchema, bytes))) accepted.generated = depth;
+      }
+      expect(accepted.ours).toBe(accepted.generated);
+      expect(accepted.ours).toBeGreaterThan(90);
+      expect(accepted.ours).toBeLessThan(110);
+    },
+  );
 });
 
 function succeeds(decode: () => unknown): boolean {

@@ -18,9 +18,9 @@ import type {
 import { authChangeKinds } from "../src/index.js";
 import { bytes, uint64 } from "./arbitraries.js";
 
-/** Values of `d_engine.kv.v1`; transactions nest a few levels. */
+/** Arbitraries for `d_engine.kv.v1`. Transactions nest a few levels deep. */
 
-/** As zero says nothing, it is left out. */
+/** Excludes 0, which means no alias. */
 const alias = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }).filter((one) => one !== 0n);
 const rangeEnd = fc.option(bytes, { nil: undefined });
 const short = { maxLength: 3 };
@@ -87,7 +87,7 @@ function txn(depth: number): fc.Arbitrary<TxnCommand> {
   });
 }
 
-/** Names are strings of one byte a character. */
+/** Names are strings with one character per byte. */
 const name = fc.string({ unit: fc.integer({ min: 0, max: 255 }).map(fromByte), maxLength: 12 });
 
 function fromByte(byte: number): string {

@@ -71,7 +71,7 @@ const messages: readonly Message[] = [
   },
 ];
 
-describe("messages of kv.v1 are the bytes of the generated code, and are read back", () => {
+describe("kv.v1 messages match the generated encoder and round-trip", () => {
   it.each(messages)("$name", (message) => {
     fc.assert(
       fc.property(message.value, (value) => {
@@ -83,7 +83,7 @@ describe("messages of kv.v1 are the bytes of the generated code, and are read ba
   });
 });
 
-describe("decoders of kv.v1 agree with the generated code on bytes that no encoder made", () => {
+describe("kv.v1 decoders agree with the generated code on noncanonical and corrupt input", () => {
   it.each(messages)("$name", ({ schema, value, encode, decode, expected }) => {
     let accepted = 0;
     const inputs = fc.oneof(wildBytes(schema), damaged(encodings(value, encode)));
@@ -95,7 +95,7 @@ describe("decoders of kv.v1 agree with the generated code on bytes that no encod
       }),
       { numRuns: 1500 },
     );
-    // A comparison of refusals alone would prove little.
+    // Comparing only rejected inputs would prove little.
     expect(accepted).toBeGreaterThan(30);
   });
 
@@ -110,14 +110,15 @@ describe("decoders of kv.v1 agree with the generated code on bytes that no encod
     );
   });
 
-  it.each(messages)("$name fails in no way that is not told", ({ schema, decode }) => {
+  it.each(messages)("$name throws only documented errors", ({ schema, decode }) => {
     fc.assert(
       fc.property(wildBytes(schema), (input) => {
         try {
           decode(input);
         } catch (error) {
-          const isTold = error instanceof CodecError || isEngineError(error, "VERSION_MISMATCH");
-          if (!isTold) throw error;
+          const isDocumented =
+            error instanceof CodecError || isEngineError(error, "VERSION_MISMATCH");
+          if (!isDocumented) throw error;
         }
       }),
     );
@@ -127,46 +128,46 @@ describe("decoders of kv.v1 agree with the generated code on bytes that no encod
 const key = Uint8Array.of(0x6b);
 const bytesOf = (hex: string) => Uint8Array.from(Buffer.from(hex.replaceAll(" ", ""), "hex"));
 
-describe("a command that this version does not know in full", () => {
+describe("a command from a newer version", () => {
   it.each([
     { name: "an operation", hex: "620101", field: "Command .* has field 12" },
-    { name: "a field of a put", hex: "1205 0a016b 4001", field: "Put .* has field 8" },
-    { name: "a field of a time", hex: "4a02 0801", field: "Time .* has field 1" },
-    { name: "a field of a begin", hex: "5a02 0801", field: "Begin .* has field 1" },
+    { name: "a put field", hex: "1205 0a016b 4001", field: "Put .* has field 8" },
+    { name: "a time field", hex: "4a02 0801", field: "Time .* has field 1" },
+    { name: "a begin field", hex: "5a02 0801", field: "Begin .* has field 1" },
     {
-      name: "a field of an operation's range",
+      name: "a range field in a transaction",
       hex: "0a08 1206 1a04 0a00 4001",
       field: "Range .* 8",
     },
-    { name: "an operation of a transaction", hex: "0a04 1202 2a00", field: "TxnOperation .* 5" },
-    { name: "a target of a compare", hex: "0a04 0a02 0805", field: "Compare has target 5" },
-    { name: "a kind of change of users", hex: "5202 080e", field: "AuthChange is of kind 14" },
-    { name: "a right", hex: "5204 0801 3003", field: "AuthChange has right 3" },
-    { name: "a result of a compare", hex: "0a04 0a02 1004", field: "Compare has result 4" },
-  ])("is refused: $name", ({ hex, field }) => {
+    { name: "a transaction operation", hex: "0a04 1202 2a00", field: "TxnOperation .* 5" },
+    { name: "a compare target", hex: "0a04 0a02 0805", field: "Compare has target 5" },
+    { name: "an auth change kind", hex: "5202 080e", field: "AuthChange has kind 14" },
+    { name: "an access right", hex: "5204 0801 3003", field: "AuthChange has right 3" },
+    { name: "a compare result", hex: "0a04 0a02 1004", field: "Compare has result 4" },
+  ])("is rejected for $name that this version does not know", ({ hex, field }) => {
     const decode = () => decodeKvCommand(bytesOf(hex));
     expect(decode).toThrow(expect.objectContaining({ code: "VERSION_MISMATCH" }));
     expect(decode).toThrow(new RegExp(field));
   });
 
-  it("is not the same as a query or a result, which are read without what is unknown", () => {
+  it("differs from queries and results, whose unknown fields are skipped", () => {
     expect(decodeKvQuery(bytesOf("520101 0a05 0a016b 4001"))).toMatchObject({ kind: "range", key });
     expect(decodeCommandResult(bytesOf("1805 520101"))).toEqual({ kind: "deleted", deleted: 5 });
   });
 
   it.each([
     { name: "a command", decode: () => decodeKvCommand(bytesOf("")) },
-    { name: "an operation of a transaction", decode: () => decodeKvCommand(bytesOf("0a02 1200")) },
+    { name: "a transaction operation", decode: () => decodeKvCommand(bytesOf("0a02 1200")) },
     { name: "a query", decode: () => decodeKvQuery(bytesOf("520101")) },
     { name: "a command's result", decode: () => decodeCommandResult(bytesOf("520101")) },
     { name: "a query's result", decode: () => decodeKvQueryResult(bytesOf("520101")) },
-  ])("is a CodecError where it is empty: $name", ({ decode }) => {
+  ])("throws CodecError for $name with no known content", ({ decode }) => {
     expect(decode).toThrow(CodecError);
   });
 });
 
 describe("transactions nest to a depth of 8", () => {
-  it("commands", () => {
+  it("enforces the limit in commands", () => {
     const deepest = nestedTxn(8);
     expect(decodeKvCommand(encodeKvCommand(deepest))).toEqual(deepest);
     expect(() => encodeKvCommand(nestedTxn(9))).toThrow(/nested deeper than 8/);
@@ -175,7 +176,7 @@ describe("transactions nest to a depth of 8", () => {
     expect(() => decodeKvCommand(tooDeep)).toThrow(/nested deeper than 8/);
   });
 
-  it("results", () => {
+  it("enforces the limit in results", () => {
     const deepest = nestedResult(8);
     expect(decodeCommandResult(encodeCommandResult(deepest))).toEqual(deepest);
     expect(() => encodeCommandResult(nestedResult(9))).toThrow(/nested deeper than 8/);
@@ -184,13 +185,13 @@ describe("transactions nest to a depth of 8", () => {
   });
 });
 
-it("a flag written as false is read like one left out, also after one written as true", () => {
+it("decodes an explicit false flag as omitted, even after an explicit true", () => {
   const left = decodeKvCommand(Uint8Array.of(18, 0));
   expect(decodeKvCommand(Uint8Array.of(18, 2, 40, 0))).toStrictEqual(left);
   expect(decodeKvCommand(Uint8Array.of(18, 4, 40, 1, 40, 0))).toStrictEqual(left);
 });
 
-it("numbers that have no encoding are refused, and named", () => {
+it("rejects out-of-range numbers and names the field", () => {
   const bad = { kind: "compact", revision: 2 ** 53 } as const;
   expect(() => encodeKvCommand(bad)).toThrow(
     /Compact.revision: 9007199254740992 is not an integer/,
@@ -198,20 +199,20 @@ it("numbers that have no encoding are refused, and named", () => {
   expect(() => encodeKvQueryResult({ kind: "leases", ids: [-1] })).toThrow(/LeaseIds.ids: -1/);
 });
 
-it("keys and values that were decoded are views", () => {
+it("decodes keys and values as views of the input", () => {
   const bytes = encodeKvCommand({ kind: "put", key, value: key, lease: 1, ttlMs: 0 });
   const put = decodeKvCommand(bytes);
   if (put.kind !== "put") expect.fail(put.kind);
   expect([put.key.buffer, put.value.buffer]).toEqual([bytes.buffer, bytes.buffer]);
 });
 
-it("a range's result grows by the size of each pair", () => {
+it("grows a range result by kvPairSize for each pair", () => {
   const numbers = { createRevision: 1, modRevision: 300, version: 2, lease: 0 };
   const pair = { key, value: new Uint8Array(200), ...numbers };
   const range = { kind: "range", count: 1, more: false, revision: 300 } as const;
   const empty = encodeKvQueryResult({ ...range, entries: [] }).length;
   const grown = encodeKvQueryResult({ ...range, entries: [pair] }).length;
-  // The length of the whole takes one byte more.
+  // The outer length prefix grows by one byte.
   expect(grown - empty).toBe(kvPairSize(pair) + 1);
 });
 

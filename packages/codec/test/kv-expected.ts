@@ -30,12 +30,15 @@ import {
 } from "./kv-generated.js";
 import { isWellFormed, oddities } from "./well-formed.js";
 
-/** What the decoders must make of what the generated code has read; throws where they must. */
+/**
+ * A reference model for the kv decoders, built on the generated code. Throws wherever they must
+ * throw.
+ */
 
 export function expectedKvCommand(bytes: Uint8Array): KvCommand {
   const message = read(kvCommand.CommandSchema, bytes);
   const { unknownFields, unknownNumbers } = oddities(kvCommand.CommandSchema, bytes);
-  if (unknownFields > 0 || unknownNumbers > 0) throw new Error("unknown part");
+  if (unknownFields > 0 || unknownNumbers > 0) throw new Error("unknown field or enum value");
   const { operation } = fromBinary(kvCommand.CommandSchema, message);
   switch (operation.case) {
     case "txn":
@@ -140,8 +143,8 @@ export function expectedKvQueryResult(bytes: Uint8Array): KvQueryResult {
 
 function read(schema: DescMessage, bytes: Uint8Array): Uint8Array {
   if (!isWellFormed(schema, bytes)) throw new Error("malformed");
-  // Also in what a later member of a oneof replaces, which the generated code forgets.
-  if (oddities(schema, bytes).emptyOneofs > 0) throw new Error("nothing known in a oneof");
+  // Also counts fields that a later oneof member replaces, which the generated code discards.
+  if (oddities(schema, bytes).emptyOneofs > 0) throw new Error("oneof has no known member");
   return bytes;
 }
 
@@ -164,7 +167,7 @@ function expectedCompare(compare: kv.Compare): Compare {
 
 function nameOf<Name extends string>(numbers: Readonly<Record<Name, number>>, number: number) {
   const name = (Object.keys(numbers) as Name[]).find((known) => numbers[known] === number);
-  if (name === undefined) throw new Error("unknown number");
+  if (name === undefined) throw new Error("unknown enum value");
   return name;
 }
 
@@ -199,7 +202,7 @@ function expectedRange(range: kv.Range): RangeQuery {
   return { kind: "range", key, rangeEnd, limit, revision, keysOnly, countOnly, descending };
 }
 
-/** Nothing, if it orders by what is not known. */
+/** Returns no selection if the sort target is unknown. */
 function expectedSelection(
   selection: kv.RangeSelection | undefined,
 ): Pick<SelectiveRangeQuery, "selection"> {

@@ -92,7 +92,7 @@ export const authRights: Readonly<Record<AuthRight, kv.AuthRight>> = {
   readwrite: kv.AuthRight.READ_WRITE,
 };
 
-/** Numbers as the generated code has them; `undefined` is left out, and so is our `kind`. */
+/** Converts numbers to the generated code's `bigint`, and drops `kind` and `undefined` fields. */
 type Wide<T> = T extends number ? bigint : T;
 
 function wide<T extends object>(value: T): { [Field in keyof Omit<T, "kind">]: Wide<T[Field]> } {

@@ -36,7 +36,7 @@ import { isWellFormed } from "./well-formed.js";
 import { damaged, wildBytes } from "./wild-bytes.js";
 import { writeCommand } from "./write-command-arbitrary.js";
 
-describe("encoders write the bytes of the generated code, and decoders read them back", () => {
+describe("encoders match the generated code and round-trip", () => {
   it("Entry", () => {
     fc.assert(
       fc.property(arbitrary.entry, (entry) => {
@@ -49,7 +49,7 @@ describe("encoders write the bytes of the generated code, and decoders read them
     );
   });
 
-  it("Entry, one after another into a writer that grows", () => {
+  it("several entries appended to a growing writer", () => {
     fc.assert(
       fc.property(fc.array(arbitrary.entry, { maxLength: 5 }), (entries) => {
         const writer = new Writer(new Uint8Array(1));
@@ -101,7 +101,7 @@ describe("encoders write the bytes of the generated code, and decoders read them
     );
   });
 
-  it("WriteCommand with a stamp behind it", () => {
+  it("WriteCommand with a trailing timestamp", () => {
     const slab = new Slab();
     fc.assert(
       fc.property(writeCommand, arbitrary.uint64, (command, stampMs) => {
@@ -126,7 +126,7 @@ interface Decoder {
   readonly schema: Parameters<typeof wildBytes>[0];
   readonly encoded: fc.Arbitrary<Uint8Array>;
   readonly decode: (bytes: Uint8Array) => unknown;
-  /** What the rules make of the generated code's reading; throws what that throws. */
+  /** The expected result, derived from the generated decoder. Propagates that decoder's errors. */
   readonly expected: (bytes: Uint8Array) => unknown;
 }
 
@@ -172,7 +172,7 @@ const decoders: readonly Decoder[] = [
   },
 ];
 
-/** The generated code cannot tell a stamp of 0 from none. */
+/** The generated code cannot distinguish a timestamp of 0 from a missing one. */
 function withoutStampOfZero(command: DecodedWriteCommand): unknown {
   if (!("stampMs" in command) || command.stampMs !== 0) return command;
   const { stampMs: _, ...rest } = command;
@@ -185,7 +185,8 @@ function outcomeOf(decode: () => unknown): Outcome {
   try {
     return { value: withoutByteOrderMark(decode()) };
   } catch (error) {
-    // An unknown part of a kv command: bytes may be malformed as well, and either may be told first.
+    // A kv command may have both an unknown field and malformed bytes, and either error may come
+    // first.
     if (error instanceof EngineError) return { refusal: "CodecError" };
     if (error instanceof ExpectedRefusal) return { refusal: error.refusal };
     return { refusal: (error as Error).name };
@@ -209,7 +210,7 @@ function expectedOutcome(decoder: Decoder, bytes: Uint8Array): Outcome {
   return { refusal: "CodecError" };
 }
 
-describe("decoders agree with the generated code on bytes that no encoder made", () => {
+describe("decoders agree with the generated code on noncanonical and corrupt input", () => {
   it.each(decoders)("$name", (decoder) => {
     let accepted = 0;
     const runs = repeats(1500);
@@ -222,11 +223,11 @@ describe("decoders agree with the generated code on bytes that no encoder made",
       }),
       { numRuns: runs },
     );
-    // A comparison of refusals alone would prove little.
+    // Comparing only rejected inputs would prove little.
     expect(accepted).toBeGreaterThan(runs / 50);
   });
 
-  it.each(decoders)("$name at every length that it can be cut to", (decoder) => {
+  it.each(decoders)("$name truncated at every length", (decoder) => {
     fc.assert(
       fc.property(decoder.encoded, (bytes) => {
         for (let length = 0; length < bytes.length; length++) {

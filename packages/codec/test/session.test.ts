@@ -88,7 +88,7 @@ const response = fc.record({
   draining: fc.boolean(),
 });
 
-describe("session messages are the bytes of the generated code, and are read back", () => {
+describe("session messages match the generated encoder and round-trip", () => {
   it("SessionRequest, with the size of each operation", () => {
     fc.assert(
       fc.property(request, (given) => {
@@ -111,13 +111,13 @@ describe("session messages are the bytes of the generated code, and are read bac
     );
   });
 
-  it("a result grows by the size of each value and entry", () => {
+  it("grows a result by the size of each value and entry", () => {
     fc.assert(
       fc.property(fc.array(bytes, { minLength: 20, maxLength: 40 }), (values) => {
         const empty = { kind: "read", id: 1, more: false, values: [] } as const;
         const grown = sessionResultSize({ ...empty, values });
         const sum = values.reduce((size, value) => size + sessionValueSize(value), 0);
-        // The length of the whole may take a few bytes more.
+        // The outer length prefix may grow by a few bytes.
         expect(grown - sessionResultSize(empty) - sum).toBeLessThanOrEqual(3);
         const scan = { kind: "scan", id: 1, more: false, entries: [], revision: 1 } as const;
         const entries = values.map((value) => ({ key: value, value }));
@@ -151,7 +151,7 @@ const decoders = [
   },
 ];
 
-describe("session decoders agree with the generated code on bytes that no encoder made", () => {
+describe("session decoders agree with the generated code on noncanonical and corrupt input", () => {
   it.each(decoders)("$name", ({ schema, encoded, decode, expected }) => {
     let accepted = 0;
     const inputs = fc.oneof(wildBytes(schema), damaged(encoded));
@@ -165,7 +165,7 @@ describe("session decoders agree with the generated code on bytes that no encode
       }),
       { numRuns: 1500 },
     );
-    // A comparison of refusals alone would prove little.
+    // Comparing only rejected inputs would prove little.
     expect(accepted).toBeGreaterThan(30);
   });
 
@@ -181,7 +181,7 @@ describe("session decoders agree with the generated code on bytes that no encode
   });
 });
 
-it("what is decoded does not hold on to the bytes it came from", () => {
+it("does not retain the input in decoded values", () => {
   const command = new Uint8Array(100).fill(7);
   const encoded = encodeSessionRequest({
     operations: [
@@ -324,7 +324,7 @@ function readOperation(message: session.Operation): DecodedSessionOperation {
   }
 }
 
-/** The generated code reads an enum signed. */
+/** The generated code decodes enums as signed integers. */
 function policyOf(message: session.Read | session.Scan | session.Query): number | undefined {
   const { consistencyPolicy } = message;
   return consistencyPolicy === undefined ? undefined : consistencyPolicy >>> 0;

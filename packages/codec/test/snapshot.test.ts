@@ -59,7 +59,7 @@ function joined(parts: readonly Uint8Array[]): Uint8Array {
   return Uint8Array.from(parts.flatMap((part) => [...part]));
 }
 
-/** Cuts `bytes` at `cuts`, which may lie anywhere and be equal. */
+/** Splits `bytes` at the offsets in `cuts`, which may be arbitrary and may repeat. */
 function pieces(bytes: Uint8Array, cuts: readonly number[]): Uint8Array[] {
   const ends = cuts.map((cut) => cut % (bytes.length + 1)).sort((a, b) => a - b);
   return [...ends, bytes.length].map((end, i) => bytes.slice(i === 0 ? 0 : ends[i - 1], end));
@@ -71,7 +71,7 @@ function decoded(parts: readonly Uint8Array[], decoder = new SnapshotDecoder()):
     for (const { key, value } of decoder.push(part)) {
       records.push({ key: key.slice(), value: value.slice() });
     }
-    // The caller's memory again.
+    // The caller may reuse its buffer after the push.
     part.fill(0xee);
   }
   return { meta: decoder.end(), records };
@@ -100,7 +100,7 @@ const sample: Snapshot = {
 };
 
 describe("a snapshot file", () => {
-  it("has the bytes of the generated code, which reads them back", () => {
+  it("matches the generated encoder and is readable by the generated decoder", () => {
     fc.assert(
       fc.property(snapshots, (snapshot) => {
         const bytes = encoded(snapshot);
@@ -111,7 +111,7 @@ describe("a snapshot file", () => {
     );
   });
 
-  it("is read from pieces that are cut anywhere", () => {
+  it("decodes when split at arbitrary offsets", () => {
     fc.assert(
       fc.property(snapshots, fc.array(fc.nat(), { maxLength: 30 }), (snapshot, cuts) => {
         expect(decoded(pieces(generated(snapshot), cuts))).toEqual(snapshot);
@@ -119,7 +119,7 @@ describe("a snapshot file", () => {
     );
   });
 
-  it("is read byte by byte", () => {
+  it("decodes one byte at a time", () => {
     const bytes = encoded(sample);
     const all = Array.from(bytes, (_, i) => i);
     const decoder = new SnapshotDecoder();
@@ -128,9 +128,9 @@ describe("a snapshot file", () => {
     expect(decoder.meta).toEqual(meta);
   });
 
-  it("is read by protoc", (context) => {
+  it("is readable by protoc", (context) => {
     const hasProtoc = spawnSync("protoc", ["--version"]).status === 0;
-    context.skip(!hasProtoc, "no protoc on this machine");
+    context.skip(!hasProtoc, "protoc is not installed");
     const proto = fileURLToPath(new URL("../../proto/proto", import.meta.url));
     const args = [`--proto_path=${proto}`, "--decode=d_engine.common.Snapshot", "common.proto"];
     const text = execFileSync("protoc", args, { input: encoded(sample), encoding: "utf8" });
@@ -141,7 +141,7 @@ describe("a snapshot file", () => {
 });
 
 describe("SnapshotDecoder", () => {
-  it("refuses a file that is cut at any byte, unless between two records", () => {
+  it("rejects a file truncated anywhere except between records", () => {
     const bytes = encoded(sample);
     const whole = [encodeSnapshotMeta(meta).length];
     for (const record of sample.records) {
@@ -158,10 +158,10 @@ describe("SnapshotDecoder", () => {
   const record = encodeSnapshotRecords(sample.records.slice(0, 1));
   const metaWith = (...fields: number[]) => Uint8Array.of(0x0a, fields.length, ...fields);
   it.each([
-    { name: "no meta", bytes: record, field: "Snapshot.meta", offset: 0 },
-    { name: "nothing at all", bytes: new Uint8Array(0), field: "Snapshot.meta", offset: 0 },
+    { name: "missing metadata", bytes: record, field: "Snapshot.meta", offset: 0 },
+    { name: "an empty file", bytes: new Uint8Array(0), field: "Snapshot.meta", offset: 0 },
     {
-      name: "a second meta",
+      name: "duplicate metadata",
       bytes: joined([head, record, head]),
       field: "Snapshot.meta",
       offset: head.length + record.length,
@@ -179,50 +179,50 @@ describe("SnapshotDecoder", () => {
       offset: head.length + 2,
     },
     {
-      name: "a record that runs over its frame",
+      name: "a record that overruns its frame",
       bytes: joined([head, Uint8Array.of(0x12, 3, 0x0a, 9, 0x20)]),
       field: "SnapshotEntry.key",
       offset: head.length + 4,
     },
     {
-      name: "a meta under another wire type",
+      name: "metadata with the wrong wire type",
       bytes: Uint8Array.of(0x08, 1),
       field: "Snapshot field 1",
       offset: 0,
     },
     { name: "field 0", bytes: Uint8Array.of(0x02, 0), field: "Snapshot", offset: 0 },
-    { name: "the end of a group", bytes: Uint8Array.of(0x1c), field: "Snapshot", offset: 0 },
+    { name: "an end-group tag", bytes: Uint8Array.of(0x1c), field: "Snapshot", offset: 0 },
     {
-      name: "a length without an end",
+      name: "an overlong length varint",
       bytes: Uint8Array.of(0x0a, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x01),
       field: "Snapshot",
       offset: 8,
     },
     {
-      name: "a meta beyond any",
+      name: "oversized metadata",
       bytes: Uint8Array.of(0x0a, 0x81, 0x20),
       field: "Snapshot.meta",
       offset: 2,
     },
     {
-      name: "no author",
+      name: "a missing author",
       bytes: metaWith(0x10, 1, 0x32, 0),
       field: "SnapshotMeta.author_id",
       offset: 6,
     },
     {
-      name: "no position",
+      name: "a missing log position",
       bytes: metaWith(0x10, 1, 0x28, 1),
       field: "SnapshotMeta.last_included",
       offset: 6,
     },
     {
-      name: "a time beyond 64 bits",
+      name: "a creation time wider than 64 bits",
       bytes: metaWith(0x10, 1, 0x18, 1, 0x28, 1, 0x32, 0),
       field: "SnapshotMeta.created_at_high",
       offset: 10,
     },
-  ])("refuses $name, and says where", ({ bytes, field, offset }) => {
+  ])("rejects $name and reports the offset", ({ bytes, field, offset }) => {
     const error = thrownBy(() => decoded([bytes.slice()]));
     expect(error).toBeInstanceOf(CodecError);
     expect(error).toMatchObject({ field, offset });
@@ -234,36 +234,41 @@ describe("SnapshotDecoder", () => {
   });
 
   it.each([
-    { name: "another format", bytes: metaWith(0x10, 2, 0x28, 1, 0x32, 0) },
-    { name: "no format", bytes: metaWith(0x28, 1, 0x32, 0) },
-    { name: "a feature", bytes: metaWith(0x08, 4, 0x10, 1, 0x28, 1, 0x32, 0) },
-    { name: "a field of the meta", bytes: metaWith(0x10, 1, 0x28, 1, 0x32, 0, 0x38, 1) },
-    { name: "a field of the position", bytes: metaWith(0x10, 1, 0x28, 1, 0x32, 2, 0x18, 1) },
-    { name: "a field of a record", bytes: joined([head, Uint8Array.of(0x12, 2, 0x18, 1)]) },
-    { name: "a field of the file", bytes: joined([head, Uint8Array.of(0x1a, 0)]) },
-    { name: "a field with a long number", bytes: joined([head, Uint8Array.of(0x82, 0x01, 0)]) },
-  ])("refuses $name of a newer version with VERSION_MISMATCH", ({ bytes }) => {
+    { name: "a different format", bytes: metaWith(0x10, 2, 0x28, 1, 0x32, 0) },
+    { name: "a missing format", bytes: metaWith(0x28, 1, 0x32, 0) },
+    { name: "an unknown feature bit", bytes: metaWith(0x08, 4, 0x10, 1, 0x28, 1, 0x32, 0) },
+    { name: "an unknown metadata field", bytes: metaWith(0x10, 1, 0x28, 1, 0x32, 0, 0x38, 1) },
+    { name: "an unknown log position field", bytes: metaWith(0x10, 1, 0x28, 1, 0x32, 2, 0x18, 1) },
+    { name: "an unknown record field", bytes: joined([head, Uint8Array.of(0x12, 2, 0x18, 1)]) },
+    { name: "an unknown top-level field", bytes: joined([head, Uint8Array.of(0x1a, 0)]) },
+    {
+      name: "an unknown field with a two-byte tag",
+      bytes: joined([head, Uint8Array.of(0x82, 0x01, 0)]),
+    },
+  ])("rejects $name with VERSION_MISMATCH", ({ bytes }) => {
     const error = thrownBy(() => decoded([bytes]));
     expect(isEngineError(error, "VERSION_MISMATCH"), String(error)).toBe(true);
   });
 
-  it("refuses a record beyond its bound before the record has come", () => {
+  it("rejects an oversized record before its body arrives", () => {
     const decoder = new SnapshotDecoder({ recordBytesMax: 1000 });
     decoder.push(head);
-    expect(() => decoder.push(Uint8Array.of(0x12, 0xe9, 0x07))).toThrow("at most 1000 are allowed");
-    expect(() => decoder.push(record)).toThrow("at most 1000 are allowed");
-    expect(() => decoder.end()).toThrow("at most 1000 are allowed");
+    expect(() => decoder.push(Uint8Array.of(0x12, 0xe9, 0x07))).toThrow(
+      "exceeds the limit of 1000",
+    );
+    expect(() => decoder.push(record)).toThrow("exceeds the limit of 1000");
+    expect(() => decoder.end()).toThrow("exceeds the limit of 1000");
   });
 
-  it("does not believe a length before the bytes are there", () => {
+  it("does not allocate for a declared length before the bytes arrive", () => {
     const decoder = new SnapshotDecoder();
     decoder.push(head);
-    // 1 GiB announced, and a byte of it.
+    // Declares 1 GiB but supplies only one byte.
     decoder.push(Uint8Array.of(0x12, 0x80, 0x80, 0x80, 0x80, 0x04, 0x0a));
     expect(() => decoder.end()).toThrow(CodecError);
   });
 
-  it("ends on every input with a snapshot or a refusal", () => {
+  it("decodes or cleanly rejects arbitrary bytes", () => {
     const inputs = fc.oneof(
       wildBytes(common.SnapshotSchema),
       damaged(snapshots.map(encoded)),
@@ -276,7 +281,7 @@ describe("SnapshotDecoder", () => {
         expect(outcome(pieces(bytes, cuts))).toEqual(whole);
         if ("value" in whole) {
           read++;
-          // What is accepted is what the generated code reads.
+          // Accepted input must decode to the same value as with the generated code.
           const message = fromBinary(common.SnapshotSchema, bytes);
           const data = message.data.map(({ key, value }) => ({ key, value }));
           expect(whole.value.records).toEqual(data);
@@ -306,12 +311,15 @@ describe("encodeSnapshotMeta and encodeSnapshotRecords", () => {
       call: () => encodeSnapshotRecords([{ ...sample.records[0]!, key: new Uint8Array(0) }]),
     },
     { name: "node 0", call: () => encodeSnapshotMeta({ ...meta, authorId: 0 as NodeId }) },
-    { name: "a fraction", call: () => encodeSnapshotMeta({ ...meta, createdAtMs: 0.5 }) },
-  ])("refuse $name", ({ call }) => {
+    {
+      name: "a fractional creation time",
+      call: () => encodeSnapshotMeta({ ...meta, createdAtMs: 0.5 }),
+    },
+  ])("reject $name", ({ call }) => {
     expect(call).toThrow(CodecError);
   });
 
-  it("make no bytes of no records", () => {
+  it("encode an empty record list as zero bytes", () => {
     expect(encodeSnapshotRecords([])).toEqual(new Uint8Array(0));
   });
 });

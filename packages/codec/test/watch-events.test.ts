@@ -57,8 +57,8 @@ function generated(id: number, list: readonly WatchedChange[], revision: number)
   });
 }
 
-describe("the answers of a stream of watches", () => {
-  it("are, byte for byte, what the generated code makes of them", () => {
+describe("watch stream responses", () => {
+  it("match the generated encoder byte for byte", () => {
     fc.assert(
       fc.property(number, changes, number, (id, list, revision) => {
         const answer = encodeWatchAnswer(id, encodeWatchEvents(list, revision));
@@ -68,7 +68,7 @@ describe("the answers of a stream of watches", () => {
     );
   });
 
-  it("are joined to one, in which the others follow the first", () => {
+  it("are batched into one message in order", () => {
     const one = fc.tuple(number, changes, number);
     fc.assert(
       fc.property(fc.array(one, { minLength: 1, maxLength: 4 }), (list) => {
@@ -81,7 +81,7 @@ describe("the answers of a stream of watches", () => {
     );
   });
 
-  it("are read as they were written, in bytes of their own", () => {
+  it("round-trip without retaining the input", () => {
     const one = fc.tuple(number, changes, number);
     fc.assert(
       fc.property(fc.array(one, { minLength: 1, maxLength: 4 }), (list) => {
@@ -98,7 +98,7 @@ describe("the answers of a stream of watches", () => {
     );
   });
 
-  it("are read as the generated code reads them, whatever they say", () => {
+  it("decode like the generated code for every response type", () => {
     const { WatchStreamResponseSchema: schema } = kvService;
     const big = number.map(BigInt);
     const response = fc.oneof(

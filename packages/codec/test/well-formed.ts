@@ -1,10 +1,10 @@
 import { type DescField, type DescMessage, ScalarType } from "@bufbuild/protobuf";
 
 /**
- * Whether bytes are a well-formed message of `schema` by the letter of the wire format: what the
- * generated code overlooks and the decoders must not. It reads known fields under any wire type,
- * lets a nested message run on into the message around it, cuts off lengths at 32 bits, and knows
- * no bound for the integers and the skipped varints.
+ * Whether the bytes are a strictly well-formed message of `schema`. This covers what our decoders
+ * must check but the generated code does not: it reads known fields with any wire type, lets a
+ * nested message overrun into its parent, truncates lengths to 32 bits, and puts no limit on
+ * integers or skipped varints.
  */
 export function isWellFormed(schema: DescMessage, bytes: Uint8Array): boolean {
   try {
@@ -16,12 +16,12 @@ export function isWellFormed(schema: DescMessage, bytes: Uint8Array): boolean {
   }
 }
 
-/** How often something occurs in well-formed bytes, at any depth, in what is overwritten too. */
+/** Counts of anomalies in a well-formed message, at any depth and including overwritten fields. */
 export interface Oddities {
   unknownFields: number;
-  /** Values of an enum, the last ones of their message. */
+  /** Unknown enum values, counting only the last occurrence of a field in its message. */
   unknownNumbers: number;
-  /** Messages that have a oneof and none of its members. */
+  /** Messages that have a oneof with no member set. */
   emptyOneofs: number;
 }
 
@@ -140,7 +140,7 @@ function walkTag(cursor: Cursor, end: number): { number: number; wireType: numbe
   return { number, wireType };
 }
 
-/** The end of the length-delimited bytes that follow. */
+/** Reads a length prefix and returns the end offset of the data that follows. */
 function walkLength(cursor: Cursor, end: number): number {
   const length = walkVarint(cursor, end);
   require(BigInt(cursor.position) + length <= BigInt(end));

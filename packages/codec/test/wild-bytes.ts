@@ -2,16 +2,16 @@ import { type DescField, type DescMessage, ScalarType } from "@bufbuild/protobuf
 import fc from "fast-check";
 
 /**
- * Encodings that no encoder makes: fields of `schema` in any order and number, under the wrong
- * wire type, with longer varints than needed and greater values than allowed, between unknown
- * fields and groups; half of them damaged by a few changed, missing or extra bytes as well.
+ * Generates noncanonical encodings of `schema`: fields in any order and number, wrong wire types,
+ * padded varints, out-of-range values, and unknown fields and groups. Half are also corrupted by a
+ * few changed, missing or extra bytes.
  */
 export function wildBytes(schema: DescMessage): fc.Arbitrary<Uint8Array> {
   const whole = wildMessage(schema, 4).map((bytes) => Uint8Array.from(bytes));
   return fc.oneof(whole, fc.tuple(whole, fc.array(damage, { maxLength: 3 })).map(applyDamage));
 }
 
-/** Damages what a proper encoder made. */
+/** Corrupts a valid encoding. */
 export function damaged(encoded: fc.Arbitrary<Uint8Array>): fc.Arbitrary<Uint8Array> {
   return fc.tuple(encoded, fc.array(damage, { minLength: 1, maxLength: 3 })).map(applyDamage);
 }
@@ -77,7 +77,7 @@ function knownField(field: DescField, depth: number): fc.Arbitrary<Bytes> {
 const string = fc.string({ unit: "binary", maxLength: 6 }).map((text) => Buffer.from(text));
 const oddString = fc.uint8Array({ maxLength: 4 });
 
-/** Mostly short and small; now and then padded with zeros, past 32, 53 or 64 bits, or too long. */
+/** Mostly small varints. Some are zero-padded, too long, or exceed 32, 53 or 64 bits. */
 const varint: fc.Arbitrary<Bytes> = fc.oneof(
   { weight: 8, arbitrary: fc.nat({ max: 300 }).map((value) => varintOf(BigInt(value))) },
   { weight: 2, arbitrary: fc.bigInt({ min: 0n, max: 2n ** 35n }).map(varintOf) },
@@ -91,12 +91,12 @@ const varint: fc.Arbitrary<Bytes> = fc.oneof(
   },
 );
 
-/** Small enough to be read, mostly. */
+/** Mostly small enough to decode. */
 const fixed64: fc.Arbitrary<Bytes> = fc
   .tuple(fc.uint8Array({ minLength: 6, maxLength: 6 }), fc.constantFrom(0, 1, 0x1f, 0x20, 0xff))
   .map(([low, high]) => [...low, high, 0]);
 
-/** Any wire type, under a number that may be a known one. */
+/** A field of any wire type, whose number may belong to a known field. */
 function anyField(number: number): fc.Arbitrary<Bytes> {
   const group = fc
     .array(fc.oneof(varint, fc.constant<Bytes>([])), { maxLength: 2 })

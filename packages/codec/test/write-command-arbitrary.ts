@@ -17,7 +17,7 @@ const contractCommand = fc.oneof(
 const mark = fc.option(sessionMark, { nil: undefined });
 const writer = fc.option(identity, { nil: undefined });
 
-/** Of every kind, half of them in a session, half with who writes; none with a stamp. */
+/** Commands of every kind, some with a session mark or an identity, and none with a timestamp. */
 export const writeCommand: fc.Arbitrary<WriteCommand> = fc
   .tuple(fc.oneof(contractCommand, kvCommand), mark, writer)
   .map(([command, mark, identity]) => ({
