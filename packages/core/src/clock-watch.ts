@@ -1,9 +1,9 @@
 import type { Clock } from "./ports/clock.js";
 
 /**
- * Notices that wall and monotonic clock went different ways since the last look: the wall clock was
- * set, or the machine slept and the monotonic clock stood still, in which case other nodes have
- * seen more time pass than this one and its leases may be over (scenario 41).
+ * Detects when the wall clock and the monotonic clock diverge between checks. Either the wall clock
+ * was set, or the machine slept while the monotonic clock stopped. After a sleep, other nodes have
+ * seen more time pass, so this node's leases may have expired.
  */
 export class ClockWatch {
   readonly #clock: Clock;
@@ -18,26 +18,31 @@ export class ClockWatch {
     this.#monotonicMs = clock.nowMs();
   }
 
-  /** Milliseconds by which the wall clock ran ahead since the last look; 0 within the bound. */
+  /**
+   * Returns how many milliseconds the wall clock gained since the last check, or 0 if within the
+   * threshold.
+   */
   jumpMs(): number {
     const wallMs = this.#clock.wallMs();
     const monotonicMs = this.#clock.nowMs();
-    const apartMs = this.#apartMs(wallMs, monotonicMs);
+    const driftMs = this.#driftMs(wallMs, monotonicMs);
     this.#wallMs = wallMs;
     this.#monotonicMs = monotonicMs;
-    return this.#isJump(apartMs) ? apartMs : 0;
+    return this.#isJump(driftMs) ? driftMs : 0;
   }
 
-  /** Whether the next look will find a jump: until then nobody may go by a lease. */
+  /**
+   * Whether the next check will report a jump. If so, leases must not be trusted in the meantime.
+   */
   havePartedAt(nowMs: number): boolean {
-    return this.#isJump(this.#apartMs(this.#clock.wallMs(), nowMs));
+    return this.#isJump(this.#driftMs(this.#clock.wallMs(), nowMs));
   }
 
-  #apartMs(wallMs: number, monotonicMs: number): number {
+  #driftMs(wallMs: number, monotonicMs: number): number {
     return wallMs - this.#wallMs - (monotonicMs - this.#monotonicMs);
   }
 
-  #isJump(apartMs: number): boolean {
-    return Math.abs(apartMs) > this.#jumpMs;
+  #isJump(driftMs: number): boolean {
+    return Math.abs(driftMs) > this.#jumpMs;
   }
 }

@@ -5,48 +5,54 @@ import type { MembershipConfiguration } from "./membership/configuration.js";
 import type { Envelope, InstallSnapshot, InstallSnapshotResponse, Message } from "./message.js";
 
 /**
- * What a node must find again after a crash before it may speak (paper Figure 2). The election
- * timeout stands here because a leader's lease may rest on it (rule R3).
+ * State that must be durable before a node responds to any message (paper Figure 2). It includes
+ * the election timeout because a leader's lease may depend on it.
  */
 export interface HardState {
   readonly term: Term;
   readonly votedFor: NodeId | undefined;
-  /** The minimum election timeout that this node has promised to others, in milliseconds. */
+  /** The minimum election timeout that this node has promised its peers, in milliseconds. */
   readonly minElectionTimeoutMs: number;
 }
 
-/** One thing that happened to the node. `nowMs` is read when the driver takes it up (rule R1). */
+/** An event for the core to process. The driver reads `nowMs` when it dequeues the event. */
 export type Input = { readonly nowMs: number } & InputEvent;
 
 export type InputEvent =
-  /** Time has passed. Wanted at least every tenth of a heartbeat interval. */
+  /** Time has passed. The driver should tick at least ten times per heartbeat interval. */
   | { readonly kind: "tick" }
   | { readonly kind: "receive"; readonly from: NodeId; readonly message: Message }
-  /** Commands for the log. Accepted or refused as a whole by a `proposed` or `refused` reply. */
+  /**
+   * Proposes commands, which are accepted or rejected together with a `proposed` or `refused`
+   * reply.
+   */
   | {
       readonly kind: "propose";
       readonly requestId: RequestId;
       readonly commands: readonly Uint8Array[];
     }
-  /** Asks for an index at which a linearizable read may be served: `readIndex` or `refused`. */
+  /** Requests a read index for a linearizable read. The reply is `readIndex` or `refused`. */
   | { readonly kind: "read"; readonly requestId: RequestId }
-  /** This batch and all before it are on the disk. */
+  /** This batch and all earlier batches are durable. */
   | { readonly kind: "persisted"; readonly batch: BatchId }
-  /** The state machine holds every entry up to here. Ignored when an install has passed it. */
+  /**
+   * The state machine has applied every entry up to `upTo`. Ignored if an installed snapshot is
+   * already past it.
+   */
   | { readonly kind: "applied"; readonly upTo: LogIndex }
-  /** Entries asked for by `Effects.readLog`; `undefined` when they could not be read. */
+  /** The entries requested by `Effects.readLog`, or `undefined` if the read failed. */
   | {
       readonly kind: "logRead";
       readonly peer: NodeId;
       readonly from: LogIndex;
       readonly entries: readonly Entry[] | undefined;
     }
-  /** The transport lost its connection to this peer; what was in flight may be gone. */
+  /** The transport lost its connection to the peer, so in-flight messages may have been lost. */
   | { readonly kind: "unreachable"; readonly peer: NodeId }
   | { readonly kind: "transfer"; readonly requestId: RequestId; readonly target: NodeId }
   /**
-   * A change of the members: `proposed` or `refused`, like a command. `version`, when given, is the
-   * index of the configuration entry that the caller has seen; another one refuses.
+   * Proposes a membership change. The reply is `proposed` or `refused`. If `version` is given, the
+   * change is refused unless it is the index of the current configuration entry.
    */
   | {
       readonly kind: "changeMembership";
@@ -54,11 +60,14 @@ export type InputEvent =
       readonly change: MembershipChange;
       readonly version: LogIndex | undefined;
     }
-  /** A durable snapshot of what is applied covers `base`: entries up to it will leave the disk. */
+  /**
+   * A durable snapshot covers the log through `base`, so entries up to it will be deleted from
+   * disk.
+   */
   | { readonly kind: "compact"; readonly base: LogId }
   /**
-   * A snapshot of another node is durable here and ready to replace the state machine's state:
-   * `installed` or `refused`.
+   * A snapshot from another node is durable locally and ready to install. The reply is `installed`
+   * or `refused`.
    */
   | {
       readonly kind: "snapshotReceived";
@@ -66,143 +75,165 @@ export type InputEvent =
       readonly lastIncluded: LogId;
       readonly configuration: MembershipConfiguration;
     }
-  /** How far the receipt of a snapshot is, for its sender; `nextChunk` is the first one wanted. */
+  /**
+   * Reports snapshot download progress for the sender. `nextChunk` is the first chunk still needed.
+   */
   | {
       readonly kind: "snapshotProgress";
       readonly to: NodeId;
       readonly lastIncluded: LogId;
       readonly nextChunk: number;
     }
-  /** The sending of a snapshot asked for by `Effects.snapshots` has ended, one way or the other. */
+  /** A transfer requested by `Effects.snapshots` has succeeded or failed. */
   | {
       readonly kind: "snapshotSent";
       readonly peer: NodeId;
-      /** The label of what the peer has installed; `undefined` when it came to nothing. */
+      /**
+       * The last entry in the snapshot that the peer installed, or `undefined` if the transfer
+       * failed.
+       */
       readonly lastIncluded: LogId | undefined;
     }
-  /** Wall and monotonic clock disagree, so time may have stood still: leases held are void. */
+  /**
+   * The wall and monotonic clocks diverged. The machine may have slept, so any lease is invalid.
+   */
   | { readonly kind: "clockJump" }
   /**
-   * The data directory of this node may have been lost, and with it votes up to this term: it votes for
-   * nobody there. Entries of a leader of that term are taken.
+   * This node may have lost a data directory that voted in terms up to `term`, so it must not vote
+   * in them. It still accepts entries from that term's leader.
    */
   | { readonly kind: "abstain"; readonly term: Term };
 
 /**
- * What the driver must do after a step. Order within a field is binding; `send` may leave before
- * anything is written, `sendAfterPersist` only when `batch` is durable, `apply` at once.
+ * The work that the driver must do after a step. The order within each field must be preserved.
+ * `send` and `apply` need not wait for the disk; `sendAfterPersist` must wait until `batch` is
+ * durable.
  */
 export interface Effects {
-  /** The batch that `hardState` and `append` form; unchanged when there is nothing to write. */
+  /**
+   * The id of the batch formed by `hardState` and `append`. Unchanged if there is nothing to write.
+   */
   readonly batch: BatchId;
   readonly hardState: HardState | undefined;
-  /** Replaces any suffix from `append[0].index` on. */
+  /** Entries to append, replacing any existing entries from `append[0].index` onward. */
   readonly append: readonly Entry[];
-  /** Written with `batch`, before `append`: the log is empty behind this position (rule R9). */
+  /**
+   * Resets the log so that it is empty after this position. Written with `batch`, before `append`.
+   */
   readonly resetLog: LogId | undefined;
   readonly send: readonly Envelope[];
-  /** Rests on `batch`, and on every batch before it. */
+  /** Messages to send once `batch` and all earlier batches are durable. */
   readonly sendAfterPersist: readonly Envelope[];
-  /** Committed, in log order, without gaps, each exactly once. */
+  /** Committed entries to apply, in log order, without gaps or duplicates. */
   readonly apply: readonly Entry[];
   readonly replies: readonly Reply[];
-  /** Old entries that the core no longer caches; answered by a `logRead` input. */
+  /**
+   * Requests for old entries that the core no longer caches. The driver responds with a `logRead`
+   * input.
+   */
   readonly readLog: readonly LogReadRequest[];
   readonly snapshots: readonly SnapshotWork[];
-  /** Set when another configuration took effect: appended, rolled back or installed. */
+  /** Set when the configuration changed through an append, a rollback or a snapshot install. */
   readonly configuration: MembershipConfiguration | undefined;
-  /** Set when role, term or known leader changed in this step. */
+  /** Set when the role, term or known leader changed in this step. */
   readonly roleChange: RoleChange | undefined;
-  /** A follower whose log lacks what it had acknowledged to this leader. */
+  /** A follower that has lost entries it previously acknowledged to this leader. */
   readonly lostLog?: NodeId | undefined;
 }
 
 export interface LogReadRequest {
   readonly peer: NodeId;
-  /** First index wanted. */
+  /** The first index to read. */
   readonly from: LogIndex;
-  /** One past the last index wanted. */
+  /** One past the last index to read. */
   readonly to: LogIndex;
   readonly bytesMax: number;
 }
 
-/** What moves snapshots between nodes is done outside of the core, which only steers it. */
+/** Snapshot transfer work. The core only directs transfers; the driver moves the data. */
 export type SnapshotWork =
   /**
-   * The peer needs entries that the log no longer has. Answered by `snapshotSent`; when one is on
-   * its way to the peer already, by the end of that.
+   * Send a snapshot to a peer that needs compacted entries. The driver responds with
+   * `snapshotSent`. If a transfer to the peer is already running, its completion serves as the
+   * response.
    */
   | { readonly kind: "send"; readonly peer: NodeId }
-  /** Chunks from the leader of this term. Answered by `snapshotProgress`. */
+  /** Chunks from the current leader. The driver responds with `snapshotProgress`. */
   | { readonly kind: "chunks"; readonly from: NodeId; readonly message: InstallSnapshot }
-  /** A peer's answer of this term to chunks; ignored when nothing is on its way to it any more. */
+  /**
+   * A peer's response to chunks in the current term. Ignored if no transfer to the peer is running.
+   */
   | {
       readonly kind: "answer";
       readonly from: NodeId;
       readonly message: InstallSnapshotResponse;
     };
 
-/** What a node is from this step on. Of several changes in one step the last is told. */
+/**
+ * The node's role after this step. If it changed several times, only the last change is reported.
+ */
 export interface RoleChange extends RoleChangeCause {
   readonly role: RoleKind;
   readonly term: Term;
   readonly leaderId: NodeId | undefined;
 }
 
-/** Why a role changed: for programs, and in words for people. */
+/** Why the role changed, as a code and as human-readable text. */
 export interface RoleChangeCause {
   readonly code: RoleChangeCode;
-  /** Names the nodes, entries and times that made the difference. */
+  /** A description with the relevant nodes, entries and timings. */
   readonly reason: string;
 }
 
 export type RoleChangeCode =
-  /** No leader was heard in time: it asks whether it could win an election. */
+  /** The election timeout elapsed without contact from a leader, so the node starts a pre-vote. */
   | "electionTimeout"
   | "preVoteWon"
   | "preVoteRefused"
-  /** The leader of before asked it to take over. */
+  /** The previous leader asked this node to take over. */
   | "transfer"
   | "elected"
   | "electionLost"
-  /** Another candidate was faster, and has its vote or the first turn. */
+  /** The node yielded to a competing candidate, by voting for it or letting it go first. */
   | "rival"
   | "leaderHeard"
   | "higherTerm"
-  /** A leader that no majority answers. */
+  /** The leader stopped hearing from a majority. */
   | "quorumLost"
-  /** The configuration made it a voter, made it none, or took out a leader. */
+  /** A configuration change made the node a voter, made it a non-voter, or removed it as leader. */
   | "promoted"
   | "demoted"
   | "removed";
 
 export type RoleKind = "learner" | "follower" | "preCandidate" | "candidate" | "leader";
 
-/** Answers one request of the driver, exactly once. */
+/** The reply to a driver request. Every request gets exactly one. */
 export type Reply =
-  /** The commands are in the leader's log from `first` on, not committed yet. */
+  /**
+   * The commands were appended to the leader's log starting at `first`, but are not committed yet.
+   */
   | {
       readonly kind: "proposed";
       readonly requestId: RequestId;
       readonly term: Term;
       readonly first: LogIndex;
     }
-  /** A read that began before this reply may be served once `index` is applied here. */
+  /** A read that began before this reply may be served once `index` is applied locally. */
   | { readonly kind: "readIndex"; readonly requestId: RequestId; readonly index: LogIndex }
-  /** The target leads; this node follows it. */
+  /** The target is now the leader, and this node follows it. */
   | { readonly kind: "transferred"; readonly requestId: RequestId; readonly target: NodeId }
-  /** The state machine must hold the snapshot's state before anything else is applied. */
+  /** The driver must restore the snapshot into the state machine before applying anything else. */
   | {
       readonly kind: "installed";
       readonly requestId: RequestId;
       readonly lastIncluded: LogId;
     }
-  /** No effect, now or later. */
+  /** The request had no effect and never will. */
   | { readonly kind: "refused"; readonly requestId: RequestId; readonly refusal: Refusal };
 
 export interface Refusal {
   readonly code: RefusalCode;
-  /** Who led when this was said, as far as known. */
+  /** The leader at the time of the refusal, if known. */
   readonly leaderId: NodeId | undefined;
   readonly message: string;
 }

@@ -9,14 +9,14 @@ const entryWith = (payload: Entry["payload"]): Entry => ({
 });
 
 describe("entryBytes", () => {
-  it("counts a command by its bytes and an allowance for the frame", () => {
+  it("counts a command's length plus a framing allowance", () => {
     const empty = entryBytes(entryWith({ kind: "command", command: new Uint8Array(0) }));
     const full = entryBytes(entryWith({ kind: "command", command: new Uint8Array(500) }));
     expect(empty).toBeGreaterThan(0);
     expect(full - empty).toBe(500);
   });
 
-  it("counts a noop as an empty command, and more for a configuration", () => {
+  it("counts a noop as an empty command and a configuration change as larger", () => {
     const change = { kind: "removeNode", nodeId: nodeId(1) } as const;
     const noop = entryBytes(entryWith(NOOP));
     expect(noop).toBe(entryBytes(entryWith({ kind: "command", command: new Uint8Array(0) })));

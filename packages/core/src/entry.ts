@@ -1,8 +1,8 @@
 import type { LogIndex, NodeId, Term } from "./ids.js";
 
 /**
- * One entry of the replicated log. Immutable from its creation on; the bytes of a command belong
- * to the log and must not be written to by anyone who is shown the entry.
+ * An entry of the replicated log. Entries are immutable: the command bytes belong to the log and
+ * must not be modified.
  */
 export interface Entry {
   readonly index: LogIndex;
@@ -10,7 +10,7 @@ export interface Entry {
   readonly payload: Payload;
 }
 
-/** What an entry carries. A noop opens every leadership (paper §8). */
+/** The contents of an entry. Every leader starts its term with a noop (paper §8). */
 export type Payload = NoopPayload | CommandPayload | ConfigPayload;
 
 export interface NoopPayload {
@@ -19,7 +19,7 @@ export interface NoopPayload {
 
 export interface CommandPayload {
   readonly kind: "command";
-  /** Opaque to Raft; `d_engine.client.WriteCommand` in the key-value engine. */
+  /** Opaque to Raft. The key-value engine stores a `d_engine.client.WriteCommand` here. */
   readonly command: Uint8Array;
 }
 
@@ -28,10 +28,13 @@ export interface ConfigPayload {
   readonly change: MembershipChange;
 }
 
-/** Whether a member votes, may become a voter, or never will (rule R12: voter ⇔ `active`). */
+/**
+ * A member's voting status: `active` members vote, `promotable` learners may become voters, and
+ * `readOnly` learners never do.
+ */
 export type NodeStatus = "promotable" | "readOnly" | "active";
 
-/** A change of the cluster's membership, as `d_engine.common.MembershipChange` has it. */
+/** A change to the cluster's membership, mirroring `d_engine.common.MembershipChange`. */
 export type MembershipChange =
   | {
       readonly kind: "addNode";
@@ -51,14 +54,14 @@ export type MembershipChange =
       readonly status: NodeStatus | "unspecified";
     }
   | { readonly kind: "batchRemove"; readonly nodeIds: readonly NodeId[] }
-  /** Leaves a joint configuration; on the wire a change with exactly zero bytes (rule R12). */
+  /** Leaves a joint configuration. Encoded as an empty message on the wire. */
   | { readonly kind: "leaveJoint" };
 
 export const NOOP: NoopPayload = Object.freeze({ kind: "noop" });
 
 /**
- * Bytes by which an entry counts against windows, caches and append requests: its command plus
- * a fixed allowance for the frame around it. Not the exact size of any encoding.
+ * Estimates an entry's size for flow control, caches and append requests: its command plus a fixed
+ * framing allowance. This is not an exact encoded size.
  */
 export function entryBytes(entry: Entry): number {
   const payload = entry.payload;

@@ -4,7 +4,7 @@ import { nodeId } from "./ids.js";
 
 describe("EngineError", () => {
   it.each(Object.keys(ENGINE_ERRORS) as EngineErrorCode[])(
-    "%s has the outcome of its code",
+    "derives the outcome of %s from its code",
     (code) => {
       const error = new EngineError(code, "what, where and which bound");
       expect(error).toMatchObject({
@@ -16,7 +16,7 @@ describe("EngineError", () => {
     },
   );
 
-  it("calls unknown exactly what may still take effect", () => {
+  it("marks an outcome as unknown only for codes whose write may still take effect", () => {
     const unknown = Object.entries(ENGINE_ERRORS).filter(([, e]) => e.outcome === "unknown");
     expect(unknown.map(([code]) => code).sort()).toEqual([
       "INVALID_RESPONSE",
@@ -25,14 +25,14 @@ describe("EngineError", () => {
     ]);
   });
 
-  it("carries cause, leader, delay and an outcome that its maker knows better", () => {
+  it("carries a cause, leader hint, retry delay and outcome override", () => {
     const cause = new Error("below");
     const leader = { leaderId: nodeId(2), address: "b:1" };
     const options = { cause, leader, retryAfterMs: 5, outcome: "rejected" } as const;
     expect(new EngineError("OUTCOME_UNKNOWN", "m", options)).toMatchObject(options);
   });
 
-  it("takes an error of another copy of the package for one of its own, but not for one of a subclass", () => {
+  it("matches errors from another copy of the package with instanceof, but its subclasses do not", () => {
     const other = Object.assign(new Error("m"), { name: "EngineError", code: "CLOSED" });
     class Narrow extends EngineError {}
     expect([other instanceof EngineError, other instanceof Narrow]).toEqual([true, false]);
@@ -46,7 +46,7 @@ describe("EngineError", () => {
 });
 
 describe("isEngineError", () => {
-  it("knows errors of another copy of the package by name and code", () => {
+  it("recognizes errors from another copy of the package by name and code", () => {
     const foreign = Object.assign(new Error("m"), { name: "EngineError", code: "NOT_LEADER" });
     expect(isEngineError(foreign)).toBe(true);
     expect(isEngineError(foreign, "NOT_LEADER")).toBe(true);
@@ -54,11 +54,11 @@ describe("isEngineError", () => {
   });
 
   it.each([
-    { name: "another error", value: new Error("m") },
-    { name: "an error with a code of its own", value: Object.assign(new Error(), { code: "EIO" }) },
+    { name: "a plain Error", value: new Error("m") },
+    { name: "an error with an unrelated code", value: Object.assign(new Error(), { code: "EIO" }) },
     { name: "a plain object", value: { name: "EngineError", code: "CLOSED" } },
-    { name: "nothing", value: undefined },
-  ])("says no to $name", ({ value }) => {
+    { name: "undefined", value: undefined },
+  ])("returns false for $name", ({ value }) => {
     expect(isEngineError(value)).toBe(false);
   });
 });

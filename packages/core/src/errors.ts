@@ -1,92 +1,101 @@
 import type { NodeId } from "./ids.js";
 
 /**
- * Stable names of everything that can go wrong, as callers match on them. The numbers of the wire
- * stand in `docs/errors.md` and in the codecs; each code has exactly one outcome class below.
+ * The stable error codes that callers match on, each with its outcome and retry advice. Their wire
+ * numbers are listed in `docs/errors.md`.
  */
 export const ENGINE_ERRORS = {
-  /** This node does not lead; `leader` says who does, when known. */
+  /** This node is not the leader. `leader` identifies the leader, if known. */
   NOT_LEADER: { outcome: "rejected", retry: "at the leader" },
-  /** Leadership moved before the request was taken in. */
+  /** Leadership changed before the request was accepted. */
   LEADER_CHANGED: { outcome: "rejected", retry: "at the leader" },
-  /** No leader or no quorum is known. */
+  /** The cluster has no known leader or no quorum. */
   CLUSTER_UNAVAILABLE: { outcome: "rejected", retry: "after a pause" },
-  /** A bound of this node is reached; `retryAfterMs` says when to come back. */
+  /** The node has reached a limit. Retry after `retryAfterMs`. */
   RATE_LIMITED: { outcome: "rejected", retry: "after retryAfterMs" },
-  /** The request breaks a rule; the message names which, and the bound. */
+  /** The request is invalid. The message names the rule or limit that it violates. */
   INVALID_REQUEST: { outcome: "rejected", retry: "never" },
-  /** The node has no room for another log segment. */
+  /** The node has no disk space for another log segment. */
   DISK_FULL: { outcome: "rejected", retry: "after a pause" },
-  /** Stored bytes are not what was written; the message names file and offset. */
+  /** Stored data is corrupt. The message names the file and offset. */
   DATA_CORRUPTION: { outcome: "rejected", retry: "never" },
-  /** A file operation failed; the message names the cause. */
+  /** A file operation failed. The message gives the cause. */
   STORAGE_IO_ERROR: { outcome: "unknown", retry: "elsewhere, after reading" },
-  /** The data directory or its parent cannot be written. */
+  /** The data directory or its parent is not writable. */
   STORAGE_PERMISSION_DENIED: { outcome: "rejected", retry: "never" },
   /** The data directory is in use by another process. */
   DATA_DIR_LOCKED: { outcome: "rejected", retry: "after the other process ended" },
-  /** The data directory, or a file in it, was deleted, moved or replaced; the engine has stopped. */
+  /**
+   * The data directory, or a file in it, was deleted, moved or replaced. The engine has stopped.
+   */
   DATA_DIR_LOST: { outcome: "rejected", retry: "elsewhere" },
-  /** Written by a newer version than this one. */
+  /** The data was written by a newer version. */
   VERSION_MISMATCH: { outcome: "rejected", retry: "never" },
-  /** The other side answered something that cannot be read. */
+  /** The server's response could not be decoded. */
   INVALID_RESPONSE: { outcome: "unknown", retry: "after reading" },
-  /** No connection came about in time. */
+  /** No connection could be established in time. */
   CONNECTION_TIMEOUT: { outcome: "rejected", retry: "after a pause" },
   /** An endpoint cannot be parsed. */
   INVALID_ADDRESS: { outcome: "rejected", retry: "never" },
-  /** Sent, but the answer is missing: the write may or may not take effect. Read, then decide. */
+  /**
+   * The write was sent but no response arrived, so it may or may not take effect. Read before
+   * retrying.
+   */
   OUTCOME_UNKNOWN: { outcome: "unknown", retry: "after reading" },
   /** The entry was overwritten by a later leader and will never take effect. */
   PROPOSE_FAILED: { outcome: "rejected", retry: "at once" },
   /** The engine is closing or closed. */
   CLOSED: { outcome: "rejected", retry: "never" },
-  /** Another change of the members is not finished yet; the message names it. */
+  /** Another membership change is still in progress. The message identifies it. */
   CHANGE_IN_PROGRESS: { outcome: "rejected", retry: "after a pause" },
-  /** The members are not those that the caller has seen; the message names the version. */
+  /** The membership has changed since the caller read it. The message gives the current version. */
   VERSION_CONFLICT: { outcome: "rejected", retry: "after reading the members" },
-  /** The learner has not caught up, so that as a voter it would hold up every write. */
+  /** The learner has not caught up, so promoting it would stall writes. */
   LEARNER_NOT_READY: { outcome: "rejected", retry: "after a pause" },
-  /** The change would leave no majority of voters that answer. */
+  /** The change would leave the cluster without a responsive majority of voters. */
   QUORUM_AT_RISK: { outcome: "rejected", retry: "after the voters are back" },
-  /** This node was removed from its cluster, by a committed change; it has stopped. */
+  /** This node was removed from the cluster by a committed change and has stopped. */
   NODE_REMOVED: { outcome: "rejected", retry: "elsewhere" },
-  /** The cluster knows another data directory under this node's id; it has stopped. */
+  /** The cluster knows a different data directory under this node's id. The node has stopped. */
   NODE_REPLACED: { outcome: "rejected", retry: "elsewhere" },
-  /** The revision is older than the oldest one kept; the message names that. */
+  /** The revision has been compacted. The message gives the oldest available revision. */
   COMPACTED: { outcome: "rejected", retry: "never" },
-  /** No such key: a put that was to keep its lease, or its time to live, found none. */
+  /** A put asked to keep the key's lease or TTL, but the key does not exist. */
   KEY_NOT_FOUND: { outcome: "rejected", retry: "never" },
-  /** No such lease: never granted, revoked or expired. */
+  /** The lease was never granted, was revoked, or has expired. */
   LEASE_NOT_FOUND: { outcome: "rejected", retry: "never" },
-  /** The lease id that was asked for is taken. */
+  /** The requested lease id is already in use. */
   LEASE_EXISTS: { outcome: "rejected", retry: "never" },
-  /** The session is unknown or over; of a write that was sent in it before, the result is lost. */
+  /** The session is unknown or has ended. The results of earlier writes in it are lost. */
   SESSION_EXPIRED: { outcome: "rejected", retry: "in a new session" },
-  /** The request names no user, or its password or token is not (any more) good. */
+  /** The request has no credentials, or its password or token is invalid or expired. */
   UNAUTHENTICATED: { outcome: "rejected", retry: "after authenticating" },
-  /** The user may not do this; the message names the right that is missing. */
+  /** The user is not allowed to do this. The message names the missing permission. */
   PERMISSION_DENIED: { outcome: "rejected", retry: "never" },
-  /** The watcher was slower than the writers; watch again from the last revision received. */
+  /** The watcher fell too far behind. Watch again from the last revision received. */
   WATCH_BUFFER_OVERFLOW: { outcome: "rejected", retry: "at once" },
-  /** A lock, permit or leadership is over, or may be: what it protects may be another's. */
+  /**
+   * A lock, permit or leadership has been or may have been lost. Another client may now hold it.
+   */
   LOCK_LOST: { outcome: "rejected", retry: "after acquiring it again" },
-  /** What was waited for did not come within the time given; nothing is left behind. */
+  /** The wait timed out and left no state behind. */
   WAIT_TIMEOUT: { outcome: "rejected", retry: "at once" },
-  /** Not a part of this version. */
+  /** This version does not support the operation. */
   UNIMPLEMENTED: { outcome: "rejected", retry: "never" },
 } as const satisfies Record<string, { outcome: Outcome; retry: string }>;
 
-/** One of the codes above. */
+/** A key of `ENGINE_ERRORS`. */
 export type EngineErrorCode = keyof typeof ENGINE_ERRORS;
 
-/** `rejected`: no effect, now or later. `unknown`: the write may still take effect. */
+/**
+ * `rejected`: the request had no effect and never will. `unknown`: the write may still take effect.
+ */
 export type Outcome = "rejected" | "unknown";
 
-/** Where the leader is, as far as the refusing node knows. */
+/** The current leader, according to the node that refused the request. */
 export interface LeaderHint {
   readonly leaderId: NodeId;
-  /** `host:port`, dialable by clients; empty when only the id is known. */
+  /** The leader's `host:port` for clients, or empty if only its id is known. */
   readonly address: string;
 }
 
@@ -94,14 +103,18 @@ export interface EngineErrorOptions {
   readonly cause?: unknown;
   readonly leader?: LeaderHint | undefined;
   readonly retryAfterMs?: number | undefined;
-  /** With `COMPACTED` of a watch: the oldest revision that is left. */
+  /** The oldest available revision, when a watch fails with `COMPACTED`. */
   readonly oldestRevision?: number | undefined;
-  /** Overrides the class of the code, where a caller knows more (an aborted read, say). */
+  /**
+   * Overrides the code's default outcome when the thrower knows better, such as for an aborted
+   * read.
+   */
   readonly outcome?: Outcome;
 }
 
 /**
- * The one error class of the public API: match on `code`, decide on `outcome`.
+ * The error class of the public API. Use `code` to identify the error, and `outcome` to decide
+ * whether a write may still take effect.
  *
  * @example
  * try { await client.put("k", "v"); }
@@ -128,8 +141,8 @@ export class EngineError extends Error {
   }
 }
 
-// A program may have several copies of this class, those of `d-engine` and `@d-engine/client` for
-// instance. Classes that extend it inherit this function, and go by their own chain of prototypes.
+// A program may load several copies of this class, for example from `d-engine` and
+// `@d-engine/client`. Subclasses inherit this function but use the normal prototype check.
 Object.defineProperty(EngineError, Symbol.hasInstance, {
   value(this: typeof EngineError, value: unknown): boolean {
     if (this === EngineError && isEngineError(value)) return true;
@@ -137,7 +150,9 @@ Object.defineProperty(EngineError, Symbol.hasInstance, {
   },
 });
 
-/** Whether this is an error of the engine, with this code if one is given, from any copy of the package. */
+/**
+ * Whether `error` is an `EngineError` from any copy of the package, and has `code` if one is given.
+ */
 export function isEngineError(error: unknown, code?: EngineErrorCode): error is EngineError {
   if (!(error instanceof Error) || error.name !== "EngineError" || !("code" in error)) return false;
   return code === undefined || error.code === code;

@@ -1,12 +1,12 @@
-/** Names one member of a cluster. An unsigned 32-bit integer, never 0. */
+/** Identifies a cluster member. A nonzero unsigned 32-bit integer. */
 export type NodeId = number & { readonly brand: "NodeId" };
-/** A Raft term (paper §5.1). Grows for ever; 0 before the first election. */
+/** A Raft term (paper §5.1). It only increases, and is 0 before the first election. */
 export type Term = number & { readonly brand: "Term" };
-/** A position in the replicated log. The first entry has index 1; 0 stands for "before the log". */
+/** A position in the replicated log. The first entry has index 1; 0 means "before the log". */
 export type LogIndex = number & { readonly brand: "LogIndex" };
-/** Numbers the persistence batches of one run of a node, from 1. */
+/** The sequence number of a persistence batch. It restarts at 1 on every run of a node. */
 export type BatchId = number & { readonly brand: "BatchId" };
-/** Names one request of the driver until its reply; chosen by the driver. */
+/** An id chosen by the driver to match a request with its reply. */
 export type RequestId = number & { readonly brand: "RequestId" };
 
 /** A position in the log together with the term in which its entry was created. */
@@ -15,12 +15,12 @@ export interface LogId {
   readonly index: LogIndex;
 }
 
-/** The position before every log. */
+/** The position before the first entry of any log. */
 export const LOG_ORIGIN: LogId = Object.freeze({ term: 0 as Term, index: 0 as LogIndex });
 
 const nodeIdMax = 0xffff_ffff;
 
-/** Brands a checked node id. Throws `RangeError` outside 1 to 2^32 - 1. */
+/** Validates a node id. Throws `RangeError` unless it is an integer from 1 to 2^32 - 1. */
 export function nodeId(value: number): NodeId {
   if (!Number.isInteger(value) || value < 1 || value > nodeIdMax) {
     throw new RangeError(`node id must be an integer from 1 to ${nodeIdMax}, got ${value}`);
@@ -28,12 +28,12 @@ export function nodeId(value: number): NodeId {
   return value as NodeId;
 }
 
-/** Brands a checked term. Throws `RangeError` for anything but an integer from 0 to 2^53 - 1. */
+/** Validates a term. Throws `RangeError` unless it is an integer from 0 to 2^53 - 1. */
 export function term(value: number): Term {
   return checkedCounter("term", value) as Term;
 }
 
-/** Brands a checked index. Throws `RangeError` for anything but an integer from 0 to 2^53 - 1. */
+/** Validates a log index. Throws `RangeError` unless it is an integer from 0 to 2^53 - 1. */
 export function logIndex(value: number): LogIndex {
   return checkedCounter("log index", value) as LogIndex;
 }

@@ -2,20 +2,23 @@ import { describe, expect, it } from "vitest";
 import { assertNever, InvariantViolation, invariant } from "./invariant.js";
 
 describe("invariant", () => {
-  it("passes what holds, without making the message", () => {
+  it("does not build the message if the condition holds", () => {
     invariant(true, () => {
-      throw new Error("made a message that nobody needs");
+      throw new Error("the message should not have been built");
     });
   });
 
-  it.each(["plain", () => "made"])("throws InvariantViolation for what does not", (message) => {
-    expect(() => invariant(false, message)).toThrow(InvariantViolation);
-    expect(() => invariant(false, message)).toThrow(/plain|made/);
-  });
+  it.each(["plain", () => "made"])(
+    "throws InvariantViolation if the condition fails",
+    (message) => {
+      expect(() => invariant(false, message)).toThrow(InvariantViolation);
+      expect(() => invariant(false, message)).toThrow(/plain|made/);
+    },
+  );
 });
 
 describe("assertNever", () => {
-  it("shows the foreign value", () => {
+  it("includes the unexpected value in its message", () => {
     expect(() => assertNever({ kind: "new" } as never)).toThrow('{"kind":"new"}');
   });
 });

@@ -16,7 +16,7 @@ function setUp() {
   return { started, start };
 }
 
-test("a delay beyond what one timer counts is counted by several", () => {
+test("chains timers for a delay longer than one timer supports", () => {
   const { started, start } = setUp();
   const callback = vi.fn();
   startLongTimer(60 * dayMs, callback, start);
@@ -32,7 +32,7 @@ test("a delay beyond what one timer counts is counted by several", () => {
   ]);
 });
 
-test("cancelling ends the timer that runs", () => {
+test("cancels the timer that is currently running", () => {
   const { started, start } = setUp();
   const timer = startLongTimer(60 * dayMs, () => undefined, start);
   started[0]?.callback();

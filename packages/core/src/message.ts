@@ -1,13 +1,13 @@
 import type { Entry } from "./entry.js";
 import type { LogId, LogIndex, NodeId, Term } from "./ids.js";
 
-/** A message with its addressee. `from` is always the node whose effects it stands in. */
+/** A message and its recipient. The sender is the node whose effects contain it. */
 export interface Envelope {
   readonly to: NodeId;
   readonly message: Message;
 }
 
-/** Everything that Raft nodes say to each other. The wire forms are in the `codec` package. */
+/** Any message between Raft nodes. The wire encodings are in the `codec` package. */
 export type Message =
   | AppendEntries
   | AppendEntriesResponse
@@ -21,90 +21,108 @@ export type Message =
   | InstallSnapshot
   | InstallSnapshotResponse;
 
-/** Replicates entries, and is the heartbeat when it holds none (paper §5.3, Figure 2). */
+/** Replicates entries, or acts as a heartbeat if it has none (paper §5.3, Figure 2). */
 export interface AppendEntries {
   readonly kind: "appendEntries";
   readonly term: Term;
   readonly leaderId: NodeId;
-  /** The entry right before `entries[0]`; (0, 0) before the first, checked like any other. */
+  /**
+   * The entry just before `entries[0]`. At the start of the log it is (0, 0), which gets no special
+   * treatment.
+   */
   readonly prev: LogId;
-  /** Contiguous from `prev.index + 1`. */
+  /** Contiguous entries starting at `prev.index + 1`. */
   readonly entries: readonly Entry[];
   readonly leaderCommit: LogIndex;
-  /** Counts the leader's rounds within its term; echoed by the answer (rule R4). */
+  /** The leader's heartbeat round within its term. The response echoes it. */
   readonly round: number;
 }
 
 export interface AppendEntriesResponse {
   readonly kind: "appendEntriesResponse";
-  /** The answerer's term after it looked at the request. */
+  /** The responder's term after handling the request. */
   readonly term: Term;
-  /** The round of the request, or `undefined` when a foreign peer did not echo it. */
+  /**
+   * The request's round, or `undefined` if the peer is another implementation that does not echo
+   * it.
+   */
   readonly round: number | undefined;
-  /** The answerer's minimum election timeout in milliseconds (rule R3); 0 when unknown. */
+  /** The responder's minimum election timeout in milliseconds, or 0 if unknown. */
   readonly minElectionTimeoutMs: number;
-  /** Its disk has no room for another segment (rule R10). Said and heard by drivers alone. */
+  /**
+   * Set if the responder has no disk space for another segment. Only drivers set and read this
+   * field.
+   */
   readonly noRoom?: true;
   readonly result: AppendResult;
   /**
-   * Set by a transport, and never sent: it answers a heartbeat that overtook others. The peer follows, and
-   * `result` says nothing of where its log ends.
+   * Set locally by the transport for the response to an out-of-band heartbeat. It shows that the
+   * peer is following, but `result` says nothing about where its log ends.
    */
   readonly isPulse?: boolean | undefined;
 }
 
 export type AppendResult =
-  /** Verified and durable up to `lastMatch`, never beyond prev + entries of that request. */
+  /**
+   * The log matches and is durable up to `lastMatch`, which never exceeds the request's last entry.
+   */
   | { readonly kind: "success"; readonly lastMatch: LogId }
   /**
-   * The log does not hold `prev`. `index` is where to look next: the first index of `term`'s
-   * run when the entry at prev differs, or last index + 1 when the log is shorter.
+   * The log does not contain `prev`. `index` is where to probe next: the first index of the
+   * conflicting `term`, or the last index + 1 if the log is too short.
    */
   | { readonly kind: "conflict"; readonly term: Term | undefined; readonly index: LogIndex }
-  /** Refused: the answerer is in a later term (`response.term`). */
+  /** Rejected because the responder is in a later term (`response.term`). */
   | { readonly kind: "higherTerm" };
 
-/** Asks for a vote (paper §5.2). Sent only when its term and own vote are durable. */
+/** Requests a vote (paper §5.2). Sent only once the candidate's term and own vote are durable. */
 export interface RequestVote {
   readonly kind: "requestVote";
   readonly term: Term;
   readonly lastLog: LogId;
-  /** Set on a transfer: lifts stickiness at the voter (rule R2). */
+  /** Set for a leadership transfer, which overrides the voter's leader stickiness. */
   readonly leadershipTransfer: boolean;
 }
 
 export interface RequestVoteResponse {
   readonly kind: "requestVoteResponse";
-  /** The answerer's term after adoption (rule R4). */
+  /** The responder's term after handling the request. */
   readonly term: Term;
   readonly granted: boolean;
   readonly lastLog: LogId;
 }
 
-/** Asks whether an election in `term` could be won; changes no term anywhere (thesis §9.6). */
+/**
+ * Asks whether the sender could win an election in `term`, without changing any node's term (thesis
+ * §9.6).
+ */
 export interface PreVote {
   readonly kind: "preVote";
-  /** The term that the asker would campaign in: its own plus one. */
+  /** The term that the sender would campaign in: its current term plus one. */
   readonly term: Term;
   readonly lastLog: LogId;
 }
 
 export interface PreVoteResponse {
   readonly kind: "preVoteResponse";
-  /** The answerer's own term. A refused asker adopts a higher one before it asks again (R5). */
+  /**
+   * The responder's current term. If it is higher, the pre-candidate adopts it before asking again.
+   */
   readonly term: Term;
-  /** The campaign term that was asked about. */
+  /** The campaign term from the request. */
   readonly campaignTerm: Term;
   readonly granted: boolean;
 }
 
-/** Tells the target of a transfer to campaign at once in `term + 1` (rule R2). */
+/** Instructs the target of a leadership transfer to campaign immediately in `term + 1`. */
 export interface TimeoutNow {
   readonly kind: "timeoutNow";
   readonly term: Term;
 }
 
-/** Names one read-index request for ever: a random number per start and a counter (rule R4). */
+/**
+ * Uniquely identifies a read-index request across restarts, using a per-start nonce and a counter.
+ */
 export interface ReadIndexId {
   readonly nonce: number;
   readonly sequence: number;
@@ -121,23 +139,26 @@ export interface ReadIndexResponse {
   readonly kind: "readIndexResponse";
   readonly term: Term;
   readonly id: ReadIndexId;
-  /** `undefined`: refused, the addressee does not lead or is overloaded. */
+  /** The read index, or `undefined` if the responder is not the leader or is overloaded. */
   readonly index: LogIndex | undefined;
 }
 
-/** What a snapshot is known by. Two with the same label may differ in bytes, not in state. */
+/**
+ * Identifies a snapshot. Snapshots with the same last entry hold the same state, though their bytes
+ * may differ.
+ */
 export interface SnapshotLabel {
-  /** The last entry whose effect the snapshot holds. */
+  /** The last log entry included in the snapshot. */
   readonly lastIncluded: LogId;
   /** SHA-256 of the whole file, 32 bytes. */
   readonly checksum: Uint8Array;
-  /** Size of the whole file. */
+  /** Size of the whole file in bytes. */
   readonly bytes: number;
 }
 
-/** One piece of a snapshot file. All but the last have the same size. */
+/** One chunk of a snapshot file. All chunks except the last have the same size. */
 export interface SnapshotChunk {
-  /** Counts from 0. */
+  /** The chunk's position in the file, starting at 0. */
   readonly sequence: number;
   /** CRC-32 of `data`. */
   readonly crc32: number;
@@ -145,8 +166,8 @@ export interface SnapshotChunk {
 }
 
 /**
- * Sends a part of a snapshot (paper §7). Each answer names the first chunk that is wanted next, so
- * that a transfer goes on after a break; without chunks it only asks for that.
+ * Sends part of a snapshot (paper §7). Each response names the next chunk needed, so an interrupted
+ * transfer can resume. A request without chunks only asks for that position.
  */
 export interface InstallSnapshot {
   readonly kind: "installSnapshot";
@@ -154,20 +175,20 @@ export interface InstallSnapshot {
   readonly leaderId: NodeId;
   readonly label: SnapshotLabel;
   readonly totalChunks: number;
-  /** Size of every chunk but the last. */
+  /** Size in bytes of every chunk except the last. */
   readonly chunkBytes: number;
-  /** Contiguous, possibly none. */
+  /** Zero or more consecutive chunks. */
   readonly chunks: readonly SnapshotChunk[];
 }
 
 export interface InstallSnapshotResponse {
   readonly kind: "installSnapshotResponse";
-  /** The answerer's term after it looked at the request. */
+  /** The responder's term after handling the request. */
   readonly term: Term;
-  /** The label of the snapshot that this is about. */
+  /** Identifies the snapshot that this response refers to. */
   readonly lastIncluded: LogId;
-  /** The first chunk wanted next; 0 begins anew. Meaningless when `installed`. */
+  /** The next chunk needed, or 0 to start over. Ignored if `installed` is true. */
   readonly nextChunk: number;
-  /** The answerer holds everything up to `lastIncluded`, durably. */
+  /** Whether the responder durably holds everything up to `lastIncluded`. */
   readonly installed: boolean;
 }

@@ -13,13 +13,13 @@ function problemsOf(input: object): string {
 }
 
 describe("resolveRaftOptions", () => {
-  it("gives the defaults, frozen, when nothing is asked", () => {
+  it("returns frozen defaults when given no options", () => {
     const options = resolveRaftOptions();
     expect(options).toEqual(RAFT_DEFAULTS);
     expect(Object.isFrozen(options)).toBe(true);
   });
 
-  it("takes a member given as undefined for absent", () => {
+  it("treats an undefined option as absent", () => {
     expect(resolveRaftOptions({ electionTimeoutMs: undefined })).toEqual(RAFT_DEFAULTS);
   });
 
@@ -27,7 +27,7 @@ describe("resolveRaftOptions", () => {
     { electionTimeoutMs: 300, clockDriftMax: 0.1 },
     { electionTimeoutMs: 10_000, clockDriftMax: 0.4 },
     { electionTimeoutMs: 333, clockDriftMax: 0 },
-  ])("lets the lease follow an election timeout of $electionTimeoutMs ms", (input) => {
+  ])("derives the lease duration from an election timeout of $electionTimeoutMs ms", (input) => {
     const options = resolveRaftOptions({ ...input, heartbeatIntervalMs: 50 });
     const limit = input.electionTimeoutMs * (1 - input.clockDriftMax);
     expect(options.leaseDurationMs).toBeLessThan(limit);
@@ -53,11 +53,11 @@ describe("resolveRaftOptions", () => {
     { logCacheBytes: -1 },
     { logCacheBytes: Number.POSITIVE_INFINITY },
     { electionTimoutMs: 1000 },
-  ])("refuses and names $0", (input) => {
+  ])("rejects $0 and names the option", (input) => {
     expect(problemsOf(input)).toContain(Object.keys(input)[0]);
   });
 
-  it("names every bad field in one error, with its bounds", () => {
+  it("reports every invalid option and its range in one error", () => {
     const message = problemsOf({ electionTimeoutMs: 1, appendEntriesMax: 0, nonsense: 1 });
     expect(message).toContain("electionTimeoutMs must be a number from 10 to 600000, got 1");
     expect(message).toContain("appendEntriesMax must be an integer from 1 to 1000000, got 0");
@@ -65,14 +65,14 @@ describe("resolveRaftOptions", () => {
     expect(message).not.toContain("\n");
   });
 
-  it("wants the election timeout to span three heartbeats", () => {
+  it("requires an election timeout of at least three heartbeats", () => {
     expect(problemsOf({ electionTimeoutMs: 300, heartbeatIntervalMs: 101 })).toContain(
       "electionTimeoutMs (300) must be at least three times heartbeatIntervalMs (101)",
     );
     expect(problemsOf({ electionTimeoutMs: 300, heartbeatIntervalMs: 100 })).toBe("");
   });
 
-  it("wants the lease below the election timeout less the drift (R3)", () => {
+  it("requires a lease shorter than the election timeout minus clock drift", () => {
     expect(problemsOf({ leaseDurationMs: 900 })).toContain("leaseDurationMs (900) must be below");
     expect(problemsOf({ leaseDurationMs: 899 })).toBe("");
   });

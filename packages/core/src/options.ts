@@ -1,41 +1,48 @@
 import { EngineError } from "./errors.js";
 
-/** Settings of one Raft node. Times in milliseconds, sizes in bytes. */
+/** Settings of one Raft node. Times are in milliseconds and sizes in bytes. */
 export interface RaftOptions {
   /**
-   * Silence after which a follower campaigns; each wait is drawn from [x, 2x). At least three
-   * times `heartbeatIntervalMs`. Too low: needless elections; too high: slow failover.
+   * How long a follower waits without hearing from a leader before it campaigns. Each wait is
+   * randomized between one and two times this value. Must be at least three times
+   * `heartbeatIntervalMs`. Too low causes needless elections; too high slows failover.
    */
   readonly electionTimeoutMs: number;
   /**
-   * Pause between two rounds of heartbeats. Where nothing is written it may last up to a quarter of the
-   * election timeout.
+   * The interval between heartbeats. An idle leader may stretch it to a quarter of the election
+   * timeout.
    */
   readonly heartbeatIntervalMs: number;
   /**
-   * How long a confirmed round lets the leader answer lease reads, counted from when the round
-   * was sent. Below `electionTimeoutMs` less the drift bound.
+   * How long the leader may serve lease reads after a confirmed round, counted from when the round
+   * was sent. Must be below `electionTimeoutMs` minus the allowed clock drift.
    */
   readonly leaseDurationMs: number;
-  /** How far the clocks of two members may drift apart, as a share of elapsed time, below 0.5. */
+  /** Maximum clock drift between two members, as a fraction of elapsed time. Must be below 0.5. */
   readonly clockDriftMax: number;
-  /** Most entries in one append request. */
+  /** Maximum number of entries in one append request. */
   readonly appendEntriesMax: number;
-  /** Most bytes of entries in one append request; a single larger entry still travels alone. */
+  /** Maximum bytes of entries in one append request. A larger entry is sent on its own. */
   readonly appendBytesMax: number;
-  /** Most unanswered append requests with entries per peer. */
+  /** Maximum number of unacknowledged append requests per peer, not counting heartbeats. */
   readonly inflightMessagesMax: number;
-  /** Most unanswered bytes of entries per peer. */
+  /** Maximum bytes of unacknowledged entries per peer. */
   readonly inflightBytesMax: number;
   /** A leader with more uncommitted bytes than this refuses proposals with `RATE_LIMITED`. */
   readonly uncommittedBytesMax: number;
-  /** Most reads that wait for a round, own and forwarded; more are refused `RATE_LIMITED`. */
+  /**
+   * Maximum number of local and forwarded reads waiting for confirmation. Further reads fail with
+   * `RATE_LIMITED`.
+   */
   readonly pendingReadsMax: number;
-  /** Applied, durable entries beyond this are dropped from memory and read back when needed. */
+  /**
+   * Size of the log cache. Applied, durable entries beyond it are evicted and read from disk when
+   * needed.
+   */
   readonly logCacheBytes: number;
-  /** Whether a leader promotes learners that have caught up, to an odd number of voters (R12). */
+  /** Whether the leader promotes learners that have caught up, keeping the number of voters odd. */
   readonly autoPromote: boolean;
-  /** A learner that lacks more entries than this counts as not caught up. */
+  /** Maximum number of entries that a learner may lag behind and still be promoted. */
   readonly promotionLagMax: number;
 }
 
@@ -55,13 +62,13 @@ export const RAFT_DEFAULTS: RaftOptions = Object.freeze({
   promotionLagMax: 1000,
 });
 
-/** Partial settings; a member given as `undefined` counts as absent. */
+/** Partial settings. An `undefined` property counts as absent. */
 export type RaftOptionsInput = { readonly [K in keyof RaftOptions]?: RaftOptions[K] | undefined };
 
-/** What a number may be. */
+/** The valid range of a numeric setting. */
 export type NumberBound = readonly [min: number, max: number, integer: boolean];
 
-/** What each setting in numbers may be. */
+/** The valid range of each numeric Raft setting. */
 export const RAFT_BOUNDS: Readonly<Record<Exclude<keyof RaftOptions, "autoPromote">, NumberBound>> =
   {
     electionTimeoutMs: [10, 600_000, false],
@@ -79,10 +86,10 @@ export const RAFT_BOUNDS: Readonly<Record<Exclude<keyof RaftOptions, "autoPromot
   };
 
 /**
- * Fills in defaults and checks every field and the relations between them. A lease duration that
- * is not given follows the election timeout.
+ * Fills in defaults and validates each option and the constraints between them. The default lease
+ * duration is derived from the election timeout.
  *
- * @throws EngineError `INVALID_REQUEST`, naming every bad field at once
+ * @throws EngineError `INVALID_REQUEST`, listing every invalid option
  */
 export function resolveRaftOptions(input: RaftOptionsInput = {}): RaftOptions {
   const given = Object.fromEntries(Object.entries(input).filter(([, v]) => v !== undefined));
@@ -96,7 +103,7 @@ export function resolveRaftOptions(input: RaftOptionsInput = {}): RaftOptions {
     ...raftConflicts(options).map(({ problem }) => problem),
   ];
   if (problems.length > 0) {
-    throw new EngineError("INVALID_REQUEST", `bad raft options: ${problems.join("; ")}`);
+    throw new EngineError("INVALID_REQUEST", `invalid raft options: ${problems.join("; ")}`);
   }
   return Object.freeze(options);
 }
@@ -120,17 +127,17 @@ function fieldProblems(options: RaftOptions): string[] {
   return problems;
 }
 
-/** Settings, each fine by itself, that do not fit together. */
+/** Settings that are valid individually but conflict with each other. */
 export interface SettingConflict {
-  /** Their names. */
+  /** The names of the conflicting settings. */
   readonly settings: readonly string[];
-  /** What must hold between them, with their values. */
+  /** The violated constraint, including the actual values. */
   readonly problem: string;
-  /** What to do about it. */
+  /** How to resolve the conflict. */
   readonly fix: string;
 }
 
-/** Whether settings that are each within their bounds fit together. */
+/** Returns the conflicts between settings that are each within their range. */
 export function raftConflicts(options: RaftOptions): SettingConflict[] {
   const { electionTimeoutMs, heartbeatIntervalMs, leaseDurationMs } = options;
   const conflicts: SettingConflict[] = [];
@@ -150,13 +157,16 @@ export function raftConflicts(options: RaftOptions): SettingConflict[] {
       problem:
         `leaseDurationMs (${leaseDurationMs}) must be below electionTimeoutMs x ` +
         `(1 - clockDriftMax) = ${leaseLimit}`,
-      fix: "leave leaseDurationMs out, and it follows, or lower it",
+      fix: "lower leaseDurationMs, or omit it to derive it from electionTimeoutMs",
     });
   }
   return conflicts;
 }
 
-/** A lease that lasts this long could outlive the promise of a voter whose clock is fast. */
+/**
+ * The exclusive upper limit for a lease. A lease this long could outlast the promise of a voter
+ * with a fast clock.
+ */
 function leaseLimitOf(options: RaftOptions): number {
   return options.electionTimeoutMs * (1 - options.clockDriftMax);
 }

@@ -14,7 +14,7 @@ import type { Envelope } from "./message.js";
 
 const none: readonly never[] = Object.freeze([]);
 
-/** Gathers the effects of one step. */
+/** Collects the effects of one step. */
 export class Outbox {
   hardState: HardState | undefined;
   roleChange: RoleChange | undefined;
@@ -35,9 +35,9 @@ export class Outbox {
     );
   }
 
-  /** Must come before any `append` of the same step. */
+  /** Must be called before any `append` in the same step. */
   resetLog(base: LogId): void {
-    invariant(this.#append === undefined, "a log reset behind entries of the same step");
+    invariant(this.#append === undefined, "log reset after an append in the same step");
     this.#resetLog = base;
   }
 

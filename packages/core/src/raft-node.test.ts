@@ -6,7 +6,7 @@ import { InvariantViolation } from "./invariant.js";
 import { RaftNode } from "./raft-node.js";
 
 describe("RaftNode", () => {
-  it("gives the same effects for the same setup and inputs", () => {
+  it("produces the same effects for the same setup and inputs", () => {
     const run = () => {
       const node = arrangeLeader({ voters: [1, 2, 3], log: [1, 1], random: 0.3 });
       node.propose("a");
@@ -16,10 +16,10 @@ describe("RaftNode", () => {
     expect(run()).toEqual(run());
   });
 
-  it("judges an input by the newest time that it has seen (R1)", () => {
+  it("uses the latest time it has seen for an out-of-order input", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], term: 1 });
     node.tick(999);
-    node.nowMs = 10; // handed in in the wrong order
+    node.nowMs = 10; // delivered out of order
     node.receive(2, appendEntries({ term: 1, from: 2 }));
     node.nowMs = 1998;
     node.tick();
@@ -28,14 +28,14 @@ describe("RaftNode", () => {
     expect(node.status.role).toBe("preCandidate");
   });
 
-  it("neither campaigns nor votes before its log reaches its admission (I4, R13)", () => {
+  it("neither campaigns nor votes until its log reaches the entry that admitted it", () => {
     const node = new RaftNode({ ...setupOf({ voters: [1, 2], term: 1 }), joinedAt: at(5) });
     for (const nowMs of [1000, 3000, 9000])
       expect(node.step({ kind: "tick", nowMs }).send).toEqual([]);
     const lastLog = { term: 1 as Term, index: at(4) };
     const asked = { kind: "preVote", term: 2 as Term, lastLog } as const;
-    const told = node.step({ kind: "receive", nowMs: 9000, from: id(2), message: asked });
-    expect(told.send).toMatchObject([{ message: { kind: "preVoteResponse", granted: false } }]);
+    const effects = node.step({ kind: "receive", nowMs: 9000, from: id(2), message: asked });
+    expect(effects.send).toMatchObject([{ message: { kind: "preVoteResponse", granted: false } }]);
     const ask = {
       kind: "requestVote",
       term: 2 as Term,
@@ -48,21 +48,21 @@ describe("RaftNode", () => {
     expect(answers.send).toEqual([]);
   });
 
-  it("numbers batches by one, and only where there is something to write", () => {
+  it("increments the batch number only when there is something to write", () => {
     const leader = arrangeLeader({ voters: [1] });
     const first = leader.propose("a").batch;
     expect(leader.read().batch).toBe(first);
     expect(leader.propose("b").batch).toBe(first + 1);
   });
 
-  it("is used no more after a step has failed", () => {
+  it("cannot be used after a step has thrown", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], log: [1], term: 2, commit: 1 });
     const contradiction = appendEntries({ term: 2, from: 2, prev: [2, 1] });
     expect(() => node.receive(2, contradiction)).toThrow(InvariantViolation);
     expect(() => node.tick()).toThrow("step called from within step");
   });
 
-  it("knows the term of entries that left memory, for whoever waits for them (scenario 23)", () => {
+  it("knows the terms of evicted entries", () => {
     const leader = arrangeLeader({ voters: [1], options: { logCacheBytes: 0 } });
     leader.propose("a");
     leader.persist();
@@ -74,14 +74,17 @@ describe("RaftNode", () => {
   it.each([
     { name: "at", applied: 5 },
     { name: "ahead of", applied: 7 },
-  ])("starts $name its log's base, and applies the rest once", ({ applied }) => {
-    const node = new DrivenNode({ base: [2, 5], log: [2, 3, 3], commit: 7, applied });
-    expect(node.tick().apply).toEqual(entries(6, [2, 3, 3]).slice(applied - 5, 2));
-    expect(node.tick().apply).toEqual([]);
-    expect(node.status).toMatchObject({ base: { term: 2, index: 5 }, durableIndex: 8 });
-  });
+  ])(
+    "starts with its applied index $name the log base and applies the rest once",
+    ({ applied }) => {
+      const node = new DrivenNode({ base: [2, 5], log: [2, 3, 3], commit: 7, applied });
+      expect(node.tick().apply).toEqual(entries(6, [2, 3, 3]).slice(applied - 5, 2));
+      expect(node.tick().apply).toEqual([]);
+      expect(node.status).toMatchObject({ base: { term: 2, index: 5 }, durableIndex: 8 });
+    },
+  );
 
-  it("starts behind a snapshot with nothing behind it (scenario 47)", () => {
+  it("starts from a snapshot with an empty log", () => {
     const node = new DrivenNode({ base: [2, 5] });
     expect(node.status).toMatchObject({ last: { term: 2, index: 5 }, commitIndex: 5 });
     const added = entries(6, [2]);
@@ -89,14 +92,14 @@ describe("RaftNode", () => {
     expect(node.receive(2, next).append).toEqual(added);
   });
 
-  it("refuses to start with entries gone that are not applied", () => {
+  it("refuses to start if unapplied entries have been compacted", () => {
     expect(() => new DrivenNode({ base: [2, 5], log: [2], commit: 5, applied: 4 })).toThrow(
       "the state machine lags behind the log",
     );
   });
 
-  it("begins in the term of its snapshot when the hard state is older, durably first (I11)", () => {
-    // A joining node, and one that crashed before its term was on the disk.
+  it("adopts and persists the snapshot's term if the hard state is older", () => {
+    // This happens to a joining node, or to one that crashed before persisting its term.
     const lone = new DrivenNode({ voters: [1], base: [7, 100], term: 2, votedFor: 3 });
     expect(lone.status).toMatchObject({ term: 7, votedFor: undefined });
     const effects = lone.tick();
@@ -108,7 +111,7 @@ describe("RaftNode", () => {
     expect(heard.send).toEqual([]);
   });
 
-  it("has one commit index and leader for driver and status alike", () => {
+  it("reports the same commit index and leader through getters and status", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
     const { node, status } = leader;
@@ -130,10 +133,13 @@ describe("RaftNode", () => {
   });
 
   it.each([
-    { name: "applied more than is committed", change: { appliedIndex: at(2), commitIndex: at(1) } },
-    { name: "committed more than there is", change: { commitIndex: at(3) } },
+    {
+      name: "an applied index above the commit index",
+      change: { appliedIndex: at(2), commitIndex: at(1) },
+    },
+    { name: "a commit index past the end of the log", change: { commitIndex: at(3) } },
     { name: "unapplied entries that are not in memory", change: { tail: entries(2, [1]) } },
-  ])("refuses to start with $name (I9)", ({ change }) => {
+  ])("refuses to start with $name", ({ change }) => {
     const setup = setupOf({ voters: [1, 2, 3], log: [1, 1] });
     expect(() => new RaftNode({ ...setup, ...change })).toThrow(InvariantViolation);
   });

@@ -33,13 +33,13 @@ import { type RaftStatus, statusOf } from "./status.js";
 import { tickDueMs } from "./tick-due.js";
 
 /**
- * One member of a Raft cluster as a pure state machine: each `step` takes one input and says what
- * must be done. No I/O, no clock, no randomness but the source it was given; the same setup and
- * inputs give the same effects.
+ * A Raft node as a pure state machine: each `step` takes one input and returns the effects to
+ * perform. It uses no I/O or clock, and only the random source it was given, so the same setup and
+ * inputs always produce the same effects.
  *
- * The driver persists `hardState` and `append` as one numbered batch, sends `send` at once and
- * `sendAfterPersist` when that batch is durable, applies `apply` in order, and reports back with
- * `persisted` and `applied`. `step` is never called from within `step`.
+ * The driver persists `hardState` and `append` as one numbered batch, sends `send` immediately and
+ * `sendAfterPersist` once that batch is durable, applies `apply` in order, and reports back with
+ * `persisted` and `applied`. `step` is not reentrant.
  *
  * @example
  * const node = new RaftNode(setup);
@@ -48,21 +48,21 @@ import { tickDueMs } from "./tick-due.js";
 export class RaftNode {
   readonly #state: RaftState;
   #stepping = false;
-  /** Until when no other node can be elected; computed when asked for, good until the next step. */
+  /** The cached lease expiry, computed on demand and valid until the next step. */
   #leaseUntilMs: number | undefined;
 
   constructor(setup: RaftNodeSetup) {
     this.#state = new RaftState(setup);
   }
 
-  /** Handles one input. Throws `InvariantViolation` alone, after which the node must stop. */
+  /** Handles one input. Throws only `InvariantViolation`, after which the node must stop. */
   step(input: Input): Effects {
     invariant(!this.#stepping, "step called from within step");
     this.#stepping = true;
     this.#leaseUntilMs = undefined;
     const node = this.#state;
-    // Late inputs are judged by the newest time seen: the driver's clock is monotonic, but a
-    // test or a custom driver may hand in two inputs in the wrong order.
+    // Never let time go backward. The driver's clock is monotonic, but a test or custom driver may
+    // deliver inputs out of order.
     if (input.nowMs > node.nowMs) node.nowMs = input.nowMs;
     dispatch(node, input);
     const effects = node.outbox.take(this.#issueBatch());
@@ -71,31 +71,34 @@ export class RaftNode {
   }
 
   /**
-   * Whether a value that was read from the applied state just before may be answered as a lease
-   * read: this node leads, its noop and every commit it knows of are applied, and no other node
-   * can have been elected by `nowMs`, a clock read made *after* the value was read (rule R1).
+   * Whether a value just read from the applied state may be returned as a lease read. That requires
+   * this node to be the leader, to have applied its noop and all known commits, and to be sure that
+   * no other node was elected by `nowMs`. Read `nowMs` from the clock *after* reading the value.
    */
   leaseHolds(nowMs: number): boolean {
     return nowMs < this.leaseUntilMs;
   }
 
-  /** Up to when `leaseHolds`, unless a later step says otherwise; minus infinity: not at all. */
+  /**
+   * The time until which `leaseHolds` is true, unless a later step changes it. `-Infinity` if there
+   * is no lease.
+   */
   get leaseUntilMs(): number {
     this.#leaseUntilMs ??= this.#leaseEnd();
     return this.#leaseUntilMs;
   }
 
   /**
-   * When the next `tick` has something to do, as far as is known now; in the past when it has already.
-   * A few in each election timeout are wanted all the same.
+   * When the next `tick` is expected to have work to do, possibly in the past. The driver should
+   * still tick a few times per election timeout.
    */
   get tickDueMs(): number {
     return tickDueMs(this.#state);
   }
 
   /**
-   * Learners that could vote at once, in the order in which the leader would choose them; none on a node that
-   * does not lead.
+   * Learners that are ready for promotion, in the leader's order of preference. Empty on other
+   * nodes.
    */
   get readyLearners(): readonly NodeId[] {
     const node = this.#state;
@@ -118,7 +121,7 @@ export class RaftNode {
     return this.#state.leaderId;
   }
 
-  /** The one in effect: the newest in the log, committed or not. */
+  /** The configuration in effect: the latest in the log, committed or not. */
   get configuration(): MembershipConfiguration {
     return this.#state.configuration;
   }
@@ -127,13 +130,16 @@ export class RaftNode {
     return this.#state.role.kind === "leader";
   }
 
-  /** The term at a retained index; `undefined` when it is purged or not there. */
+  /** The term at `index`, or `undefined` if the index is compacted or past the end of the log. */
   termAt(index: LogIndex): Term | undefined {
     const found = this.#state.log.termAt(index);
     return typeof found === "number" ? found : undefined;
   }
 
-  /** How this leader sends to a peer; `undefined` when it does not lead or know the peer. */
+  /**
+   * The peer's replication state, or `undefined` if this node is not the leader or the peer is
+   * unknown.
+   */
   replicationStateOf(peer: NodeId): ReplicationState | undefined {
     const { role } = this.#state;
     return role.kind === "leader" ? role.progress.get(peer)?.state : undefined;
@@ -143,12 +149,13 @@ export class RaftNode {
     return statusOf(this.#state);
   }
 
-  /** Minus infinity when this node may not answer by a lease at all. */
+  /** Returns `-Infinity` if this node may not serve lease reads. */
   #leaseEnd(): number {
     const node = this.#state;
     const { role } = node;
     if (role.kind !== "leader" || role.leaseForbidden) return Number.NEGATIVE_INFINITY;
-    // Removed, with one voter left: that one is bound by no promise when it starts again (R3).
+    // A removed leader has no lease: if only one voter remains, it can elect itself right after a
+    // restart (rule: lease-timeouts).
     if (!node.isVoter) return Number.NEGATIVE_INFINITY;
     const { commitIndex, appliedIndex } = node;
     if (commitIndex < role.noopIndex || appliedIndex < commitIndex) return Number.NEGATIVE_INFINITY;
@@ -164,7 +171,7 @@ export class RaftNode {
     );
   }
 
-  /** Numbers what this step writes, so that its acknowledgement can be told from any other. */
+  /** Assigns a batch number to this step's writes, so that their acknowledgment is unambiguous. */
   #issueBatch(): BatchId {
     const node = this.#state;
     const { outbox } = node;
@@ -223,8 +230,8 @@ function dispatch(node: RaftState, input: Input): void {
 }
 
 /**
- * No cluster holds so many elections while a member is away. Who believed a term far beyond would
- * soon have none left to campaign in: they end at 2^53.
+ * The largest term jump that a node accepts. No real cluster holds this many elections while a
+ * member is down, and adopting a huge term could exhaust the 2^53 available.
  */
 const termLeapMax = 2 ** 32;
 

@@ -14,7 +14,7 @@ import {
 import { type Entry, entryBytes } from "./entry.js";
 
 describe("replication", () => {
-  it("opens a leadership with one request to each peer, the noop in it", () => {
+  it("starts a term by sending its noop to each peer in one request", () => {
     const candidate = arrangeCandidate({ voters: [1, 2, 3], log: [1] });
     const opening = noop([2, 2]);
     expect(candidate.receive(2, voteAnswer(2, true)).send).toEqual([
@@ -23,7 +23,7 @@ describe("replication", () => {
     ]);
   });
 
-  it("sends a silent peer heartbeats, but its entries only once", () => {
+  it("keeps sending heartbeats to an unresponsive peer but sends entries only once", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     for (let beat = 0; beat < 3; beat++) {
       expect(leader.propose("x").send).toEqual([]);
@@ -32,7 +32,7 @@ describe("replication", () => {
     }
   });
 
-  it("finds a lost first request again with the answer to a heartbeat", () => {
+  it("resends a lost first request after a heartbeat response", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], log: [1] });
     leader.tick(100);
     const effects = leader.receive(2, appendAnswer({ term: 2, round: 2, result: matched([1, 1]) }));
@@ -40,7 +40,7 @@ describe("replication", () => {
     expect(leader.status.peers[0]).toMatchObject({ state: "replicate", nextIndex: 3 });
   });
 
-  it("puts no more into one request than appendEntriesMax and appendBytesMax allow", () => {
+  it("limits each request to appendEntriesMax and appendBytesMax", () => {
     const options = { appendEntriesMax: 3, appendBytesMax: 1024 };
     const leader = arrangeLeader({ voters: [1, 2, 3], options });
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
@@ -60,7 +60,7 @@ describe("replication", () => {
   it.each([
     { name: "messages", options: { inflightMessagesMax: 2, appendEntriesMax: 1 }, sent: 2 },
     { name: "bytes", options: { inflightBytesMax: 1024, appendEntriesMax: 1 }, sent: 2 },
-  ])("stops at the window's bound in $name (scenario 22)", ({ options, sent }) => {
+  ])("stops at the in-flight limit on $name", ({ options, sent }) => {
     const leader = arrangeLeader({ voters: [1, 2, 3], options });
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
     const command = new Uint8Array(600);
@@ -68,7 +68,7 @@ describe("replication", () => {
     expect(leader.status.peers[0]).toMatchObject({ inflightMessages: sent, nextIndex: 2 + sent });
   });
 
-  it("fills a large window by and by, as the peer answers", () => {
+  it("fills a large window gradually as the peer responds", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], options: { appendEntriesMax: 1 } });
     const commands = Array.from({ length: 12 }, () => new Uint8Array(1024 * 1024));
     leader.propose(...commands);
@@ -81,7 +81,7 @@ describe("replication", () => {
     expect(inflight()).toBe(10);
   });
 
-  it("reads entries that left memory back from the disk (R7)", () => {
+  it("reads evicted entries back from disk", () => {
     const leader = arrangeLeader({
       voters: [1, 2, 3],
       log: [1, 1, 1],
@@ -101,7 +101,7 @@ describe("replication", () => {
     ]);
   });
 
-  it("sends nothing when the read back fails, and tries again later (scenario 21)", () => {
+  it("sends nothing if a log read fails, and retries later", () => {
     const options = { logCacheBytes: 0 };
     const leader = arrangeLeader({ voters: [1, 2, 3], log: [1, 1], commit: 2, options });
     leader.step({ kind: "applied", upTo: at(2) });
@@ -114,7 +114,7 @@ describe("replication", () => {
     expect(again.readLog).toHaveLength(1);
   });
 
-  it("drops what was read back when the log has changed since", () => {
+  it("discards entries read from disk if the log has changed since", () => {
     const options = { logCacheBytes: 0 };
     const leader = arrangeLeader({ voters: [1, 2, 3], log: [1, 1], commit: 2, options });
     leader.step({ kind: "applied", upTo: at(2) });
@@ -125,7 +125,7 @@ describe("replication", () => {
     expect(read.send).toEqual([]);
   });
 
-  it("never begins in the middle: below the log's base it waits for a snapshot (scenario 21)", () => {
+  it("waits for a snapshot instead of skipping entries below the log base", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], base: [1, 5], log: [1, 1] });
     const short = { kind: "conflict", term: undefined, index: at(3) } as const;
     expect(leader.receive(2, appendAnswer({ term: 2, result: short }))).toMatchObject({
@@ -141,7 +141,7 @@ describe("replication", () => {
     const refused = appendAnswer({ term: 2, round: 2, result: short });
     expect(leader.receive(2, refused).send).toEqual([]);
     expect(leader.status.peers[0]).toMatchObject({ state: "snapshot" });
-    // It has got the snapshot from somewhere, and is asked how far its log reaches.
+    // The peer got the snapshot some other way, so the leader probes for the end of its log.
     const installed = appendAnswer({ term: 2, round: 2, result: matched([1, 5]) });
     expect(leader.receive(2, installed).send).toMatchObject([
       { message: { prev: { index: 9 }, entries: [] } },
@@ -153,14 +153,14 @@ describe("replication", () => {
     ]);
   });
 
-  it("sends again only what has not arrived when a connection was lost", () => {
+  it("resends only the missing entries after a lost connection", () => {
     const options = { appendEntriesMax: 1 };
     const leader = arrangeLeader({ voters: [1, 2, 3], options });
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
     expect(leader.propose("a", "b", "c").send).toHaveLength(3);
     leader.step({ kind: "unreachable", peer: id(2) });
     expect(leader.tick(100).send[0]).toMatchObject({ to: 2, message: { prev: { index: 4 } } });
-    // "a" and "b" had arrived; no answer came back.
+    // "a" and "b" arrived, but their responses were lost.
     const short = { kind: "conflict", term: undefined, index: at(4) } as const;
     const again = leader.receive(2, appendAnswer({ term: 1, round: 2, result: short }));
     expect(again.send).toMatchObject([
@@ -168,7 +168,7 @@ describe("replication", () => {
     ]);
   });
 
-  it("tells quiet peers of a commit with the next tick, once", () => {
+  it("notifies idle peers of a commit once, on the next tick", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
     const sent = leader.tick(1).send;
@@ -176,7 +176,7 @@ describe("replication", () => {
     expect(leader.tick(1).send).toEqual([]);
   });
 
-  it("counts the bytes behind the commit index, those found after a restart included", () => {
+  it("counts uncommitted bytes, including entries recovered at startup", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], log: [1, 1, 1], commit: 1 });
     expect(leader.status.uncommittedBytes).toBe(
       [...entries(2, [1, 1]), noop([2, 4])].reduce(sum, 0),
@@ -185,7 +185,7 @@ describe("replication", () => {
     expect(leader.status).toMatchObject({ commitIndex: 4, uncommittedBytes: 0 });
   });
 
-  it("counts no bytes below zero for what a start had not handed out yet", () => {
+  it("keeps uncommitted bytes from going negative for entries committed before startup", () => {
     const driven = new DrivenNode({ voters: [1, 2, 3], log: [1, 1], commit: 2, applied: 0 });
     driven.receive(2, appendEntries({ term: 1, from: 2, prev: [1, 2] }));
     driven.receive(2, { kind: "timeoutNow", term: inTerm(1) });
@@ -204,8 +204,11 @@ function sum(bytes: number, entry: Entry): number {
   return bytes + entryBytes(entry);
 }
 
-describe("a leader without anything to tell", () => {
-  /** Its followers have all entries and have answered each round; the next heartbeat is due in 250 ms. */
+describe("an idle leader", () => {
+  /**
+   * A leader whose followers are up to date and have acknowledged every round. The next heartbeat
+   * is due in 250 ms.
+   */
   function resting(promiseMs = 1000): DrivenNode {
     const leader = arrangeLeader({ voters: [1, 2, 3], term: 0 });
     for (const round of [1, 2]) {
@@ -224,14 +227,14 @@ describe("a leader without anything to tell", () => {
 
   const beats = (leader: DrivenNode, afterMs: number) => leader.tick(afterMs).send.length;
 
-  it("is heard four times within the shortest election timeout", () => {
+  it("sends four heartbeats per shortest election timeout", () => {
     const leader = resting();
     expect([beats(leader, 249), beats(leader, 1)]).toEqual([0, 2]);
     const impatient = resting(600);
     expect([beats(impatient, 149), beats(impatient, 1)]).toEqual([0, 2]);
   });
 
-  it("asks again soon when one has not answered", () => {
+  it("returns to the normal interval when a peer misses a round", () => {
     const leader = resting();
     leader.tick(250);
     answer(leader, 4, [2]);
@@ -239,11 +242,11 @@ describe("a leader without anything to tell", () => {
     expect([beats(leader, 99), beats(leader, 1)]).toEqual([0, 2]);
   });
 
-  it("goes by the usual interval with members that promise nothing", () => {
+  it("uses the normal interval if peers promise no election timeout", () => {
     expect(beats(resting(0), 100)).toBe(2);
   });
 
-  it("finds out soon whether an entry arrived", () => {
+  it("returns to the normal interval after sending an entry", () => {
     const leader = resting();
     expect(leader.propose("x").send.length).toBe(2);
     expect([beats(leader, 99), beats(leader, 1)]).toEqual([0, 2]);

@@ -8,21 +8,22 @@ import type { LeaderRole } from "./role.js";
 import type { RaftState } from "./state.js";
 
 /**
- * What is read back from the disk at once. Each piece is decoded and sent in a turn of its own, and
- * every write of others waits for some such turns on its way.
+ * Maximum bytes per log read. Each read is decoded and sent in its own event-loop iteration, and
+ * concurrent writes wait for several of those.
  */
 const readBackBytesMax = 256 * 1024;
 
 /**
- * What one step sends to one peer, as about the largest proposal has. Each answer sends as much again,
- * so that a whole window is full after a few of them, and not encoded in a single turn.
+ * Maximum bytes sent to one peer per step, about the size of the largest proposal. Each response
+ * triggers as much again, so the window fills in a few round trips instead of being encoded all at
+ * once.
  */
 const stepBytesMax = 4 * 1024 * 1024;
 
-/** A resting leader is heard so often within the time after which a peer would look for another. */
+/** How many heartbeats an idle leader sends per election timeout. */
 const roundsPerTimeout = 4;
 
-/** Begins a new round: one heartbeat to every peer, whose answers confirm this leadership. */
+/** Starts a new round by sending every peer a heartbeat, whose responses confirm leadership. */
 export function beginRound(node: RaftState, leader: LeaderRole): void {
   leader.nextHeartbeatMs = node.nowMs + roundIntervalMs(node, leader);
   leader.askedAllMs = node.nowMs;
@@ -31,23 +32,25 @@ export function beginRound(node: RaftState, leader: LeaderRole): void {
 }
 
 /**
- * How soon another round follows. Where all peers have everything, know so, and have answered the last
- * round, heartbeats say nothing but that there is a leader; each wakes up every member. A peer that
- * answers late, or promises nothing, as older versions do, brings the usual interval back.
+ * Returns the delay until the next round. If all peers are up to date, know the commit index and
+ * acknowledged the last round, heartbeats carry no news and only wake members up, so they are sent
+ * less often. A peer that responds late, or promises no timeout (as older versions do), restores
+ * the normal interval.
  */
 function roundIntervalMs({ log, options }: RaftState, { progress, rounds }: LeaderRole): number {
   let shortestMs = Number.POSITIVE_INFINITY;
   for (const { ackedRound, matchIndex, sentCommit, promisedTimeoutMs } of progress.values()) {
-    const rests = ackedRound === rounds.current && sentCommit === log.lastIndex;
-    if (!rests || matchIndex !== log.lastIndex) return options.heartbeatIntervalMs;
+    const isIdle = ackedRound === rounds.current && sentCommit === log.lastIndex;
+    if (!isIdle || matchIndex !== log.lastIndex) return options.heartbeatIntervalMs;
     if (promisedTimeoutMs < shortestMs) shortestMs = promisedTimeoutMs;
   }
   return Math.max(options.heartbeatIntervalMs, shortestMs / roundsPerTimeout);
 }
 
 /**
- * An empty append, which no disk delays (rule R6). It stands right before the next entry to send,
- * so that a lost request, or a probe that found nothing, shows in its answer.
+ * Sends an empty append, whose response does not wait for the disk (rule: minimal-sync-wait). It
+ * refers to the entry just before `nextIndex`, so the response also reveals a lost request or a
+ * failed probe.
  */
 export function sendHeartbeat(
   node: RaftState,
@@ -64,10 +67,10 @@ export function sendHeartbeat(
 }
 
 /**
- * Asks a peer whose log may reach further than is known where it ends: with an empty request at the
- * end of ours. The refusal names the place, so that only what the peer lacks is sent.
+ * Finds the end of a peer's log by sending an empty request at the end of ours. A rejection returns
+ * the index, so only the entries that the peer lacks are sent.
  */
-export function askForEnd(
+export function probeLogEnd(
   node: RaftState,
   leader: LeaderRole,
   peer: NodeId,
@@ -87,7 +90,7 @@ export function replicateToAll(node: RaftState, leader: LeaderRole): void {
   for (const [peer, progress] of leader.progress) replicateTo(node, leader, peer, progress);
 }
 
-/** Sends what the peer lacks, as far as its window allows, some of it in each step (paper §5.3). */
+/** Sends the entries that the peer lacks, within its window and the per-step limit (paper §5.3). */
 export function replicateTo(
   node: RaftState,
   leader: LeaderRole,
@@ -99,8 +102,8 @@ export function replicateTo(
     if (sentBytes >= stepBytesMax) return;
     const prev = position(node, (progress.nextIndex - 1) as LogIndex);
     if (prev === undefined) {
-      // The log no longer reaches down to there. Never a request that starts in the middle
-      // without its previous entry (scenario 21): the peer needs a snapshot.
+      // The previous entry has been compacted. A request must never skip entries, so the peer needs
+      // a snapshot.
       sendSnapshot(node, peer, progress);
       return;
     }
@@ -128,14 +131,14 @@ function sendSnapshot(node: RaftState, peer: NodeId, progress: Progress): void {
   node.outbox.snapshot({ kind: "send", peer });
 }
 
-/** Begins a transfer anew that had failed, now that the peer is heard again. */
+/** Retries a failed snapshot transfer now that the peer has responded again. */
 export function resendSnapshot(node: RaftState, peer: NodeId, progress: Progress): void {
   const { state, resendSnapshotMs } = progress;
   if (state !== "snapshot" || resendSnapshotMs === undefined) return;
   if (node.nowMs >= resendSnapshotMs) sendSnapshot(node, peer, progress);
 }
 
-/** Sends entries that follow `prev` and moves the window; returns their bytes. */
+/** Sends entries that follow `prev`, advances the window, and returns their size in bytes. */
 export function sendEntries(
   node: RaftState,
   leader: LeaderRole,
@@ -145,8 +148,8 @@ export function sendEntries(
   entries: readonly Entry[],
 ): number {
   const last = entries[entries.length - 1];
-  invariant(last !== undefined, "an append without entries is a heartbeat");
-  // What gets lost on its way shows in the answer to the next heartbeat.
+  invariant(last !== undefined, "sendEntries needs at least one entry");
+  // Bring the next heartbeat forward, since its response reveals whether these entries were lost.
   const soonMs = node.nowMs + node.options.heartbeatIntervalMs;
   if (soonMs < leader.nextHeartbeatMs) leader.nextHeartbeatMs = soonMs;
   let bytes = 0;
@@ -169,7 +172,7 @@ function sendAppend(
   prev: LogId,
   entries: readonly Entry[],
 ): void {
-  // The peer commits at most what this very request lets it verify.
+  // The peer commits only as far as this request verifies its log.
   const carried = Math.min(node.commitIndex, prev.index + entries.length) as LogIndex;
   if (carried > progress.sentCommit) progress.sentCommit = carried;
   node.post(peer, {
@@ -183,13 +186,18 @@ function sendAppend(
   });
 }
 
-/** Tells peers that have everything, but not yet that it is committed. */
-export function spreadCommit(node: RaftState, leader: LeaderRole): void {
-  for (const [peer, progress] of leader.progress) spreadCommitTo(node, leader, peer, progress);
+/**
+ * Sends the commit index to peers that have the entries but do not know that they are committed.
+ */
+export function broadcastCommit(node: RaftState, leader: LeaderRole): void {
+  for (const [peer, progress] of leader.progress) sendCommitTo(node, leader, peer, progress);
 }
 
-/** The same for one peer, as before an answer that makes it wait for the commit. */
-export function spreadCommitTo(
+/**
+ * Sends the commit index to one peer if it is out of date, for example before a read-index
+ * response.
+ */
+export function sendCommitTo(
   node: RaftState,
   leader: LeaderRole,
   peer: NodeId,
@@ -201,8 +209,8 @@ export function spreadCommitTo(
 }
 
 /**
- * Commits what a majority of each half holds durably, the own log included; an entry of an
- * earlier term only along with one of the current (paper §5.4.2, figure 8, scenario 1).
+ * Commits entries that are durable on a quorum, counting the local log. Entries from earlier terms
+ * commit only together with one from the current term (paper §5.4.2, Figure 8).
  */
 export function commitByCount(node: RaftState, leader: LeaderRole): boolean {
   const index = quorumValue(node.voters, (id) => matchOf(node, leader, id)) as LogIndex;

@@ -4,8 +4,8 @@ import type { ReadQueue } from "./reads/read-queue.js";
 import type { Rounds } from "./reads/rounds.js";
 
 /**
- * What a node is at the moment, with the data that only means something while it is that
- * (paper Figure 4). Assigned by `transitions.ts` alone.
+ * A node's current role and the state specific to it (paper Figure 4). Only `transitions.ts`
+ * assigns it.
  */
 export type Role = FollowerRole | PreCandidateRole | CandidateRole | LeaderRole;
 
@@ -13,7 +13,7 @@ export type Role = FollowerRole | PreCandidateRole | CandidateRole | LeaderRole;
 export interface FollowerRole {
   readonly kind: "learner" | "follower";
   readonly leaderId: NodeId | undefined;
-  /** When it campaigns unless it hears a leader before. */
+  /** When the node will campaign unless it hears from a leader first. */
   electionDeadlineMs: number;
 }
 
@@ -32,38 +32,47 @@ export interface CandidateRole {
 
 export interface LeaderRole {
   readonly kind: "leader";
-  /** Every other member, learners included, and removed ones that may not know of it yet. */
+  /**
+   * Progress of every other member, including learners and removed members that may not know of
+   * their removal yet.
+   */
   readonly progress: Map<NodeId, Progress>;
-  /** Of those, the removed ones. */
+  /** The removed peers that are still in `progress`. */
   readonly departing: Map<NodeId, Departure>;
   readonly rounds: Rounds;
   readonly reads: ReadQueue;
-  /** When the newest round began that went to all peers. */
+  /** When the last round to all peers started. */
   askedAllMs: number;
-  /** The newest round that went to a majority alone (`reads/read-rounds.ts`); 0 before the first. */
+  /** The last round sent only to a majority (`reads/read-rounds.ts`); initially 0. */
   narrowRound: number;
-  /** The noop of this leadership; before it commits nothing is read or committed by count. */
+  /** The index of this term's noop. No reads are served and no entries commit before it does. */
   readonly noopIndex: LogIndex;
   nextHeartbeatMs: number;
-  /** Bytes of entries behind the commit index. */
+  /** Total size of the entries after the commit index. */
   uncommittedBytes: number;
   transfer: Transfer | undefined;
-  /** A TimeoutNow left in this term: no lease read for the rest of it (rule R2). */
+  /**
+   * Set once TimeoutNow is sent, which disables lease reads for the rest of the term
+   * (rule: leadership-transfer).
+   */
   leaseForbidden: boolean;
-  /** Rounds up to this one came before a clock jump and grant no lease. */
+  /** Rounds up to and including this one preceded a clock jump and grant no lease. */
   leaseVoidRound: number;
 }
 
-/** How far the removal of one peer is. */
+/** The state of a peer's removal. */
 export interface Departure {
-  /** The entry that removes it. */
+  /** The index of the entry that removes the peer. */
   readonly index: LogIndex;
-  /** Set when that is committed: the round that tells so, and when the peer is given up. */
+  /**
+   * Set once the removal commits: the round that announces the commit, and the deadline for
+   * dropping the peer.
+   */
   farewell?: { readonly round: number; readonly deadlineMs: number };
 }
 
 export interface Transfer {
-  /** `undefined` when nobody asked: a leader that was removed hands over by itself. */
+  /** `undefined` if the leader started the transfer itself because it was removed. */
   readonly requestId: RequestId | undefined;
   readonly target: NodeId;
   readonly deadlineMs: number;

@@ -14,47 +14,50 @@ import { isLoneVoter, isVoter, type VoterSets, voterSetsOf } from "./quorum/vote
 import { ForwardedReads } from "./reads/forwarded-reads.js";
 import type { Role, Transfer } from "./role.js";
 
-/** Of entries that all members have; a few hundred puts. */
+/** Cache limit for entries that every member already has. Enough for a few hundred puts. */
 const newestBytesMax = 1024 * 1024;
 
-/** What a node starts from: its settings, and what recovery found. */
+/** A node's settings and recovered state at startup. */
 export interface RaftNodeSetup {
   readonly id: NodeId;
-  /** From `resolveRaftOptions`. */
+  /** Options validated by `resolveRaftOptions`. */
   readonly options: RaftOptions;
-  /** `undefined` on the first start ever. */
+  /** The recovered hard state, or `undefined` on the first start. */
   readonly hardState: HardState | undefined;
-  /** The position right before the first retained entry. */
+  /** The position just before the first retained entry. */
   readonly base: LogId;
   readonly last: LogId;
   readonly termRuns: readonly LogId[];
-  /** The newest entries up to `last`, at least every entry behind `appliedIndex`. */
+  /** The newest entries, ending at `last`. Must include every entry after `appliedIndex`. */
   readonly tail: readonly Entry[];
-  /** Known to be committed; at most `last.index`. */
+  /** The highest index known to be committed; at most `last.index`. */
   readonly commitIndex: LogIndex;
-  /** What the state machine holds already; at most `commitIndex`. */
+  /** The last index applied to the state machine; at most `commitIndex`. */
   readonly appliedIndex: LogIndex;
-  /** As of `appliedIndex`; what `tail` holds behind it is added to it. */
+  /** The configuration as of `appliedIndex`. Later changes in `tail` are applied on top of it. */
   readonly configuration: MembershipConfiguration;
-  /** The entry that admitted this node's directory to a running cluster (rule R13); 0 unless given. */
+  /**
+   * The index of the entry that admitted this node's directory to a running cluster. Defaults to 0.
+   */
   readonly joinedAt?: LogIndex;
   readonly nowMs: number;
   readonly random: Random;
   /**
-   * The zone of a member, as far as it has one; asked when the leader chooses who gets a vote.
-   * @defaultValue nobody has one
+   * Returns a member's zone, if it has one. The leader uses zones to choose which learners to
+   * promote.
+   * @defaultValue no member has a zone
    */
   readonly zoneOf?: ((id: NodeId) => string | undefined) | undefined;
-  /** Where a member is recorded to be that has moved since it was added. @defaultValue nobody has */
+  /** Returns a member's recorded address if it has moved since it was added. By default none has. */
   readonly movedTo?: ((id: NodeId) => string | undefined) | undefined;
-  /** Random for each start, a safe integer; part of every read-index id (rule R4). */
+  /** A safe integer chosen randomly at each start and included in every read-index id. */
   readonly nonce: number;
 }
 
 /**
- * Everything a node knows, and the few primitives that every handler uses. It decides nothing:
- * rules are in `handlers/`, changes of role in `transitions.ts`.
- * Invariant: appliedIndex <= handedToApply <= commitIndex <= log.lastIndex (I9).
+ * All state of a Raft node, and the primitives that handlers share. Protocol decisions are in
+ * `handlers/` and role changes in `transitions.ts`. Invariant: appliedIndex <= handedToApply <=
+ * commitIndex <= log.lastIndex.
  */
 export class RaftState {
   readonly id: NodeId;
@@ -68,43 +71,53 @@ export class RaftState {
   readonly movedTo: (id: NodeId) => string | undefined;
   readonly forwardedReads: ForwardedReads;
 
-  /** The time of the input that is being handled (rule R1). */
+  /** The time of the current input (rule: monotonic-time). */
   nowMs: number;
   readonly startedMs: number;
   term: Term;
   votedFor: NodeId | undefined;
   role: Role;
   commitIndex: LogIndex;
-  /** The last entry that was handed out in `Effects.apply`. */
+  /** The last index passed to the driver in `Effects.apply`. */
   handedToApply: LogIndex;
   appliedIndex: LogIndex;
-  /** Where the newest snapshot installed since the start ends. */
+  /** The last index of the latest snapshot installed since startup. */
   installedIndex: LogIndex | undefined;
   readonly configurations: ConfigurationLog;
-  /** What voters, role and progress were last made to follow (`follow-configuration.ts`). */
+  /**
+   * The configuration that voters, role and progress currently reflect (`follow-configuration.ts`).
+   */
   followed: MembershipConfiguration;
   voters: VoterSets;
-  /** When a leader of the current term was last heard, and which (rule R5). */
+  /** When this node last heard from a leader of the current term (rule: election-stability). */
   leaderHeardMs: number;
   heardLeader: NodeId | undefined;
-  /** The minimum election timeout that the disk holds; what others may have been promised. */
+  /** The minimum election timeout on disk, which peers may have been promised. */
   persistedTimeoutMs: number;
-  /** The newest batch handed out. */
+  /** The latest batch issued to the driver. */
   batch = 0 as BatchId;
-  /** Term or vote changed in this step. */
+  /** Whether the term or vote changed in this step. */
   termUnsaved = false;
-  /** The batch that carries the newest term and vote; before it is durable nothing rests on them. */
+  /**
+   * The batch that carries the latest term and vote. Messages that depend on them wait until it is
+   * durable.
+   */
   termBatch = 0 as BatchId;
-  /** Promises on their way to the disk. */
+  /** Promised election timeouts that are not durable yet. */
   promisesPending: { readonly batch: BatchId; readonly minElectionTimeoutMs: number }[] = [];
-  /** A transfer whose TimeoutNow is out, after this node stopped leading. */
+  /**
+   * A transfer that is still awaiting its outcome after this node sent TimeoutNow and stepped down.
+   */
   transferAwaited: Transfer | undefined;
-  /** Malformed or impossible messages that were ignored. */
+  /** The number of malformed or impossible messages that were ignored. */
   droppedMessages = 0;
 
   constructor(setup: RaftNodeSetup) {
-    invariant(setup.appliedIndex <= setup.commitIndex, "applied beyond the commit index");
-    invariant(setup.commitIndex <= setup.last.index, "committed beyond the end of the log");
+    invariant(
+      setup.appliedIndex <= setup.commitIndex,
+      "the applied index exceeds the commit index",
+    );
+    invariant(setup.commitIndex <= setup.last.index, "the commit index is past the end of the log");
     invariant(setup.base.index <= setup.appliedIndex, "the state machine lags behind the log");
     this.id = setup.id;
     this.#joinedAt = setup.joinedAt ?? 0;
@@ -130,9 +143,10 @@ export class RaftState {
     }
     this.followed = this.configurations.current;
     this.voters = voterSetsOf(this.followed);
-    // A node that starts behaves as if it had just heard a leader: its promise may still bind
-    // it. A lone voter has promised nobody anything (rule R3); one that is alone only by an entry
-    // that may not be committed has, perhaps to a leader that will replace that entry.
+    // A starting node acts as if it had just heard from a leader, because an earlier promise may
+    // still bind it (rule: lease-timeouts). A single voter has made no promise. But if the entry
+    // that left it alone may be uncommitted, it may have promised a leader that will replace that
+    // entry.
     const lone = !this.configurationPending && isLoneVoter(this.voters, this.id);
     this.leaderHeardMs = lone ? Number.NEGATIVE_INFINITY : setup.nowMs;
     this.heardLeader = undefined;
@@ -141,8 +155,8 @@ export class RaftState {
       leaderId: undefined,
       electionDeadlineMs: lone ? setup.nowMs : this.drawElectionDeadline(),
     };
-    // A snapshot that was laid over the log can be of a later term than the hard state knows. Who
-    // holds an entry of a term has reached it, and has voted for nobody there.
+    // A snapshot may be from a later term than the hard state. Holding an entry from a term means
+    // that the node has reached that term, without having voted in it.
     if (setup.last.term > this.term) {
       this.term = setup.last.term;
       this.votedFor = undefined;
@@ -150,49 +164,51 @@ export class RaftState {
     }
   }
 
-  /** The one in effect: the newest in the log, committed or not (paper §6). */
+  /** The configuration in effect: the latest in the log, committed or not (paper §6). */
   get configuration(): MembershipConfiguration {
     return this.configurations.current;
   }
 
-  /** The newest that cannot be rolled back any more. */
+  /** The latest configuration that can no longer be rolled back. */
   get committedConfiguration(): MembershipConfiguration {
     return this.configurations.at(this.commitIndex);
   }
 
-  /** The one in effect may still be rolled back, as far as this node knows. */
+  /** Whether the current configuration is not yet known to be committed. */
   get configurationPending(): boolean {
     return this.configuration.logId.index > this.commitIndex;
   }
 
-  /** A change is outstanding from its append to its commit, a joint one until its leave commits. */
+  /**
+   * Whether a change is uncommitted. A joint change is outstanding until its leave entry commits.
+   */
   get changeOutstanding(): boolean {
     return this.configurationPending || this.configuration.outgoingVoters !== undefined;
   }
 
   /**
-   * Whether the log reaches the entry that admitted this directory. Before, an older configuration
-   * may name a predecessor of the same id as a voter: two that come back empty under their old ids
-   * would elect each other over what is committed (I4).
+   * Whether the log reaches the entry that admitted this directory. Until it does, an older
+   * configuration may list a predecessor with the same id as a voter. Two nodes that rejoin empty
+   * under their old ids could then elect each other and lose committed entries.
    */
-  get knowsItsAdmission(): boolean {
+  get hasAdmissionEntry(): boolean {
     return this.log.lastIndex >= this.#joinedAt;
   }
 
   get isVoter(): boolean {
-    return this.knowsItsAdmission && isVoter(this.voters, this.id);
+    return this.hasAdmissionEntry && isVoter(this.voters, this.id);
   }
 
   /**
-   * A voter, or one whose removal is not committed as far as it knows. Such a node must campaign
-   * too (thesis §4.2.2): of two voters, one removes itself and loses its leadership before the
-   * other has that entry; now the other cannot win against its longer log, and nobody else can
-   * bring the entry over. Its own vote does not count. Pre-vote and stickiness keep it from disturbing
-   * anybody (scenario 29).
+   * Whether this node is a voter, or a removed voter whose removal may be uncommitted (thesis
+   * §4.2.2). The latter must campaign too. Suppose one of two voters removes itself and loses
+   * leadership before replicating that entry: the other cannot win against its longer log, so only
+   * the removed node can lead. Its own vote does not count, and pre-vote and leader stickiness keep
+   * it from disrupting the cluster.
    */
   get mayCampaign(): boolean {
     if (this.isVoter) return true;
-    if (!this.knowsItsAdmission) return false;
+    if (!this.hasAdmissionEntry) return false;
     if (!this.configurationPending) return false;
     return isVoter(voterSetsOf(this.committedConfiguration), this.id);
   }
@@ -204,12 +220,14 @@ export class RaftState {
       : undefined;
   }
 
-  /** How long this node votes for nobody else after it heard a leader (rule R3). */
+  /**
+   * How long this node refuses other candidates after hearing from a leader (rule: lease-timeouts).
+   */
   get stickinessMs(): number {
     return Math.max(this.options.electionTimeoutMs, this.persistedTimeoutMs);
   }
 
-  /** What this node promises with every append answer: never more than the disk holds. */
+  /** The election timeout promised in append responses. It never exceeds the persisted value. */
   get advertisedTimeoutMs(): number {
     return Math.min(this.options.electionTimeoutMs, this.persistedTimeoutMs);
   }
@@ -218,13 +236,18 @@ export class RaftState {
     return this.nowMs + this.stickinessMs * (1 + this.random.next());
   }
 
-  /** Writes term and vote with this step's batch; nothing that rests on them leaves before. */
+  /**
+   * Persists the term and vote with this step's batch. Messages that depend on them wait for it.
+   */
   saveTermAndVote(): void {
     this.termUnsaved = true;
     this.saveHardState();
   }
 
-  /** Writes the hard state with this step's batch, with the promise that may be made now. */
+  /**
+   * Persists the hard state with this step's batch, including the election timeout that may be
+   * promised now.
+   */
   saveHardState(): void {
     this.outbox.hardState = {
       term: this.term,
@@ -233,34 +256,37 @@ export class RaftState {
     };
   }
 
-  /** The promise of the newest hard state that is on the disk or on its way there. */
+  /** The election timeout in the latest hard state, whether durable or still being written. */
   get promiseIssuedMs(): number {
     return this.promisesPending.at(-1)?.minElectionTimeoutMs ?? this.persistedTimeoutMs;
   }
 
-  /** The promise that the disk should hold by now. */
+  /** The election timeout that should be persisted now. */
   get promiseToSaveMs(): number {
     const wanted = this.options.electionTimeoutMs;
     return this.mayLowerPromise ? wanted : Math.max(wanted, this.persistedTimeoutMs);
   }
 
-  /** A lower timeout may replace the old one only after a full old period since the start. */
+  /** A lower timeout may be persisted only once the old timeout has elapsed since startup. */
   private get mayLowerPromise(): boolean {
     return this.nowMs - this.startedMs >= this.persistedTimeoutMs;
   }
 
-  /** Whether term and vote, as they are now, are on the disk. */
+  /** Whether the current term and vote are durable. */
   get termDurable(): boolean {
     return !this.termUnsaved && this.termBatch <= this.durability.batch;
   }
 
-  /** Sends at once when the term is durable, otherwise after this step's batch (I11). */
+  /**
+   * Sends immediately if the term is durable, and otherwise after this step's batch
+   * (rule: durable-before-ack).
+   */
   post(to: NodeId, message: Message): void {
     if (this.termDurable) this.outbox.send({ to, message });
     else this.outbox.sendAfterPersist({ to, message });
   }
 
-  /** Sends when this step's batch, and all before it, is durable. */
+  /** Sends once this step's batch and all earlier ones are durable. */
   postAfterPersist(to: NodeId, message: Message): void {
     this.outbox.sendAfterPersist({ to, message });
   }
@@ -270,14 +296,14 @@ export class RaftState {
     this.outbox.reply({ kind: "refused", requestId, refusal });
   }
 
-  /** Puts entries behind the log and into this step's batch; who leads or follows is untouched. */
+  /** Appends entries to the log and to this step's batch, without changing the role or voters. */
   append(entries: readonly Entry[]): void {
     this.log.append(entries);
     this.outbox.append(entries);
     for (const entry of entries) this.configurations.append(entry);
   }
 
-  /** Drops `from` and all behind it; a configuration among it is gone (scenarios 20, 27). */
+  /** Drops all entries from `from` onward, rolling back any configurations among them. */
   truncateFrom(from: LogIndex): void {
     invariant(
       from > this.commitIndex,
@@ -288,22 +314,29 @@ export class RaftState {
     this.configurations.truncateFrom(from);
   }
 
-  /** Hands newly committed entries out for application, each exactly once and in order. */
+  /**
+   * Advances the commit index and passes the newly committed entries to the driver, once each and
+   * in order.
+   */
   advanceCommit(to: LogIndex): readonly Entry[] {
     if (to <= this.commitIndex) return [];
-    invariant(to <= this.log.lastIndex, () => `commit ${to} beyond last ${this.log.lastIndex}`);
+    invariant(
+      to <= this.log.lastIndex,
+      () => `commit index ${to} is past last index ${this.log.lastIndex}`,
+    );
     this.commitIndex = to;
     return this.handOutCommitted();
   }
 
   /**
-   * Takes over a snapshot as the applied state: keeps the log behind it when it fits, otherwise
-   * begins it anew (paper §7). Only for a label beyond the commit index.
+   * Adopts a snapshot as the applied state. The log is kept if it contains the snapshot's last
+   * entry, and reset otherwise (paper §7). The snapshot must be ahead of the commit index.
    */
   installSnapshot(lastIncluded: LogId, configuration: MembershipConfiguration): void {
     invariant(
       lastIncluded.index > this.commitIndex,
-      () => `installing ${lastIncluded.index}, committed to ${this.commitIndex}`,
+      () =>
+        `installing a snapshot at ${lastIncluded.index}, but ${this.commitIndex} is already committed`,
     );
     if (this.log.termAt(lastIncluded.index) !== lastIncluded.term) {
       this.log.reset(lastIncluded);
@@ -321,32 +354,38 @@ export class RaftState {
   }
 
   /**
-   * Drops entries from memory, only such as are on the own disk too: the rest could not be read
-   * back. What a peer is known to lack stays up to `logCacheBytes`. Of the rest the newest are
-   * enough, for who joins, and for who turns out to lack them once this node leads: an entry that
-   * lives for long costs the collector as much as a fifth of its put, on every node. That is why the
-   * cache is not simply always as large as `logCacheBytes` allows.
+   * Evicts applied entries from memory, but only durable ones, since others could not be read back.
+   * Entries that a peer is known to lack stay cached up to `logCacheBytes`. Of the rest, only the
+   * newest are kept, for new members and for followers after this node becomes leader. The cache is
+   * not simply kept full because a long-lived entry adds garbage collection worth up to a fifth of
+   * its put, on every node.
    */
   evictApplied(): void {
     const evictable = Math.min(this.appliedIndex, this.durability.index) as LogIndex;
     const { role } = this;
     const { logCacheBytes } = this.options;
-    let lackedByNone = evictable;
+    let replicatedIndex = evictable;
     if (role.kind === "leader") {
       for (const { matchIndex } of role.progress.values()) {
-        if (matchIndex < lackedByNone) lackedByNone = matchIndex;
+        if (matchIndex < replicatedIndex) replicatedIndex = matchIndex;
       }
     }
-    this.log.evict(lackedByNone, Math.min(newestBytesMax, logCacheBytes));
-    if (lackedByNone < evictable) this.log.evict(evictable, logCacheBytes);
+    this.log.evict(replicatedIndex, Math.min(newestBytesMax, logCacheBytes));
+    if (replicatedIndex < evictable) this.log.evict(evictable, logCacheBytes);
   }
 
-  /** Also right after a start, for what was known as committed but not applied yet. */
+  /**
+   * Passes committed entries to the driver. Also runs after startup, for entries that were
+   * committed but not applied.
+   */
   handOutCommitted(): readonly Entry[] {
     const from = (this.handedToApply + 1) as LogIndex;
     const to = (this.commitIndex + 1) as LogIndex;
     const entries = this.log.slice(from, to, Number.POSITIVE_INFINITY);
-    invariant(entries !== undefined, () => `entries from ${from} left memory before their turn`);
+    invariant(
+      entries !== undefined,
+      () => `entries from ${from} were evicted before being applied`,
+    );
     this.handedToApply = this.commitIndex;
     if (entries.length > 0) this.outbox.apply(entries);
     return entries;

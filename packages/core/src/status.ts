@@ -6,30 +6,33 @@ import { majorityOf } from "./quorum/majority.js";
 import type { LeaderRole } from "./role.js";
 import type { RaftState } from "./state.js";
 
-/** A copy of what a node knows, for people, metrics and checks; nothing in it is live. */
+/** A point-in-time copy of a node's state, for display, metrics and checks. */
 export interface RaftStatus {
   readonly id: NodeId;
   readonly role: RoleKind;
   readonly term: Term;
   readonly votedFor: NodeId | undefined;
   readonly leaderId: NodeId | undefined;
-  /** It leads, and its noop is committed and applied: reads and writes can be served. */
+  /** Whether this node is the leader and has applied its noop, so it can serve reads and writes. */
   readonly leaderReady: boolean;
   readonly base: LogId;
   readonly last: LogId;
   readonly commitIndex: LogIndex;
   readonly appliedIndex: LogIndex;
   readonly durableIndex: LogIndex;
-  /** The one in effect: the newest in the log, committed or not. */
+  /** The configuration in effect: the latest in the log, committed or not. */
   readonly configuration: MembershipConfiguration;
-  /** The newest that this node knows to be committed. */
+  /** The latest configuration that this node knows to be committed. */
   readonly committedConfiguration: MembershipConfiguration;
-  /** A change is not committed yet, or a joint one not left: no other is taken. */
+  /**
+   * Whether a change is uncommitted or the configuration is joint. Further changes are refused
+   * until then.
+   */
   readonly changeOutstanding: boolean;
   readonly peers: readonly PeerStatus[];
   /**
-   * Of a leader: how many more voters can be lost before no majority of those heard within an
-   * election timeout is left.
+   * On a leader, how many more voters can fail before the quorum is lost. Counts voters that
+   * responded within the last election timeout.
    */
   readonly spareVoters: number | undefined;
   readonly pendingReads: number;
@@ -38,7 +41,7 @@ export interface RaftStatus {
   readonly droppedMessages: number;
 }
 
-/** How far one peer is, as its leader sees it. */
+/** A peer's replication progress, as seen by the leader. */
 export interface PeerStatus {
   readonly id: NodeId;
   readonly state: ReplicationState;
@@ -46,7 +49,7 @@ export interface PeerStatus {
   readonly nextIndex: LogIndex;
   readonly inflightMessages: number;
   readonly inflightBytes: number;
-  /** Milliseconds since its last answer. */
+  /** Milliseconds since the peer last responded. */
   readonly silentMs: number;
 }
 

@@ -5,21 +5,21 @@ import { appendAnswer, change, matched } from "../test/support/messages.js";
 const never = Number.POSITIVE_INFINITY;
 
 describe("RaftNode.tickDueMs", () => {
-  it("is the end of its patience for a follower, and never comes for a learner", () => {
+  it("is the election deadline for a follower, and Infinity for a learner", () => {
     const follower = new DrivenNode({ voters: [1, 2, 3], random: 0.5 });
     expect(follower.node.tickDueMs).toBe(1500);
     const learner = new DrivenNode({ id: 4, voters: [1, 2, 3], learners: [4] });
     expect(learner.node.tickDueMs).toBe(never);
   });
 
-  it("is the next heartbeat of a leader, if it leads others", () => {
+  it("is the next heartbeat for a leader with peers", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     leader.tick(100);
     expect(leader.node.tickDueMs).toBe(leader.nowMs + 100);
     expect(arrangeLeader({ voters: [1] }).node.tickDueMs).toBe(never);
   });
 
-  it("is the moment at which a leader has not heard a majority for too long", () => {
+  it("is the check-quorum deadline if that comes first", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     leader.tick(950);
     const dueMs = leader.node.tickDueMs;
@@ -28,7 +28,7 @@ describe("RaftNode.tickDueMs", () => {
     expect(leader.status.role).toBe("follower");
   });
 
-  it("is now while a peer has to hear of a commit, or a change of the members is under way", () => {
+  it("is now while a peer needs the commit index or a membership change is in progress", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     leader.tick(100);
     leader.propose("a");
@@ -42,7 +42,7 @@ describe("RaftNode.tickDueMs", () => {
     expect(leader.node.tickDueMs).toBe(leader.nowMs);
   });
 
-  it("is now when something committed was not handed out yet", () => {
+  it("is now if committed entries have not been passed to the driver", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], log: [1, 1, 1], commit: 2, applied: 1 });
     expect(node.node.tickDueMs).toBe(node.nowMs);
     node.tick();

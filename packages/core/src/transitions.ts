@@ -10,16 +10,19 @@ import { replicateToAll } from "./replication.js";
 import type { LeaderRole, Role } from "./role.js";
 import type { RaftState } from "./state.js";
 
-/** Takes over a higher term: durable before anything that rests on it leaves (paper §5.1). */
+/**
+ * Adopts a higher term, which is persisted before any message that depends on it is sent (paper
+ * §5.1).
+ */
 export function adoptTerm(node: RaftState, term: Term, reason: string): void {
   invariant(term > node.term, () => `adopting term ${term} in term ${node.term}`);
   becomeFollower(node, term, undefined, { code: "higherTerm", reason });
 }
 
 /**
- * Follows `leaderId`, or nobody, in `term`. The election timer keeps running when only the term
- * changed: otherwise a node that keeps raising the term could hold everybody back for ever. A node
- * that was no follower campaigns at `electionDeadlineMs`, drawn unless given.
+ * Becomes a follower of `leaderId`, if known, in `term`. An existing follower keeps its election
+ * timer, or else a node that keeps raising the term could block elections forever. Other roles get
+ * `electionDeadlineMs`, which is random by default.
  */
 export function becomeFollower(
   node: RaftState,
@@ -28,7 +31,7 @@ export function becomeFollower(
   cause: RoleChangeCause,
   electionDeadlineMs = node.drawElectionDeadline(),
 ): void {
-  invariant(term >= node.term, () => `term going back from ${node.term} to ${term}`);
+  invariant(term >= node.term, () => `term decreasing from ${node.term} to ${term}`);
   const previous = node.role;
   if (term > node.term) {
     node.term = term;
@@ -46,19 +49,25 @@ export function becomeFollower(
   announce(node, cause);
 }
 
-/** Notes that the leader of this term was heard just now (rule R5). */
+/**
+ * Records contact with the current leader and restarts the election timer
+ * (rule: election-stability).
+ */
 export function hearLeader(node: RaftState, leaderId: NodeId): void {
   const role = node.role;
-  invariant(role.kind === "follower" || role.kind === "learner", "a leader heard by no follower");
+  invariant(
+    role.kind === "follower" || role.kind === "learner",
+    "only a follower or learner can hear from a leader",
+  );
   node.leaderHeardMs = node.nowMs;
   node.heardLeader = leaderId;
   role.electionDeadlineMs = node.drawElectionDeadline();
 }
 
-/** Asks first whether an election could be won, and disturbs nobody if not (thesis §9.6). */
+/** Starts a pre-vote, so that a node that cannot win does not disrupt the cluster (thesis §9.6). */
 export function becomePreCandidate(node: RaftState): void {
-  invariant(node.role.kind !== "leader", "a leader does not campaign");
-  invariant(node.mayCampaign, "only a voter campaigns");
+  invariant(node.role.kind !== "leader", "a leader cannot campaign");
+  invariant(node.mayCampaign, "only a voter can campaign");
   const campaignTerm = (node.term + 1) as Term;
   const reason = whyCampaign(node);
   node.role = {
@@ -70,7 +79,10 @@ export function becomePreCandidate(node: RaftState): void {
   refuseForwardedReads(node, undefined);
   announce(node, { code: "electionTimeout", reason });
   if (quorumVote(node.voters, (id) => (id === node.id ? true : undefined)) === "won") {
-    becomeCandidate(node, { code: "electionTimeout", reason: `${reason}, and it votes alone` });
+    becomeCandidate(node, {
+      code: "electionTimeout",
+      reason: `${reason}, and this node is the only voter`,
+    });
     return;
   }
   for (const peer of allVoters(node.voters)) {
@@ -80,12 +92,12 @@ export function becomePreCandidate(node: RaftState): void {
 }
 
 /**
- * Campaigns in the next term. The own vote counts when the disk has it, on the same path on
- * which other votes count; requests leave after it (paper §5.2, I11).
+ * Campaigns in the next term. The node's own vote counts like any other once it is durable, and
+ * vote requests are sent only after that (paper §5.2).
  */
 export function becomeCandidate(node: RaftState, cause: RoleChangeCause): void {
-  invariant(node.role.kind !== "leader", "a leader does not campaign");
-  invariant(node.mayCampaign, "only a voter campaigns");
+  invariant(node.role.kind !== "leader", "a leader cannot campaign");
+  invariant(node.mayCampaign, "only a voter can campaign");
   node.term = (node.term + 1) as Term;
   node.votedFor = node.id;
   node.saveTermAndVote();
@@ -111,12 +123,12 @@ export function becomeCandidate(node: RaftState, cause: RoleChangeCause): void {
 }
 
 /**
- * Campaigns from now on, or no longer, as the configuration in effect has it. A voter that became
- * a learner gives its campaign up (scenario 33); a learner that became a voter waits its time.
+ * Switches between follower and learner to match the current configuration. A demoted voter
+ * abandons its campaign, and a promoted learner waits a full election timeout before campaigning.
  */
 export function adaptToMembership(node: RaftState): void {
   const { role, mayCampaign } = node;
-  invariant(role.kind !== "leader", "a leader leads on until its removal is committed");
+  invariant(role.kind !== "leader", "a leader must keep its role until its removal is committed");
   if (role.kind === "preCandidate" || role.kind === "candidate") {
     if (!mayCampaign) becomeFollower(node, node.term, undefined, votingCause(node));
     return;
@@ -131,13 +143,13 @@ export function adaptToMembership(node: RaftState): void {
 function votingCause({ mayCampaign, configuration }: RaftState): RoleChangeCause {
   const by = `as of entry ${configuration.logId.index}`;
   if (mayCampaign) return { code: "promoted", reason: `became a voter ${by}` };
-  return { code: "demoted", reason: `is no voter any more ${by}` };
+  return { code: "demoted", reason: `is no longer a voter ${by}` };
 }
 
-/** Leads: appends its noop and sends it to everybody (paper §5.2, §8). */
+/** Becomes the leader, then appends a noop and replicates it to all peers (paper §5.2, §8). */
 export function becomeLeader(node: RaftState): void {
-  invariant(node.role.kind === "candidate", () => `${node.role.kind} becoming leader`);
-  invariant(node.votedFor === node.id, "leading a term in which it voted for another");
+  invariant(node.role.kind === "candidate", () => `a ${node.role.kind} cannot become the leader`);
+  invariant(node.votedFor === node.id, "cannot lead a term after voting for another node");
   const voters = [...node.role.votes].flatMap(([id, granted]) => (granted ? [id] : []));
   const noopIndex = (node.log.lastIndex + 1) as LogIndex;
   const progress = new Map<NodeId, Progress>();
@@ -164,27 +176,32 @@ export function becomeLeader(node: RaftState): void {
   const noop = { index: noopIndex, term: node.term, payload: NOOP };
   node.append([noop]);
   role.uncommittedBytes += entryBytes(noop);
-  role.rounds.begin(node.nowMs); // the requests with the noop are the first round
+  role.rounds.begin(node.nowMs); // the requests that carry the noop are the first round
   replicateToAll(node, role);
 }
 
-/** Every other member that this node follows: voters of both halves, and learners. */
+/** All other members of the current configuration: voters of both halves, and learners. */
 export function peersOf(node: RaftState): readonly NodeId[] {
   const ids = new Set([...node.followed.members.map((m) => m.id), ...allVoters(node.voters)]);
   ids.delete(node.id);
   return [...ids].sort((a, b) => a - b);
 }
 
-/** Of everything that will be handed out later: committing takes exactly that off again. */
+/**
+ * The size of all entries not yet passed to the driver. Committing them subtracts exactly this
+ * amount.
+ */
 function uncommittedBytesOf(node: RaftState): number {
   const from = (node.handedToApply + 1) as LogIndex;
   const to = (node.log.lastIndex + 1) as LogIndex;
   const entries = node.log.slice(from, to, Number.POSITIVE_INFINITY);
-  invariant(entries !== undefined, "uncommitted entries left memory");
+  invariant(entries !== undefined, "uncommitted entries were evicted");
   return entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
 }
 
-/** Answers everything that only a leader could finish, and forgets having been one (R5). */
+/**
+ * Fails all requests that need a leader, and clears leader stickiness so that this node can vote.
+ */
 function leaveLeadership(node: RaftState, left: LeaderRole): void {
   node.leaderHeardMs = Number.NEGATIVE_INFINITY;
   node.heardLeader = undefined;
@@ -203,26 +220,43 @@ function leaveLeadership(node: RaftState, left: LeaderRole): void {
   const { transfer } = left;
   if (transfer?.requestId === undefined) return;
   if (transfer.sent) node.transferAwaited = transfer;
-  else node.refuse(transfer.requestId, "LEADER_CHANGED", "leadership ended before the transfer");
+  else
+    node.refuse(
+      transfer.requestId,
+      "LEADER_CHANGED",
+      "leadership ended before the transfer completed",
+    );
 }
 
-/** A read asked of one leader is not answered by another. */
+/**
+ * Fails reads that were forwarded to a different leader, since the new one will not respond to
+ * them.
+ */
 function refuseForwardedReads(node: RaftState, leaderId: NodeId | undefined): void {
   for (const read of node.forwardedReads.takeOthers(leaderId)) {
-    node.refuse(read.requestId, "LEADER_CHANGED", "the leader changed while it was asked");
+    node.refuse(
+      read.requestId,
+      "LEADER_CHANGED",
+      "the leader changed before it responded to the read",
+    );
   }
 }
 
-/** The silence that ends now, and who left the last campaign without an answer. */
+/**
+ * Describes why the node campaigns: how long it has had no leader, and which voters ignored its
+ * last campaign.
+ */
 function whyCampaign({ id, nowMs, leaderHeardMs, role, voters }: RaftState): string {
   const silentMs = Math.round(nowMs - leaderHeardMs);
-  const silence = Number.isFinite(silentMs) ? `no leader heard for ${silentMs} ms` : "nobody leads";
+  const silence = Number.isFinite(silentMs)
+    ? `no contact with a leader for ${silentMs} ms`
+    : "no leader is known";
   if (role.kind !== "preCandidate" && role.kind !== "candidate") return silence;
   const missing = allVoters(voters).filter((voter) => voter !== id && !role.votes.has(voter));
-  return missing.length === 0 ? silence : `${silence}, and no answer from ${listed(missing)}`;
+  return missing.length === 0 ? silence : `${silence}, and no response from ${listed(missing)}`;
 }
 
-/** Ids for people, in a fixed order. */
+/** Formats node ids as a sorted list for messages. */
 export function listed(ids: readonly NodeId[]): string {
   return [...ids].sort((a, b) => a - b).join(", ");
 }

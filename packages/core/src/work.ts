@@ -1,6 +1,6 @@
 /**
- * What takes the time of a node, as far as it grows with what is asked of it. Named for people: a log
- * line says which of them a long turn of the event loop was spent on.
+ * The kinds of work that grow with a node's load. The names appear in log lines that explain a slow
+ * event-loop iteration.
  */
 export const WORK_KINDS = [
   "reading keys",
@@ -14,32 +14,35 @@ export const WORK_KINDS = [
 
 export type WorkKind = (typeof WORK_KINDS)[number];
 
-/** Steps of each kind. */
+/** The number of steps for each kind of work. */
 export type WorkDone = Readonly<Record<WorkKind, number>>;
 
 let steps = 0;
 const done = Object.fromEntries(WORK_KINDS.map((kind) => [kind, 0])) as Record<WorkKind, number>;
 
 /**
- * Counts work that was just done in this thread. A step is a key, an event or an entry that was looked
- * at, or a KiB that was copied or encoded: about a microsecond. Counted once for a loop, not within it.
+ * Records work just done in this thread. A step takes about a microsecond: one key, event or entry
+ * visited, or one KiB copied or encoded. Call this once per loop rather than per iteration.
  */
 export function countWork(kind: WorkKind, count: number): void {
   done[kind] += count;
   steps += count;
 }
 
-/** Steps of all kinds that this thread has done. */
+/** The total number of steps done in this thread. */
 export function stepsDone(): number {
   return steps;
 }
 
-/** What was counted in this thread since it began. Numbers of steps compare where times do not. */
+/**
+ * The work counted in this thread since it started. Unlike timings, step counts are comparable
+ * between runs.
+ */
 export function workDone(): WorkDone {
   return { ...done };
 }
 
-/** What was done since `before`, the largest share first; kinds without any are left out. */
+/** The work done since `before`, largest share first, omitting kinds with none. */
 export function workSince(before: WorkDone): readonly (readonly [WorkKind, number])[] {
   return WORK_KINDS.map((kind) => [kind, done[kind] - before[kind]] as const)
     .filter(([, steps]) => steps > 0)

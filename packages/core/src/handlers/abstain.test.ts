@@ -2,15 +2,15 @@ import { describe, expect, it } from "vitest";
 import { DrivenNode } from "../../test/support/driven-node.js";
 import { appendEntries, inTerm, requestVote } from "../../test/support/messages.js";
 
-/** Long enough after its start that the node is bound to no leader. */
+/** Returns a node that has run long enough since startup to grant votes. */
 function freeNode(): DrivenNode {
   const node = new DrivenNode({ voters: [1, 2, 3] });
   node.nowMs += 1_500;
   return node;
 }
 
-describe("abstain: a directory that may have lost its votes (I1)", () => {
-  it("votes for nobody up to that term, and for the first to ask in the next", () => {
+describe("abstain, for a node that may have lost its votes", () => {
+  it("grants no vote up to the given term, and votes normally in the next", () => {
     const node = freeNode();
     const { hardState } = node.step({ kind: "abstain", term: inTerm(2) });
     expect(hardState).toMatchObject({ term: 2, votedFor: 1 });
@@ -20,14 +20,14 @@ describe("abstain: a directory that may have lost its votes (I1)", () => {
     expect(node.status).toMatchObject({ term: 3, votedFor: 2 });
   });
 
-  it("follows the leader of that term", () => {
+  it("follows a leader in the term it abstains from", () => {
     const node = freeNode();
     node.step({ kind: "abstain", term: inTerm(2) });
     node.receive(3, appendEntries({ term: 2, from: 3 }));
     expect(node.status).toMatchObject({ term: 2, leaderId: 3 });
   });
 
-  it("takes back no vote, and believes no term that no cluster reaches", () => {
+  it("keeps an existing vote and ignores an implausibly high term", () => {
     const node = freeNode();
     node.receive(3, requestVote(2, [0, 0]));
     node.step({ kind: "abstain", term: inTerm(2) });

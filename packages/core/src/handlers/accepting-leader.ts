@@ -3,8 +3,8 @@ import type { LeaderRole } from "../role.js";
 import type { RaftState } from "../state.js";
 
 /**
- * The leadership of a node that takes something new into its log now. Otherwise the request is
- * refused: by who does not lead, and by who hands leadership over (thesis §3.10).
+ * Returns the leader state if this node can accept proposals. Otherwise refuses the request,
+ * because the node is not the leader or is transferring leadership (thesis §3.10).
  */
 export function acceptingLeader(node: RaftState, requestId: RequestId): LeaderRole | undefined {
   const leader = node.role;

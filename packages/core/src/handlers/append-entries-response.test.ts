@@ -10,10 +10,10 @@ import {
 } from "../../test/support/messages.js";
 
 describe("onAppendEntriesResponse", () => {
-  it("takes no refusal of an older request for an answer to a round of this term (R4)", () => {
-    // 1. The leader of term 1 sends round 1; it is held up on the way. 2. It steps down, stands
-    // again, wins term 2 with that peer's vote. 3. The old request arrives and is refused with
-    // term 2, echoing round 1. 4. Round 1 of term 2 must not pass for answered.
+  it("does not count a rejection from an earlier term as a response to a current round", () => {
+    // The term 1 leader sends round 1, which is delayed. It steps down and wins term 2 with the
+    // same peer's vote. The old request then arrives and is rejected with term 2, echoing round 1.
+    // That must not confirm round 1 of term 2.
     const leader = arrangeLeader({ voters: [1, 2, 3], term: 1 });
     leader.receive(2, appendAnswer({ term: 2, result: matched([2, 1]), round: undefined }));
     leader.step({ kind: "applied", upTo: leader.node.commitIndex });
@@ -26,7 +26,7 @@ describe("onAppendEntriesResponse", () => {
     expect(leader.node.leaseHolds(leader.nowMs)).toBe(true);
   });
 
-  it("counts no refusal of an older request as hearing the peer (scenario 7)", () => {
+  it("does not count the rejection of an old request as contact with the peer", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], term: 1 });
     leader.nowMs += 900;
     leader.receive(2, appendAnswer({ term: 2, result: { kind: "higherTerm" } }));
@@ -34,7 +34,7 @@ describe("onAppendEntriesResponse", () => {
     expect(leader.status.role).toBe("follower");
   });
 
-  it("hears a peer by a heartbeat that overtook others, and learns nothing of its log from that", () => {
+  it("counts an out-of-band heartbeat response as contact without updating the peer's progress", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], log: [1, 1, 1, 1] });
     const before = leader.status.peers[0];
     leader.nowMs += 900;
@@ -48,7 +48,7 @@ describe("onAppendEntriesResponse", () => {
     expect(leader.status.role).toBe("leader");
   });
 
-  it("probes once when the same refusal arrives twice", () => {
+  it("probes only once for a duplicate rejection", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], log: [1, 1, 1, 1, 1, 1, 1, 1] });
     const refusal = appendAnswer({ term: 2, result: conflict(4) });
     const first = leader.receive(2, refusal);
@@ -57,7 +57,7 @@ describe("onAppendEntriesResponse", () => {
     expect(leader.status.peers[0]).toMatchObject({ state: "probe", nextIndex: 4 });
   });
 
-  it("ignores a refusal that an earlier acknowledgement disproves (scenario 17)", () => {
+  it("ignores a rejection that an earlier acknowledgment contradicts", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], log: [1, 1, 1, 1] });
     leader.receive(2, appendAnswer({ term: 2, result: matched([2, 5]) }));
     leader.propose("a");
@@ -66,8 +66,8 @@ describe("onAppendEntriesResponse", () => {
     expect(leader.status.peers[0]).toEqual(before);
   });
 
-  it("does not answer a peer that lost its log with one request after the other (scenario 35)", () => {
-    // It vouched for 5 entries and now claims to have none: replication cannot repair that.
+  it("does not probe endlessly when a peer has lost its log", () => {
+    // The peer acknowledged 5 entries and now claims to have none. Replication cannot repair that.
     const leader = arrangeLeader({ voters: [1, 2, 3], log: [1, 1, 1, 1] });
     leader.receive(2, appendAnswer({ term: 2, result: matched([2, 5]) }));
     const wiped = appendAnswer({ term: 2, result: conflict(1), round: 2 });
@@ -76,7 +76,7 @@ describe("onAppendEntriesResponse", () => {
     }
   });
 
-  it("goes back to probing when a request in flight was lost", () => {
+  it("returns to probing when an in-flight request was lost", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], log: [1] });
     leader.receive(2, appendAnswer({ term: 2, result: matched([2, 2]) }));
     leader.propose("a");
@@ -88,23 +88,23 @@ describe("onAppendEntriesResponse", () => {
     expect(leader.status.peers[0]).toMatchObject({ state: "probe", matchIndex: 2, nextIndex: 3 });
   });
 
-  it("sends no window again for answers to what was in flight at a refusal (L4)", () => {
+  it("does not resend the window for responses to requests sent before a rejection", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], options: { appendEntriesMax: 1 } });
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
     const { send } = leader.propose("a", "b", "c");
     expect(send).toHaveLength(3);
-    // "b" overtook "a"; then both came again, and neither is on the peer's disk yet.
+    // "b" overtook "a". Both were then resent, and neither is durable on the peer yet.
     const refused = leader.receive(2, appendAnswer({ term: 1, result: conflict(2) }));
     expect(refused.send).toMatchObject([{ message: { prev: { index: 1 } } }]);
     const unwritten = appendAnswer({ term: 1, result: matched([1, 1]) });
     expect(leader.receive(2, unwritten).send).toEqual([]);
     expect(leader.status.peers[0]).toMatchObject({ state: "probe", nextIndex: 2 });
-    // What the disk has since counts, whatever it answers.
+    // Newly durable entries count, whichever request the response belongs to.
     const written = appendAnswer({ term: 1, result: matched([1, 2]) });
     expect(leader.receive(2, written).send).toHaveLength(2);
   });
 
-  it("sends the window again when a later round says where the logs agree", () => {
+  it("resends the window once a later round confirms where the logs match", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], options: { appendEntriesMax: 1 } });
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
     leader.propose("a", "b");
@@ -116,36 +116,36 @@ describe("onAppendEntriesResponse", () => {
 
   it.each([
     {
-      name: "the shorter log's end",
+      name: "the end of the peer's shorter log",
       ours: [1, 1, 1, 4, 4, 5, 5, 6, 6, 6],
       answer: conflict(5),
       next: 5,
     },
     {
-      name: "behind our last entry of the peer's term",
+      name: "the index after our last entry in the peer's term",
       ours: [1, 1, 1, 4, 4, 5, 5, 6, 6, 6],
       answer: conflict(4, 4),
       next: 6,
     },
     {
-      name: "the peer's first entry of a term that we do not have",
+      name: "the peer's first entry in a term that we do not have",
       ours: [1, 1, 1, 4, 4, 5, 5, 6, 6, 6],
       answer: conflict(4, 2),
       next: 4,
     },
     {
-      name: "behind our last entry of an earlier term, when the peer's run begins later",
+      name: "the index after our last entry of an earlier term, if the peer's term starts later",
       ours: [1, 1, 1, 4, 4, 5, 5, 6, 6, 6],
       answer: conflict(9, 3),
       next: 4,
     },
-  ])("looks next at $name (§5.3)", ({ ours, answer, next }) => {
+  ])("probes next at $name (§5.3)", ({ ours, answer, next }) => {
     const leader = arrangeLeader({ voters: [1, 2, 3], log: ours, term: 7 });
     leader.receive(2, appendAnswer({ term: 8, result: answer }));
     expect(leader.status.peers[0]).toMatchObject({ state: "probe", nextIndex: next });
   });
 
-  it("drops an acknowledgement of an entry that the leader does not have", () => {
+  it("drops an acknowledgment of an entry that the leader does not have", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], log: [1, 1] });
     leader.receive(2, appendAnswer({ term: 2, result: matched([1, 3]) }));
     leader.receive(2, appendAnswer({ term: 2, result: matched([2, 9]) }));
@@ -153,14 +153,14 @@ describe("onAppendEntriesResponse", () => {
     expect(leader.status.peers[0]).toMatchObject({ matchIndex: 0 });
   });
 
-  it("never lets the match go back (scenario 17)", () => {
+  it("never decreases the match index", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], log: [1, 1] });
     leader.receive(2, appendAnswer({ term: 2, result: matched([2, 3]) }));
     leader.receive(2, appendAnswer({ term: 2, result: matched([1, 1]) }));
     expect(leader.status.peers[0]).toMatchObject({ matchIndex: 3, nextIndex: 4 });
   });
 
-  it("counts an answer without a round for replication only (R4)", () => {
+  it("uses a response without a round only for replication, not for reads or leases", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     const applied = leader.receive(
       2,
@@ -174,14 +174,14 @@ describe("onAppendEntriesResponse", () => {
     expect(leader.receive(2, second).replies).toEqual([]);
   });
 
-  it("steps down when it is answered from a later term (§5.1, R5)", () => {
+  it("steps down on a response from a later term (§5.1)", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     const effects = leader.receive(2, appendAnswer({ term: 9, result: { kind: "higherTerm" } }));
     expect(effects.hardState).toMatchObject({ term: 9, votedFor: undefined });
     expect(leader.status).toMatchObject({ role: "follower", term: inTerm(9) });
   });
 
-  it("sends the next entries as soon as the window has room", () => {
+  it("sends the next entries as soon as the in-flight window has space", () => {
     const options = { inflightMessagesMax: 1, appendEntriesMax: 2 };
     const leader = arrangeLeader({ voters: [1, 2, 3], options });
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
@@ -193,7 +193,7 @@ describe("onAppendEntriesResponse", () => {
     expect(entries(4, [1])).toHaveLength(1);
   });
 
-  it("tells of a peer whose log ends before what it had acknowledged, and believes no old answer", () => {
+  it("reports a peer that lost acknowledged entries, but not based on a stale response", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], log: [1, 1, 1, 1] });
     leader.receive(2, appendAnswer({ term: 2, result: matched([2, 5]), round: 1 }));
     const answer = (round: number) => appendAnswer({ term: 2, result: conflict(3), round });

@@ -1,30 +1,30 @@
 import type { LogIndex, NodeId } from "../ids.js";
-import { tendMembership } from "../membership/lead-membership.js";
+import { advanceMembership } from "../membership/lead-membership.js";
 import type { AppendEntriesResponse, AppendResult } from "../message.js";
 import type { Progress } from "../progress/progress.js";
-import { askForEnd, commitByCount, replicateTo, resendSnapshot } from "../replication.js";
+import { commitByCount, probeLogEnd, replicateTo, resendSnapshot } from "../replication.js";
 import type { LeaderRole } from "../role.js";
 import type { RaftState } from "../state.js";
 import { adoptTerm } from "../transitions.js";
 import { confirmReads, unparkReads } from "./read.js";
 import { offerLeadership } from "./transfer.js";
 
-/** Takes in what one peer says of its log (Raft §5.3; Figure 2, rules for leaders). */
+/** Handles a peer's response to AppendEntries (Raft §5.3; Figure 2, rules for leaders). */
 export function onAppendEntriesResponse(
   node: RaftState,
   from: NodeId,
   response: AppendEntriesResponse,
 ): void {
   if (response.term > node.term) {
-    adoptTerm(node, response.term, `node ${from} answered from term ${response.term}`);
+    adoptTerm(node, response.term, `node ${from} responded with term ${response.term}`);
     return;
   }
   const leader = node.role;
   if (leader.kind !== "leader" || response.term < node.term) return;
   const progress = leader.progress.get(from);
   if (progress === undefined) return;
-  // A refusal for an old term answers a request of an earlier leadership, whose rounds were
-  // counted anew since: it must not pass for the answer to a round of this one (rule R4).
+  // A `higherTerm` rejection here responds to a request from an earlier term. Round numbers restart
+  // in each term, so it must not confirm a current round (rule: verified-match).
   if (response.result.kind === "higherTerm") return;
   if (response.round !== undefined && response.round < progress.firstRound) return;
 
@@ -39,10 +39,13 @@ export function onAppendEntriesResponse(
   replicateTo(node, leader, from, progress);
   resendSnapshot(node, from, progress);
   offerLeadership(node, leader);
-  if (committed || leader.departing.size > 0) tendMembership(node, leader);
+  if (committed || leader.departing.size > 0) advanceMembership(node, leader);
 }
 
-/** Any answer of this term shows that the peer lives; only an echoed round confirms more (R4). */
+/**
+ * Any response in this term shows that the peer is alive, but only an echoed round confirms reads
+ * and leases.
+ */
 function noteRound(
   node: RaftState,
   leader: LeaderRole,
@@ -70,27 +73,27 @@ function noteResult(
     const { term, index } = result.lastMatch;
     const own = node.log.termAt(index);
     if (own !== "compacted" && own !== term) {
-      node.droppedMessages++; // it vouches for an entry that this log does not have
+      node.droppedMessages++; // acknowledges an entry that is not in our log
       return;
     }
     if (index > progress.matchIndex) progress.matchedRound = leader.rounds.current;
     progress.acknowledge(index, round);
-    // It reaches our log, by the snapshot or without it. This says no more than where the heartbeat
-    // stood: the snapshot covers the log's tail, too, and what is covered must not be sent again.
+    // The peer has reached our log, with or without the snapshot. The response only confirms the
+    // heartbeat's position, and the snapshot may cover later entries that must not be resent.
     if (progress.state === "snapshot" && index >= node.log.base.index) {
-      askForEnd(node, leader, peer, progress);
+      probeLogEnd(node, leader, peer, progress);
     }
   } else if (result.kind === "conflict" && progress.state !== "snapshot") {
     if (progress.nextIndex <= node.log.base.index) {
-      // What was to be sent next is purged since. Heartbeats stand at our base instead, which the
-      // peer lacks: no hint moves the place of the next request, and that is a snapshot.
+      // The next entry to send has been compacted, and the peer lacks our log base. No hint can
+      // change that, so the next request is a snapshot.
       progress.becomeProbe(progress.nextIndex);
       return;
     }
     const next = nextToTry(node, result);
-    // A refusal of the newest request always points below it, and above what matches already.
-    // Any other is old or repeated (scenario 17), or comes from a peer that lost its log; to
-    // follow it would begin a second chain of probes, or one without end.
+    // A rejection of the latest request always points between the match index and the next index.
+    // Any other is stale, duplicated, or from a peer that lost its log. Following it would start a
+    // second or endless chain of probes.
     if (next > progress.matchIndex && next < progress.nextIndex) {
       progress.refuse(next, leader.rounds.current);
     }
@@ -98,8 +101,9 @@ function noteResult(
 }
 
 /**
- * Whether the peer's log ends before what it had acknowledged, by an answer to a request that was sent later: its
- * disk was set back. It must not count any more, as what it lacks may be committed by its word.
+ * Whether a response to a later request shows that the peer has lost entries it acknowledged,
+ * meaning its disk was rolled back. The peer must no longer count, because those entries may have
+ * been committed on its acknowledgment.
  */
 function hasLost(
   { matchIndex, matchedRound }: Progress,
@@ -110,13 +114,13 @@ function hasLost(
 }
 
 /**
- * Where the logs may agree, from the hint of a refusal (§5.3, last paragraphs): behind our last
- * entry of the conflicting term when we have that term; otherwise at the peer's first entry of
- * it, or behind our last entry of an earlier term, whichever comes first.
+ * Picks the next index to probe from a rejection's hint (end of §5.3). If we have the conflicting
+ * term, it is the index after our last entry in that term. Otherwise it is the lower of the peer's
+ * first index in that term and the index after our last entry of an earlier term.
  */
 function nextToTry(node: RaftState, conflict: AppendResult & { kind: "conflict" }): LogIndex {
   if (conflict.term === undefined) return conflict.index;
-  const behindOurs = (node.log.lastIndexUpToTerm(conflict.term) + 1) as LogIndex;
-  const shared = node.log.termAt((behindOurs - 1) as LogIndex) === conflict.term;
-  return shared || behindOurs < conflict.index ? behindOurs : conflict.index;
+  const afterOurs = (node.log.lastIndexUpToTerm(conflict.term) + 1) as LogIndex;
+  const shared = node.log.termAt((afterOurs - 1) as LogIndex) === conflict.term;
+  return shared || afterOurs < conflict.index ? afterOurs : conflict.index;
 }

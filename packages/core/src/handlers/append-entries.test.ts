@@ -20,13 +20,13 @@ describe("onAppendEntries", () => {
   it.each([
     { name: "a gap", entries: [entry([3, 4])], prev: [1, 2] },
     { name: "entries out of order", entries: [entry([3, 4]), entry([3, 3])], prev: [1, 2] },
-    { name: "a term that falls", entries: [entry([3, 3]), entry([2, 4])], prev: [1, 2] },
-    { name: "an entry of a later term", entries: [entry([4, 3])], prev: [1, 2] },
-    { name: "an entry of no term", entries: [entry([0, 1])], prev: [0, 0] },
-    { name: "a previous entry of no term", entries: [], prev: [0, 2] },
-    { name: "a term before the log", entries: [], prev: [3, 0] },
-    { name: "a previous entry of a later term", entries: [], prev: [4, 2] },
-  ] as const)("drops and counts a request with $name (scenario 78)", (request) => {
+    { name: "a decreasing term", entries: [entry([3, 3]), entry([2, 4])], prev: [1, 2] },
+    { name: "an entry from a later term", entries: [entry([4, 3])], prev: [1, 2] },
+    { name: "an entry in term 0", entries: [entry([0, 1])], prev: [0, 0] },
+    { name: "a previous entry in term 0", entries: [], prev: [0, 2] },
+    { name: "a nonzero term at index 0", entries: [], prev: [3, 0] },
+    { name: "a previous entry from a later term", entries: [], prev: [4, 2] },
+  ] as const)("drops and counts a request with $name", (request) => {
     const follower = followerOf({ log: [1, 1], term: 3, commit: 2 });
     const message = appendEntries({ term: 3, from: 2, ...request });
     expect(follower.receive(2, message)).toMatchObject({ send: [], sendAfterPersist: [] });
@@ -34,28 +34,28 @@ describe("onAppendEntries", () => {
   });
 
   it.each([
-    { name: "in the name of another", message: appendEntries({ term: 3, from: 3 }) },
-    { name: "of term 0", message: appendEntries({ term: 0, from: 2 }) },
+    { name: "whose leader id is not the sender's", message: appendEntries({ term: 3, from: 3 }) },
+    { name: "in term 0", message: appendEntries({ term: 0, from: 2 }) },
   ])("drops a request $name", ({ message }) => {
     const follower = followerOf({ term: message.term });
     expect(follower.receive(2, message).send).toEqual([]);
     expect(follower.status).toMatchObject({ droppedMessages: 1, leaderId: undefined });
   });
 
-  it("follows no second leader in one term (I1)", () => {
+  it("ignores a second leader in the same term", () => {
     const follower = followerOf({ term: 3 });
     follower.receive(2, appendEntries({ term: 3, from: 2 }));
     follower.receive(3, appendEntries({ term: 3, from: 3, entries: [entry([3, 1])] }));
     expect(follower.status).toMatchObject({ leaderId: 2, droppedMessages: 1, last: { index: 0 } });
   });
 
-  it("takes nothing from another leader of its own term (I1)", () => {
+  it("ignores another leader in its own term while leading", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     leader.receive(2, appendEntries({ term: 1, from: 2, prev: [1, 1] }));
     expect(leader.status).toMatchObject({ role: "leader", droppedMessages: 1 });
   });
 
-  it("stops on a leader that contradicts a committed entry (I4)", () => {
+  it("halts if a leader contradicts a committed entry", () => {
     const previous = appendEntries({ term: 3, from: 2, prev: [2, 2] });
     const follower = followerOf({ log: [1, 1], term: 3, commit: 2 });
     expect(() => follower.receive(2, previous)).toThrow(InvariantViolation);
@@ -64,34 +64,34 @@ describe("onAppendEntries", () => {
     expect(() => other.receive(2, replacing)).toThrow(/truncating at 2, committed to 2/);
   });
 
-  it("commits no further than the request lets it verify (§5.3)", () => {
+  it("commits only as far as the request verifies its log (§5.3)", () => {
     const follower = followerOf({ log: [1, 1, 1], term: 2 });
     const message = appendEntries({ term: 2, from: 2, prev: [1, 1], commit: 3 });
     expect(follower.receive(2, message).apply).toEqual(entries(1, [1]));
   });
 
   it.each<{ name: string; log: number[]; prev: Position; hint: [number, number?] }>([
-    { name: "the end of a shorter log", log: [1, 1], prev: [3, 9], hint: [3] },
+    { name: "the end of its shorter log", log: [1, 1], prev: [3, 9], hint: [3] },
     {
       name: "the conflicting term and its first index",
       log: [1, 2, 2, 2],
       prev: [3, 4],
       hint: [2, 2],
     },
-  ])("hints at $name (§5.3)", ({ log, prev, hint }) => {
+  ])("returns a conflict hint with $name (§5.3)", ({ log, prev, hint }) => {
     const follower = followerOf({ log, term: 4 });
     expect(follower.receive(2, appendEntries({ term: 4, from: 2, prev })).send).toEqual([
       { to: id(2), message: appendAnswer({ term: 4, result: conflict(...hint) }) },
     ]);
   });
 
-  it("hints at nothing that is committed", () => {
+  it("never hints at a committed index", () => {
     const follower = followerOf({ log: [1, 1, 1, 1], term: 4, commit: 2 });
     const { send } = follower.receive(2, appendEntries({ term: 4, from: 2, prev: [3, 4] }));
     expect(send).toMatchObject([{ message: { result: conflict(3, 1) } }]);
   });
 
-  it("acknowledges new entries only after their batch (I11)", () => {
+  it("acknowledges new entries only after their batch is durable", () => {
     const follower = followerOf({ log: [1], term: 1 });
     const message = appendEntries({ term: 1, from: 2, prev: [1, 1], entries: [entry([1, 2])] });
     expect(follower.receive(2, message)).toMatchObject({
@@ -101,7 +101,7 @@ describe("onAppendEntries", () => {
     });
   });
 
-  it("answers an empty append at once with what is durable while a sync hangs (R6)", () => {
+  it("responds to an empty append immediately with its durable index while a sync hangs", () => {
     const follower = followerOf({ log: [1], term: 1 });
     const first = appendEntries({ term: 1, from: 2, prev: [1, 1], entries: entries(2, [1, 1]) });
     follower.receive(2, first);
@@ -116,7 +116,7 @@ describe("onAppendEntries", () => {
     ]);
   });
 
-  it("answers nothing at once in a term that is not durable yet (R6, I11)", () => {
+  it("holds its response until a new term is durable", () => {
     const follower = followerOf({ log: [1], term: 1 });
     const beat = appendEntries({ term: 2, from: 2, prev: [1, 1] });
     expect(follower.receive(2, beat)).toMatchObject({
@@ -126,7 +126,7 @@ describe("onAppendEntries", () => {
     });
   });
 
-  it("acknowledges nothing beyond the request, whatever else the log holds (R4)", () => {
+  it("acknowledges nothing beyond the request, even if its log is longer", () => {
     const follower = followerOf({ log: [1, 1, 1], term: 2 });
     const beat = appendEntries({ term: 2, from: 2, prev: [1, 2] });
     expect(follower.receive(2, beat).send).toMatchObject([
@@ -134,14 +134,14 @@ describe("onAppendEntries", () => {
     ]);
   });
 
-  it("checks a previous position of (0, 0) like any other, and wipes nothing (R4)", () => {
+  it("does not clear the log for a previous position of (0, 0)", () => {
     const follower = followerOf({ log: [1, 1, 1], term: 2 });
     const beat = appendEntries({ term: 2, from: 2, prev: [0, 0], entries: [entry([1, 1])] });
     expect(follower.receive(2, beat).append).toEqual([]);
     expect(follower.status.last).toMatchObject({ index: 3 });
   });
 
-  it("skips what it has purged: below the log's base everything is committed", () => {
+  it("skips compacted entries, which are already committed", () => {
     const follower = followerOf({ base: [1, 3], log: [1, 2], term: 2 });
     const added = entries(3, [1, 1, 2, 2]);
     const message = appendEntries({ term: 2, from: 2, prev: [1, 2], entries: added });
@@ -155,13 +155,13 @@ describe("onAppendEntries", () => {
     ]);
   });
 
-  it("stops on a leader that contradicts the log's base (I4)", () => {
+  it("halts if a leader contradicts the log base", () => {
     const follower = followerOf({ base: [1, 3], log: [1], term: 2 });
     const message = appendEntries({ term: 2, from: 2, prev: [1, 2], entries: entries(3, [2]) });
     expect(() => follower.receive(2, message)).toThrow("truncating at 3, committed to 3");
   });
 
-  it("answers with its promise, never more than the disk holds (R3)", () => {
+  it("advertises no higher election timeout than it has persisted", () => {
     const follower = followerOf({ term: 2, promiseMs: 300, options: { electionTimeoutMs: 1000 } });
     const beat = appendEntries({ term: 2, from: 2 });
     expect(follower.receive(2, beat).send).toMatchObject([
@@ -177,7 +177,7 @@ describe("onAppendEntries", () => {
     ]);
   });
 
-  it("gives a candidacy up for the leader of its term (§5.2)", () => {
+  it("abandons its candidacy on hearing from the leader of its term (§5.2)", () => {
     const candidate = followerOf({ term: 1 });
     candidate.tick(1000);
     candidate.receive(2, {

@@ -7,10 +7,10 @@ import type { RaftState } from "../state.js";
 import { followSender, isRival } from "./follow-sender.js";
 
 /**
- * Answers one AppendEntries (Raft §5.3; Figure 2, receiver rules 1-5). Entries already present
- * are skipped, a conflicting suffix is replaced, the rest is appended. A refusal carries a hint,
- * so that the leader probes once per term instead of once per entry.
- * Invariant: entries up to the commit index never change (§5.4); a conflict there stops the node.
+ * Handles an AppendEntries request (Raft §5.3; Figure 2, receiver rules 1-5). Existing entries are
+ * skipped, a conflicting suffix is replaced, and the rest is appended. A rejection carries a hint,
+ * so the leader probes once per term instead of once per entry. Committed entries never change
+ * (§5.4); a conflict with one halts the node.
  */
 export function onAppendEntries(node: RaftState, from: NodeId, request: AppendEntries): void {
   if (request.term < node.term) {
@@ -39,16 +39,17 @@ export function onAppendEntries(node: RaftState, from: NodeId, request: AppendEn
     answerAfterPersist(node, from, request, { kind: "success", lastMatch });
     return;
   }
-  // Nothing new rests on the disk: answered at once with what is there already, so that a slow
-  // sync does not make a healthy leader look unheard (rule R6).
+  // Nothing new needs writing, so respond immediately with what is already durable. Otherwise a
+  // slow sync would make a healthy leader appear to have lost its followers
+  // (rule: minimal-sync-wait).
   const index = Math.min(verified, node.durability.index) as LogIndex;
   const lastMatch = { term: termWithin(node, request, index), index };
   answer(node, from, request, { kind: "success", lastMatch });
 }
 
 /**
- * Contiguous behind `prev`, terms never falling and never beyond the request's. Term 0 belongs to
- * the position before the log alone.
+ * Entries must be contiguous after `prev`, with terms that never decrease or exceed the request's
+ * term. Term 0 is valid only at index 0.
  */
 function isWellFormed(request: AppendEntries): boolean {
   let { term, index } = request.prev;
@@ -60,7 +61,7 @@ function isWellFormed(request: AppendEntries): boolean {
   return term <= request.term;
 }
 
-/** The consistency check; a hint where to look when the logs differ at `prev`. */
+/** The AppendEntries consistency check. Returns a conflict hint if the logs differ at `prev`. */
 function checkPrevious(node: RaftState, prev: LogId): AppendResult | undefined {
   const { log } = node;
   const term = log.termAt(prev.index);
@@ -68,19 +69,20 @@ function checkPrevious(node: RaftState, prev: LogId): AppendResult | undefined {
   if (term === "absent") {
     return { kind: "conflict", term: undefined, index: (log.lastIndex + 1) as LogIndex };
   }
-  // Below the base everything is committed, and a leader holds all that is committed (§5.4.3).
+  // Everything below the base is committed, and a leader has every committed entry (§5.4.3).
   if (term === "compacted") return undefined;
   invariant(
     prev.index > node.commitIndex,
-    () => `the leader has term ${prev.term} at committed index ${prev.index}, here it is ${term}`,
+    () =>
+      `the leader has term ${prev.term} at committed index ${prev.index}, but this node has term ${term}`,
   );
   const first = Math.max(log.firstIndexOfTermAt(prev.index), node.commitIndex + 1) as LogIndex;
   return { kind: "conflict", term, index: first };
 }
 
 /**
- * The entries from the first one on that the log does not hold. Only a conflict truncates: an
- * older, shorter request that arrives late takes nothing away (scenario 16).
+ * Returns the request's entries from the first one that the log lacks. Only a conflict truncates,
+ * so a delayed, shorter request removes nothing.
  */
 function entriesToAppend(node: RaftState, request: AppendEntries): readonly Entry[] {
   const { log } = node;
@@ -100,7 +102,7 @@ function replaceSuffix(node: RaftState, fresh: readonly Entry[]): void {
   node.append(fresh);
 }
 
-/** The term at `index`, which the request itself has vouched for or the log still knows. */
+/** Returns the term at `index`, taken from the request or the local log. */
 function termWithin(node: RaftState, request: AppendEntries, index: LogIndex): Term {
   if (index === request.prev.index) return request.prev.term;
   if (index > request.prev.index) return request.entries[index - request.prev.index - 1]!.term;

@@ -14,7 +14,7 @@ describe("onApplied", () => {
     { logCacheBytes: 100, kept: 0 },
     { logCacheBytes: 10_000, kept: 1 },
   ])(
-    "keeps what a peer lacks up to logCacheBytes: $logCacheBytes (R7)",
+    "caches entries that a peer lacks, up to a logCacheBytes of $logCacheBytes",
     ({ logCacheBytes, kept }) => {
       const leader = arrangeLeader({ voters: [1, 2, 3], options: { logCacheBytes } });
       leader.propose(new Uint8Array(1000));
@@ -26,7 +26,7 @@ describe("onApplied", () => {
     },
   );
 
-  it("keeps but the newest of what every peer has, as nobody will ask for more", () => {
+  it("caches only the newest entries once every peer has them", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     const propose = (peers: readonly number[], index: number) => {
       leader.propose(new Uint8Array(600_000));
@@ -41,7 +41,7 @@ describe("onApplied", () => {
     expect(kept).toEqual([1, 2, 3, 1]);
   });
 
-  it("keeps but the newest on a node that is alone", () => {
+  it("caches only the newest entries on a single node", () => {
     const leader = arrangeLeader({ voters: [1] });
     for (let index = 2; index < 10; index++) {
       leader.propose(new Uint8Array(600_000));
@@ -51,7 +51,7 @@ describe("onApplied", () => {
     }
   });
 
-  it("keeps but the newest on a follower, which is asked for it once it leads at the soonest", () => {
+  it("caches only the newest entries on a follower, which needs them only if it becomes leader", () => {
     const follower = new DrivenNode({ term: 3, log: [1] });
     follower.tick();
     for (let index = 2; index < 10; index++) {
@@ -66,7 +66,7 @@ describe("onApplied", () => {
     }
   });
 
-  it("keeps what is applied but not on the own disk: it could not be read back (scenario 19)", () => {
+  it("keeps applied entries cached until they are durable locally", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], options: { logCacheBytes: 0 } });
     leader.propose("a");
     for (const peer of [2, 3]) {
@@ -79,7 +79,7 @@ describe("onApplied", () => {
     expect(leader.status.cachedBytes).toBe(0);
   });
 
-  it("ignores what was said of the state before an install, and nothing else", () => {
+  it("ignores applied notifications from before a snapshot install, but not later ones", () => {
     const follower = new DrivenNode({ term: 3, log: [1, 1], commit: 2, applied: 0 });
     follower.tick();
     const configuration = configurationOf({});
@@ -92,13 +92,15 @@ describe("onApplied", () => {
     const next = { prev: [3, 9] as const, entries: entries(10, [3, 3]), commit: 11 };
     follower.receive(2, appendEntries({ term: 3, from: 2, ...next }));
     follower.step({ kind: "applied", upTo: at(11) });
-    expect(() => follower.step({ kind: "applied", upTo: at(10) })).toThrow("applied 10, was 11");
+    expect(() => follower.step({ kind: "applied", upTo: at(10) })).toThrow(
+      "applied 10 is out of range: previously applied 11",
+    );
   });
 
   it.each([
-    { name: "goes back", upTo: 0 },
-    { name: "runs ahead of what was handed out", upTo: 2 },
-  ])("stops when it $name: the driver is broken (I9)", ({ upTo }) => {
+    { name: "decreases", upTo: 0 },
+    { name: "exceeds the entries handed to the driver", upTo: 2 },
+  ])("halts if the applied index $name", ({ upTo }) => {
     const leader = arrangeLeader({ voters: [1] });
     leader.step({ kind: "applied", upTo: at(1) });
     expect(() => leader.step({ kind: "applied", upTo: at(upTo) })).toThrow(`applied ${upTo}`);

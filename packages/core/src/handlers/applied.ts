@@ -2,13 +2,17 @@ import type { LogIndex } from "../ids.js";
 import { invariant } from "../invariant.js";
 import type { RaftState } from "../state.js";
 
-/** The state machine has caught up to here; older entries may leave memory (rule R7). */
+/**
+ * Records the state machine's progress, which lets older entries be evicted from memory
+ * (rule: log-retention).
+ */
 export function onApplied(node: RaftState, upTo: LogIndex): void {
-  // Said of the state before a snapshot replaced it, while the install was already on its way.
+  // This notification refers to state that a snapshot install has since replaced.
   if (node.installedIndex !== undefined && upTo <= node.installedIndex) return;
   invariant(
     upTo >= node.appliedIndex && upTo <= node.handedToApply,
-    () => `applied ${upTo}, was ${node.appliedIndex}, handed out ${node.handedToApply}`,
+    () =>
+      `applied ${upTo} is out of range: previously applied ${node.appliedIndex}, handed out ${node.handedToApply}`,
   );
   node.appliedIndex = upTo;
   node.evictApplied();

@@ -14,7 +14,10 @@ function answer(leader: DrivenNode, from: number, index: number, round = 1): Eff
   return leader.receive(from, appendAnswer({ term: 1, round, result: matched([1, index]) }));
 }
 
-/** Leader 1 of voters 1 to 3 and learners 4 to 6, its noop committed; all but 6 have answered. */
+/**
+ * Node 1 leads voters 1 to 3 and learners 4 to 6, with its noop committed. All peers except 6 have
+ * responded.
+ */
 function ready(options = {}): DrivenNode {
   const leader = arrangeLeader({
     voters: [1, 2, 3],
@@ -31,7 +34,7 @@ const refusal = (effects: Effects) => {
 };
 
 describe("onChangeMembership", () => {
-  it("appends the change, which is in effect at once, and answers with its place", () => {
+  it("appends the change, applies it to the configuration immediately, and returns its index", () => {
     const leader = ready();
     const effects = leader.change(change.promote(4));
     expect(effects.append).toEqual([changeEntry([1, 2], change.promote(4))]);
@@ -43,17 +46,17 @@ describe("onChangeMembership", () => {
     expect(leader.status.uncommittedBytes).toBeGreaterThan(0);
     leader.persist();
     answer(leader, 2, 2);
-    expect(leader.status.commitIndex).toBe(1); // two of four
+    expect(leader.status.commitIndex).toBe(1); // only two of four voters
     answer(leader, 4, 2);
     expect(leader.status).toMatchObject({ commitIndex: 2, changeOutstanding: false });
     expect(leader.status.uncommittedBytes).toBe(0);
   });
 
-  it("is for the leader alone", () => {
+  it("refuses a change on a node that is not the leader", () => {
     expect(refusal(new DrivenNode().change(change.add(4)))).toMatchObject({ code: "NOT_LEADER" });
   });
 
-  it("waits while leadership is handed over", () => {
+  it("refuses a change during a leadership transfer", () => {
     const leader = ready();
     leader.step({ kind: "transfer", requestId: leader.nextRequest(), target: id(2) });
     expect(refusal(leader.change(change.add(7)))).toMatchObject({
@@ -62,17 +65,17 @@ describe("onChangeMembership", () => {
     });
   });
 
-  it("changes nothing before the noop is committed (scenario 25)", () => {
+  it("refuses a change until the leader's noop is committed", () => {
     const leader = arrangeLeader();
     expect(refusal(leader.change(change.remove(3)))).toMatchObject({
       code: "CLUSTER_UNAVAILABLE",
-      message: "entry 1, with which it began to lead, is not committed yet",
+      message: "the leader has not yet committed entry 1, the first of its term",
     });
     answer(leader, 2, 1);
     expect(refusal(leader.change(change.remove(3)))).toBeUndefined();
   });
 
-  it("adds nobody where a member is by now, but where one was before", () => {
+  it("refuses to add a node at a member's current address, but allows a former address", () => {
     const leader = arrangeLeader({ moved: { 2: "elsewhere", 3: "n2" } });
     answer(leader, 2, 1);
     const addedAt = (address: string) =>
@@ -84,7 +87,7 @@ describe("onChangeMembership", () => {
     expect(leader.status.configuration.members).toHaveLength(4);
   });
 
-  it("takes one change at a time, until it is committed (I8)", () => {
+  it("refuses a second change until the first is committed", () => {
     const leader = ready();
     leader.change(change.add(7));
     expect(refusal(leader.change(change.add(8)))).toMatchObject({
@@ -96,7 +99,7 @@ describe("onChangeMembership", () => {
     expect(refusal(leader.change(change.add(8)))).toBeUndefined();
   });
 
-  it("takes none before a joint change is left, and the leave committed (R12)", () => {
+  it("refuses changes until the exit from a joint configuration is committed", () => {
     const leader = ready();
     leader.change(change.promote(4, 5));
     const code = "CHANGE_IN_PROGRESS";
@@ -104,7 +107,8 @@ describe("onChangeMembership", () => {
       "the change of voters from 1, 2, 3 to 1, 2, 3, 4, 5 at index 2 is not completed yet";
     expect(refusal(leader.change(change.add(8)))).toMatchObject({ code, message: text });
     leader.persist();
-    for (const peer of [2, 3]) answer(leader, peer, 2); // joint committed, leave appended
+    // commits the joint entry and appends the leave entry
+    for (const peer of [2, 3]) answer(leader, peer, 2);
     expect(leader.status.configuration).toMatchObject({
       logId: { index: 3 },
       outgoingVoters: undefined,
@@ -115,11 +119,11 @@ describe("onChangeMembership", () => {
     expect(refusal(leader.change(change.add(8)))).toBeUndefined();
   });
 
-  it("is for the members that the caller has seen", () => {
+  it("refuses a change based on an outdated membership version", () => {
     const leader = ready();
     expect(refusal(leader.change(change.add(7), 4))).toMatchObject({
       code: "VERSION_CONFLICT",
-      message: "the members are of version 0, the change is for 4",
+      message: "the membership is at version 0, but the change expects version 4",
     });
     expect(refusal(leader.change(change.add(7), 0))).toBeUndefined();
     leader.persist();
@@ -129,22 +133,26 @@ describe("onChangeMembership", () => {
   });
 
   it.each([
-    { name: "a leave, which the leader proposes itself", asked: change.leave, says: /its leader/ },
-    { name: "what makes no sense", asked: change.remove(9), says: /9 is not a member/ },
+    {
+      name: "leaveJoint, which only the leader may propose",
+      asked: change.leave,
+      says: /its leader/,
+    },
+    { name: "an invalid change", asked: change.remove(9), says: /9 is not a member/ },
   ])("refuses $name", ({ asked, says }) => {
     const refused = refusal(ready().change(asked));
     expect(refused?.code).toBe("INVALID_REQUEST");
     expect(refused?.message).toMatch(says);
   });
 
-  it("promotes no learner that never answered, however short the log (scenario 31)", () => {
+  it("refuses to promote a learner that has never responded, even with a short log", () => {
     expect(refusal(ready().change(change.promote(4, 6)))).toMatchObject({
       code: "LEARNER_NOT_READY",
-      message: "node 6 has not answered yet",
+      message: "node 6 has not responded yet",
     });
   });
 
-  it("promotes no learner whose log may end before its own admission (I4)", () => {
+  it("refuses to promote a learner that may lack the entry that added it", () => {
     const leader = ready();
     leader.change(change.add(7));
     leader.persist();
@@ -152,61 +160,63 @@ describe("onChangeMembership", () => {
     answer(leader, 7, 1, 2);
     expect(refusal(leader.change(change.promote(7)))).toMatchObject({
       code: "LEARNER_NOT_READY",
-      message: "node 7 does not have the configuration of entry 2",
+      message: "node 7 has not received the configuration at index 2",
     });
     answer(leader, 7, 2, 2);
     expect(refusal(leader.change(change.promote(7)))).toBeUndefined();
   });
 
-  it("promotes no learner that lags, and the same one when it has caught up", () => {
+  it("refuses to promote a lagging learner until it has caught up", () => {
     const leader = ready({ promotionLagMax: 2 });
     leader.propose("a", "b", "c");
     expect(refusal(leader.change(change.promote(4)))).toMatchObject({
       code: "LEARNER_NOT_READY",
-      message: "node 4 lacks 3 entries, allowed are 2 (promotionLagMax)",
+      message: "node 4 is 3 entries behind, more than the 2 allowed (promotionLagMax)",
     });
     answer(leader, 4, 2);
     expect(refusal(leader.change(change.promote(4)))).toBeUndefined();
   });
 
-  it("promotes no learner that is silent", () => {
+  it("refuses to promote an unresponsive learner", () => {
     const leader = ready();
     leader.nowMs += 1001;
     answer(leader, 2, 1, 2);
     expect(refusal(leader.change(change.promote(4)))).toMatchObject({
       code: "LEARNER_NOT_READY",
-      message: "node 4 has not answered for 1001 ms",
+      message: "node 4 has not responded for 1001 ms",
     });
   });
 
-  it("keeps a majority of answering voters (scenario 30)", () => {
+  it("refuses a change that leaves no responsive majority", () => {
     const leader = ready();
     leader.nowMs += 1001;
     answer(leader, 2, 1, 2);
     expect(refusal(leader.change(change.remove(2)))).toMatchObject({
       code: "QUORUM_AT_RISK",
-      message: "of the voters after it (1, 3), 3 did not answer within 1000 ms",
+      message:
+        "the change would leave voters 1, 3 without a majority: 3 did not respond within 1000 ms",
     });
     expect(refusal(leader.change(change.remove(3)))).toBeUndefined();
   });
 
-  it("keeps a majority of both halves of a joint change (R5)", () => {
+  it("requires a responsive majority in both halves of a joint change", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3, 4, 5] });
     for (const peer of [2, 3]) answer(leader, peer, 1);
     leader.nowMs += 1001;
     for (const peer of [2, 3]) answer(leader, peer, 1, 2);
-    // Of 1, 4, 5 only 1 answers; of all five a majority does.
+    // A majority of all five voters responds, but among 1, 4 and 5 only node 1 does.
     expect(refusal(leader.change(change.remove(2, 3)))).toMatchObject({ code: "QUORUM_AT_RISK" });
     expect(refusal(leader.change(change.remove(4, 5)))).toBeUndefined();
   });
 
-  it("does not count a leader that removes itself among those that answer", () => {
+  it("does not count a leader that removes itself as a responsive voter", () => {
     const leader = ready();
     leader.nowMs += 1001;
     answer(leader, 2, 1, 2);
     expect(refusal(leader.change(change.remove(1)))).toMatchObject({
       code: "QUORUM_AT_RISK",
-      message: "of the voters after it (2, 3), 3 did not answer within 1000 ms",
+      message:
+        "the change would leave voters 2, 3 without a majority: 3 did not respond within 1000 ms",
     });
   });
 });

@@ -8,9 +8,9 @@ import type { RaftState } from "../state.js";
 import { acceptingLeader } from "./accepting-leader.js";
 
 /**
- * Proposes a change of the members (rule R12, thesis §4). One at a time, and none before the noop
- * of this leadership is committed: two leaders could otherwise each change the members by one, to
- * sets whose majorities do not meet (scenario 25).
+ * Proposes a membership change (thesis §4). Only one may be pending, and none before this leader's
+ * noop is committed. Otherwise two leaders could each make a single change, producing
+ * configurations whose majorities do not overlap (rule: membership-changes).
  */
 export function onChangeMembership(
   node: RaftState,
@@ -21,12 +21,12 @@ export function onChangeMembership(
   const leader = acceptingLeader(node, requestId);
   if (leader === undefined) return;
   if (change.kind === "leaveJoint") {
-    const message = "a joint configuration is left by its leader alone";
+    const message = "a joint configuration can be ended only by its leader";
     node.refuse(requestId, "INVALID_REQUEST", message);
     return;
   }
   if (node.commitIndex < leader.noopIndex) {
-    const message = `entry ${leader.noopIndex}, with which it began to lead, is not committed yet`;
+    const message = `the leader has not yet committed entry ${leader.noopIndex}, the first of its term`;
     node.refuse(requestId, "CLUSTER_UNAVAILABLE", message);
     return;
   }
@@ -36,7 +36,7 @@ export function onChangeMembership(
   }
   const current = node.configuration;
   if (version !== undefined && version !== current.logId.index) {
-    const message = `the members are of version ${current.logId.index}, the change is for ${version}`;
+    const message = `the membership is at version ${current.logId.index}, but the change expects version ${version}`;
     node.refuse(requestId, "VERSION_CONFLICT", message);
     return;
   }

@@ -17,7 +17,7 @@ function compact(node: DrivenNode, base: Position) {
 }
 
 describe("onCompact", () => {
-  it("moves the base and frees memory; the terms behind it stay known", () => {
+  it("moves the base and frees memory, keeping the terms from the base onward", () => {
     const node = new DrivenNode({ log: [1, 2, 2, 3], commit: 3 });
     compact(node, [2, 3]);
     expect(node.status).toMatchObject({ base: logId([2, 3]), last: logId([3, 4]) });
@@ -25,7 +25,7 @@ describe("onCompact", () => {
     expect(node.status.cachedBytes).toBeLessThan(100);
   });
 
-  it("takes everything that is applied, up to the last entry (scenario 47)", () => {
+  it("compacts up to the last entry if all are applied", () => {
     const node = new DrivenNode({ log: [1, 2], commit: 2 });
     compact(node, [2, 2]);
     expect(node.status).toMatchObject({ base: logId([2, 2]), last: logId([2, 2]) });
@@ -33,7 +33,7 @@ describe("onCompact", () => {
     expect(node.receive(2, next).append).toEqual(entries(3, [2]));
   });
 
-  it("counts as durable what the snapshot covers, before the log's own sync is told", () => {
+  it("treats entries covered by the snapshot as durable before their log sync completes", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     leader.propose("a");
     for (const peer of [2, 3]) {
@@ -45,7 +45,7 @@ describe("onCompact", () => {
     expect(leader.status).toMatchObject({ base: logId([1, 2]), durableIndex: 2 });
   });
 
-  it("ignores a base that an install has passed", () => {
+  it("ignores a base older than an installed snapshot", () => {
     const follower = new DrivenNode({ term: 3, log: [1, 1], commit: 2 });
     const configuration = configurationOf({});
     const requestId = follower.nextRequest();
@@ -60,18 +60,21 @@ describe("onCompact", () => {
   });
 
   it.each([
-    { name: "is not applied", base: [1, 3] as Position, says: "applied are 2" },
-    { name: "is of another term than the log's", base: [2, 2] as Position, says: "not in the log" },
-  ])("stops when the base $name", ({ base, says }) => {
+    { name: "is not applied", base: [1, 3] as Position, says: "past applied index 2" },
+    { name: "has a different term than the log", base: [2, 2] as Position, says: "not in the log" },
+  ])("halts if the base $name", ({ base, says }) => {
     const node = new DrivenNode({ log: [1, 1, 1], commit: 3, applied: 2 });
     expect(() => compact(node, base)).toThrow(says);
   });
 });
 
-describe("compaction under a leader's feet", () => {
+describe("compaction while the leader is reading its log", () => {
   const options = { logCacheBytes: 0 };
 
-  /** Reads [2, 4) back for peer 2 while everything up to 4 is committed and applied. */
+  /**
+   * A leader that is reading entries 2 to 4 from disk for peer 2, with everything up to 4 committed
+   * and applied.
+   */
   function arrangeReading(): DrivenNode {
     const leader = arrangeLeader({ log: [1, 1, 1], commit: 3, options });
     leader.receive(3, appendAnswer({ term: 2, result: matched([2, 4]) }));
@@ -82,9 +85,9 @@ describe("compaction under a leader's feet", () => {
   }
 
   it.each([
-    { name: "what was read is purged", base: [1, 3] as Position },
-    { name: "all of it is", base: [2, 4] as Position },
-    { name: "only the entry before the first", base: [1, 2] as Position },
+    { name: "the entries that were read have been compacted", base: [1, 3] as Position },
+    { name: "the whole log has been compacted", base: [2, 4] as Position },
+    { name: "the entry before those that were read has been compacted", base: [1, 2] as Position },
   ])("sends a snapshot when $name", ({ base }) => {
     const leader = arrangeReading();
     compact(leader, base);
@@ -101,7 +104,7 @@ describe("compaction under a leader's feet", () => {
     });
   });
 
-  it("sends what was read when it stands right behind the new base", () => {
+  it("sends the entries that were read if they directly follow the new base", () => {
     const leader = arrangeReading();
     compact(leader, [1, 1]);
     const read = {
@@ -113,7 +116,7 @@ describe("compaction under a leader's feet", () => {
     expect(leader.step(read).send).toMatchObject([{ message: { prev: { index: 1 } } }]);
   });
 
-  it("sends a snapshot with the next answer when the read failed", () => {
+  it("sends a snapshot after the next response if the read failed", () => {
     const leader = arrangeReading();
     compact(leader, [1, 3]);
     const failed = { kind: "logRead", peer: id(2), from: at(2), entries: undefined } as const;
@@ -123,12 +126,12 @@ describe("compaction under a leader's feet", () => {
     expect(leader.receive(2, answer).snapshots).toEqual([{ kind: "send", peer: 2 }]);
   });
 
-  it("sends a snapshot when a lost probe stood where the log is purged since", () => {
+  it("sends a snapshot if the position of a lost probe has been compacted", () => {
     const leader = arrangeLeader({ log: [1, 1, 1], commit: 3 });
     leader.receive(3, appendAnswer({ term: 2, result: matched([2, 4]) }));
     leader.step({ kind: "applied", upTo: at(4) });
-    // Probed at 2 and lost; the base moves past it. Heartbeats stand at the base from then on, and
-    // the hint of their answers is never below the place of the probe.
+    // The probe at index 2 is lost, and the base moves past it. Heartbeats now use the base, and
+    // the hints in their responses are never below the probe's index.
     leader.receive(2, appendAnswer({ term: 2, result: conflict(2) }));
     compact(leader, [1, 3]);
     const beat = leader.tick(100).send.find(({ to }) => to === 2);

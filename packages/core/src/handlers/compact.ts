@@ -3,14 +3,13 @@ import { invariant } from "../invariant.js";
 import type { RaftState } from "../state.js";
 
 /**
- * Entries at or below `base` leave the disk: a durable snapshot holds what they did (§7). That
- * makes them durable, even if the acknowledgement of their own writes is still on its way here.
- * A base that an install has passed meanwhile changes nothing.
+ * Drops entries up to `base`, which a durable snapshot covers (§7). They count as durable even if
+ * their own writes are not acknowledged yet. A base older than an installed snapshot is ignored.
  */
 export function onCompact(node: RaftState, base: LogId): void {
   invariant(
     base.index <= node.appliedIndex,
-    () => `compacting to ${base.index}, applied are ${node.appliedIndex}`,
+    () => `compacting to ${base.index}, past applied index ${node.appliedIndex}`,
   );
   node.log.compact(base);
   node.durability.covered(node.log.base.index);

@@ -8,9 +8,9 @@ import { adoptTerm } from "../transitions.js";
 import { followSender, isRival } from "./follow-sender.js";
 
 /**
- * Takes chunks of a snapshot from the leader (paper §7), which counts as hearing it (rule R5). They
- * are gathered outside of the core; here it is decided whether they are still wanted. A snapshot
- * that holds nothing new is declined as installed, whatever is in the log behind it (scenario 44).
+ * Handles snapshot chunks from the leader (paper §7), which count as leader contact. The driver
+ * assembles them; the core only decides whether they are still needed. A snapshot with nothing new
+ * is reported as installed, and the log is left untouched.
  */
 export function onInstallSnapshot(node: RaftState, from: NodeId, request: InstallSnapshot): void {
   const { lastIncluded } = request.label;
@@ -23,11 +23,14 @@ export function onInstallSnapshot(node: RaftState, from: NodeId, request: Instal
     return;
   }
   followSender(node, from, request.term);
-  if (lastIncluded.index <= node.commitIndex) answerInstalled(node, from, lastIncluded);
+  if (lastIncluded.index <= node.commitIndex) reportInstalled(node, from, lastIncluded);
   else node.outbox.snapshot({ kind: "chunks", from, message: request });
 }
 
-/** A label of an entry that the leader can have, and contiguous chunks within the snapshot. */
+/**
+ * The last included entry must be possible in the leader's term, and the chunks must be contiguous
+ * and in range.
+ */
 function isWellFormed({ term, label, totalChunks, chunkBytes, chunks }: InstallSnapshot): boolean {
   const { lastIncluded } = label;
   if (lastIncluded.index < 1 || lastIncluded.term < 1 || lastIncluded.term > term) return false;
@@ -40,7 +43,7 @@ function isWellFormed({ term, label, totalChunks, chunkBytes, chunks }: InstallS
   );
 }
 
-/** Tells the leader which chunk is wanted next. */
+/** Asks the leader for the next chunk. */
 export function onSnapshotProgress(
   node: RaftState,
   to: NodeId,
@@ -48,13 +51,13 @@ export function onSnapshotProgress(
   nextChunk: number,
 ): void {
   if (node.leaderId !== to) return;
-  if (lastIncluded.index <= node.commitIndex) answerInstalled(node, to, lastIncluded);
+  if (lastIncluded.index <= node.commitIndex) reportInstalled(node, to, lastIncluded);
   else node.post(to, response(node, lastIncluded, { nextChunk }));
 }
 
 /**
- * Any answer of this term shows that the peer lives; it confirms no round (rule R4). Handed on
- * whatever the state of the peer: a transfer may outlive the need for it, and must end.
+ * Any response in this term shows that the peer is alive, but confirms no round. It goes to the
+ * driver whatever the peer's state, because a transfer that is no longer needed must still finish.
  */
 export function onInstallSnapshotResponse(
   node: RaftState,
@@ -62,7 +65,7 @@ export function onInstallSnapshotResponse(
   response: InstallSnapshotResponse,
 ): void {
   if (response.term > node.term) {
-    adoptTerm(node, response.term, `node ${from} answered from term ${response.term}`);
+    adoptTerm(node, response.term, `node ${from} responded with term ${response.term}`);
     return;
   }
   if (node.role.kind !== "leader" || response.term < node.term) return;
@@ -73,10 +76,9 @@ export function onInstallSnapshotResponse(
 }
 
 /**
- * Replaces state and, where it does not fit, log by a snapshot that is durable here (paper §7,
- * Figure 13). What the log holds behind the label stays when its entry at the label is the same
- * one; anything else is of no use, and the log begins anew. Role, vote and leader stay as they are:
- * what is committed is so in every term.
+ * Installs a snapshot that is durable locally (paper §7, Figure 13). If the log contains the
+ * snapshot's last entry, the entries after it are kept; otherwise the log is reset. Role, vote and
+ * leader do not change, since committed state is valid in every term.
  */
 export function onSnapshotReceived(
   node: RaftState,
@@ -86,15 +88,15 @@ export function onSnapshotReceived(
 ): void {
   const { leaderId } = node;
   if (lastIncluded.index <= node.commitIndex) {
-    const message = `committed to ${node.commitIndex}, the snapshot ends at ${lastIncluded.index}`;
+    const message = `the snapshot ends at index ${lastIncluded.index}, but index ${node.commitIndex} is already committed`;
     node.refuse(requestId, "INVALID_REQUEST", message);
     if (leaderId !== undefined && leaderId !== node.id)
-      answerInstalled(node, leaderId, lastIncluded);
+      reportInstalled(node, leaderId, lastIncluded);
     return;
   }
   if (node.role.kind === "leader") {
-    // It holds every committed entry itself (I4), and commits what the snapshot covers by its noop.
-    node.refuse(requestId, "INVALID_REQUEST", "a leader installs no snapshot");
+    // A leader has every committed entry, and its noop will commit whatever the snapshot covers.
+    node.refuse(requestId, "INVALID_REQUEST", "a leader cannot install a snapshot");
     return;
   }
   invariant(
@@ -104,14 +106,14 @@ export function onSnapshotReceived(
   node.installSnapshot(lastIncluded, configuration);
   followConfiguration(node);
   node.outbox.reply({ kind: "installed", requestId, lastIncluded });
-  if (leaderId !== undefined) answerInstalled(node, leaderId, lastIncluded);
+  if (leaderId !== undefined) reportInstalled(node, leaderId, lastIncluded);
 }
 
 /**
- * Everything up to the label is committed here, but may still be on its way to the disk: the
- * answer says durable, and waits for what it rests on (rule R6).
+ * Reports the snapshot as installed. The entries it covers are committed but may not be durable
+ * yet, in which case the response waits for the disk (rule: minimal-sync-wait).
  */
-function answerInstalled(node: RaftState, to: NodeId, lastIncluded: LogId): void {
+function reportInstalled(node: RaftState, to: NodeId, lastIncluded: LogId): void {
   const message = response(node, lastIncluded, { nextChunk: 0, installed: true });
   if (lastIncluded.index <= node.durability.index) node.post(to, message);
   else node.postAfterPersist(to, message);

@@ -4,8 +4,8 @@ import { replicateTo, sendEntries } from "../replication.js";
 import type { RaftState } from "../state.js";
 
 /**
- * Old entries have come back from the disk for a slow peer. When they could not be read, nothing
- * is sent; the peer's next answer to a heartbeat tries again (scenario 21).
+ * Sends entries that were read from disk to a lagging peer. If the read failed, the peer's next
+ * heartbeat response triggers a retry.
  */
 export function onLogRead(
   node: RaftState,
@@ -33,7 +33,10 @@ function previousOf(node: RaftState, from: LogIndex): LogId | undefined {
   return typeof term === "number" ? { term, index } : undefined;
 }
 
-/** The read may have begun in an earlier leadership, before a truncation. */
+/**
+ * Checks that the entries are still in the log. The read may have started in an earlier term,
+ * before a truncation.
+ */
 function isStillOurs(node: RaftState, from: LogIndex, entries: readonly Entry[]): boolean {
   return entries.every((entry, at) => {
     return entry.index === from + at && node.log.termAt(entry.index) === entry.term;

@@ -1,11 +1,14 @@
 import type { BatchId } from "../ids.js";
-import { tendMembership } from "../membership/lead-membership.js";
+import { advanceMembership } from "../membership/lead-membership.js";
 import { commitByCount } from "../replication.js";
 import type { RaftState } from "../state.js";
 import { confirmReads, unparkReads } from "./read.js";
 import { countVote } from "./vote-responses.js";
 
-/** A batch and all before it are on the disk: the own vote and the own log count from now on. */
+/**
+ * A batch and all earlier ones are durable, so this node's own vote and entries now count toward a
+ * quorum.
+ */
 export function onPersisted(node: RaftState, batch: BatchId): void {
   node.durability.persisted(batch);
   node.evictApplied();
@@ -18,6 +21,6 @@ export function onPersisted(node: RaftState, batch: BatchId): void {
   } else if (role.kind === "leader" && commitByCount(node, role)) {
     unparkReads(node, role);
     confirmReads(node, role);
-    tendMembership(node, role);
+    advanceMembership(node, role);
   }
 }

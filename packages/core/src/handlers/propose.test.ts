@@ -11,7 +11,7 @@ import {
 } from "../../test/support/messages.js";
 
 describe("onPropose", () => {
-  it("appends, answers where, and sends on before the own disk has it (thesis §10.2.1)", () => {
+  it("appends, returns the index, and replicates before the local write is durable (thesis §10.2.1)", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
     const added = [entry([1, 2], "a"), entry([1, 3], "b")];
@@ -27,12 +27,12 @@ describe("onPropose", () => {
     );
   });
 
-  it("takes proposals before the noop commits", () => {
+  it("accepts proposals before the noop commits", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     expect(leader.propose("a").replies).toMatchObject([{ kind: "proposed", first: 2 }]);
   });
 
-  it("refuses at a node that does not lead, and names the leader", () => {
+  it("refuses a proposal on a follower and names the leader", () => {
     const follower = new DrivenNode({ voters: [1, 2, 3], term: 1 });
     follower.receive(2, appendEntries({ term: 1, from: 2 }));
     expect(follower.propose("a")).toMatchObject({
@@ -41,7 +41,7 @@ describe("onPropose", () => {
     });
   });
 
-  it("refuses while more than uncommittedBytesMax is uncommitted, and takes in again after", () => {
+  it("refuses proposals only while more than uncommittedBytesMax is uncommitted", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], options: { uncommittedBytesMax: 1024 } });
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
     leader.propose(new Uint8Array(1000));
@@ -51,7 +51,7 @@ describe("onPropose", () => {
     expect(leader.propose("a").replies).toMatchObject([{ kind: "proposed", first: 3 }]);
   });
 
-  it("refuses a proposal of nothing, which would write an empty batch", () => {
+  it("refuses an empty proposal", () => {
     const leader = arrangeLeader({ voters: [1] });
     expect(leader.propose()).toMatchObject({
       append: [],
@@ -59,7 +59,7 @@ describe("onPropose", () => {
     });
   });
 
-  it("keeps the bytes by reference", () => {
+  it("stores the command without copying it", () => {
     const leader = arrangeLeader({ voters: [1] });
     const command = bytesOf("mine");
     const payload = leader.propose(command).append[0]!.payload;

@@ -5,8 +5,8 @@ import type { RaftState } from "../state.js";
 import { acceptingLeader } from "./accepting-leader.js";
 
 /**
- * Appends commands to the leader's log and sends them on at once; the own disk and the peers'
- * work at the same time. Refused as a whole or taken as a whole (rule R21).
+ * Appends commands to the leader's log and replicates them immediately, so the local and remote
+ * writes run in parallel. The commands are accepted or refused together.
  */
 export function onPropose(
   node: RaftState,
@@ -21,7 +21,11 @@ export function onPropose(
   }
   const max = node.options.uncommittedBytesMax;
   if (leader.uncommittedBytes > max) {
-    node.refuse(requestId, "RATE_LIMITED", `${max} bytes are uncommitted (uncommittedBytesMax)`);
+    node.refuse(
+      requestId,
+      "RATE_LIMITED",
+      `more than ${max} bytes are uncommitted (uncommittedBytesMax)`,
+    );
     return;
   }
   const first = (node.log.lastIndex + 1) as LogIndex;

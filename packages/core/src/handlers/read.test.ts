@@ -14,15 +14,15 @@ function acknowledge(leader: DrivenNode, from: number, round: number, index = 1)
   return leader.receive(from, appendAnswer({ term: 1, round, result: matched([1, index]) }));
 }
 
-/** Leader of term 1 whose noop is committed; round 1 is answered by node 2. */
+/** The term 1 leader, with its noop committed and round 1 acknowledged by node 2. */
 function readyLeader(options = {}): DrivenNode {
   const leader = arrangeLeader({ voters: [1, 2, 3], options });
   acknowledge(leader, 2, 1);
   return leader;
 }
 
-describe("onRead at the leader", () => {
-  it("begins a round and answers when a majority has answered it (thesis §6.4)", () => {
+describe("onRead on the leader", () => {
+  it("starts a round and replies once a majority has acknowledged it (thesis §6.4)", () => {
     const leader = readyLeader();
     expect(leader.read()).toMatchObject({
       replies: [],
@@ -36,15 +36,15 @@ describe("onRead at the leader", () => {
     ]);
   });
 
-  it("is not confirmed by a round that began before the read (scenario 38)", () => {
+  it("does not confirm a read with a round that started before it", () => {
     const leader = readyLeader();
-    leader.tick(100); // round 2 is under way
+    leader.tick(100); // round 2 is in flight
     leader.read();
     expect(acknowledge(leader, 2, 2).replies).toEqual([]);
     expect(acknowledge(leader, 2, 3).replies).toHaveLength(1);
   });
 
-  it("lets reads that meet a round under way share the next one", () => {
+  it("batches reads that arrive during a round into the next round", () => {
     const leader = readyLeader();
     leader.read();
     expect(leader.read().send).toEqual([]);
@@ -56,7 +56,7 @@ describe("onRead at the leader", () => {
     expect(second.replies.map((reply) => reply.requestId)).toEqual([2, 3]);
   });
 
-  it("waits for the noop of the term (scenario 37), then confirms all of them in one round", () => {
+  it("holds reads until the noop commits, then confirms them in one round", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     expect(leader.read().send).toEqual([]);
     leader.read();
@@ -67,7 +67,7 @@ describe("onRead at the leader", () => {
     ]);
   });
 
-  it("gives the commit index at the time of the read, not at its confirmation", () => {
+  it("returns the commit index from when the read arrived, not from when it was confirmed", () => {
     const leader = readyLeader();
     leader.propose("a");
     leader.persist();
@@ -78,7 +78,7 @@ describe("onRead at the leader", () => {
     expect(leader.status.commitIndex).toBe(2);
   });
 
-  it("needs a majority of each half of a joint configuration (R5)", () => {
+  it("requires a majority in each half of a joint configuration", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3, 4, 5] });
     acknowledge(leader, 2, 1);
     acknowledge(leader, 4, 1);
@@ -89,25 +89,25 @@ describe("onRead at the leader", () => {
     expect(acknowledge(leader, 2, 2).replies).toHaveLength(1);
   });
 
-  it("does not count learners (R5)", () => {
+  it("does not count learners", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], learners: [4] });
     acknowledge(leader, 2, 1);
     leader.read();
     expect(acknowledge(leader, 4, 2).replies).toEqual([]);
   });
 
-  it("answers a lone voter at once", () => {
+  it("replies immediately on a single voter", () => {
     const leader = arrangeLeader({ voters: [1] });
     expect(leader.read().replies).toEqual([{ kind: "readIndex", requestId: 1, index: 1 }]);
   });
 
-  it("refuses beyond pendingReadsMax", () => {
+  it("refuses reads beyond pendingReadsMax", () => {
     const leader = readyLeader({ pendingReadsMax: 1 });
     leader.read();
     expect(leader.read().replies).toMatchObject([{ refusal: { code: "RATE_LIMITED" } }]);
   });
 
-  it("refuses what waits when leadership ends", () => {
+  it("refuses pending reads when leadership ends", () => {
     const leader = readyLeader();
     leader.read();
     const answer = appendAnswer({ term: 2, result: { kind: "higherTerm" } });
@@ -121,7 +121,7 @@ describe("onReadIndex", () => {
   const readIndex = (sequence: number, term = 1) =>
     ({ kind: "readIndex", term: inTerm(term), id: { nonce: 99, sequence } }) as const;
 
-  it("answers another member like the own driver, with the commit on its way to it", () => {
+  it("serves a peer's read like a local one, and sends it the commit index", () => {
     const leader = readyLeader();
     leader.receive(3, readIndex(5));
     acknowledge(leader, 3, 2);
@@ -141,7 +141,7 @@ describe("onReadIndex", () => {
 
   it.each([
     { name: "a follower", leads: false, term: 1 },
-    { name: "a leader of an earlier term than the asker's", leads: true, term: 2 },
+    { name: "a leader whose term is earlier than the requester's", leads: true, term: 2 },
   ])("is refused by $name", ({ leads, term }) => {
     const node = leads ? readyLeader() : new DrivenNode({ voters: [1, 2, 3], term: 1 });
     expect(node.receive(3, readIndex(5, term)).send).toMatchObject([
@@ -158,8 +158,8 @@ describe("onReadIndex", () => {
   });
 });
 
-describe("onRead at a follower", () => {
-  /** Follows node 2 in term 3. */
+describe("onRead on a follower", () => {
+  /** A follower of node 2 in term 3. */
   function follower(options = {}): DrivenNode {
     const node = new DrivenNode({ voters: [1, 2, 3], term: 3, options });
     node.receive(2, appendEntries({ term: 3, from: 2 }));
@@ -174,7 +174,7 @@ describe("onRead at a follower", () => {
       index: index === undefined ? undefined : at(index),
     }) as const;
 
-  it("asks the leader, and answers with its index (scenario 40)", () => {
+  it("forwards the read to the leader and returns the leader's index", () => {
     const node = follower();
     expect(node.read().send).toEqual([
       { to: 2, message: { kind: "readIndex", term: 3, id: { nonce: 7, sequence: 1 } } },
@@ -184,7 +184,7 @@ describe("onRead at a follower", () => {
     ]);
   });
 
-  it("never uses an id twice: an answer to the first try serves no second (scenario 39)", () => {
+  it("never reuses an id, so a late response cannot serve a retry", () => {
     const node = follower();
     node.read();
     node.tick(999);
@@ -198,22 +198,22 @@ describe("onRead at a follower", () => {
   });
 
   it.each([
-    { name: "of an earlier start of this node", from: 2, nonce: 6 },
-    { name: "of a node that was not asked", from: 3, nonce: 7 },
-  ])("ignores an answer $name (R4)", ({ from, nonce }) => {
+    { name: "meant for an earlier run of this node", from: 2, nonce: 6 },
+    { name: "from a node that was not asked", from: 3, nonce: 7 },
+  ])("ignores a response $name", ({ from, nonce }) => {
     const node = follower();
     node.read();
     expect(node.receive(from, answer(1, 8, nonce)).replies).toEqual([]);
   });
 
-  it("ignores a repeated answer", () => {
+  it("ignores a duplicate response", () => {
     const node = follower();
     node.read();
     node.receive(2, answer(1, 8));
     expect(node.receive(2, answer(1, 8)).replies).toEqual([]);
   });
 
-  it("refuses when the leader refuses, or changes, or is unknown", () => {
+  it("refuses the read if the leader refuses, changes or is unknown", () => {
     const node = follower();
     node.read();
     expect(node.receive(2, answer(1, undefined)).replies).toMatchObject([
@@ -229,7 +229,7 @@ describe("onRead at a follower", () => {
     ]);
   });
 
-  it("refuses beyond pendingReadsMax", () => {
+  it("refuses reads beyond pendingReadsMax", () => {
     const node = follower({ pendingReadsMax: 1 });
     node.read();
     expect(node.read().replies).toMatchObject([{ refusal: { code: "RATE_LIMITED" } }]);

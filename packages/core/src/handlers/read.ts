@@ -3,7 +3,7 @@ import type { ReadIndex, ReadIndexResponse } from "../message.js";
 import { quorumValue } from "../quorum/voter-sets.js";
 import type { ReadOrigin } from "../reads/read-queue.js";
 import { beginFollowingRound } from "../reads/read-rounds.js";
-import { beginRound, spreadCommitTo } from "../replication.js";
+import { beginRound, sendCommitTo } from "../replication.js";
 import type { LeaderRole } from "../role.js";
 import type { RaftState } from "../state.js";
 
@@ -17,7 +17,7 @@ export function onRead(node: RaftState, requestId: RequestId): void {
     return;
   }
   if (role.kind === "leader") {
-    takeIn(node, role, { kind: "local", requestId });
+    admitRead(node, role, { kind: "local", requestId });
     return;
   }
   if (leaderId === undefined) {
@@ -32,7 +32,7 @@ export function onRead(node: RaftState, requestId: RequestId): void {
   node.post(leaderId, { kind: "readIndex", term: node.term, id });
 }
 
-/** The same for another member, which will serve the read itself. */
+/** Finds the read index for another member, which will serve the read itself. */
 export function onReadIndex(node: RaftState, from: NodeId, request: ReadIndex): void {
   const { role } = node;
   const serves = role.kind === "leader" && request.term <= node.term;
@@ -41,7 +41,7 @@ export function onReadIndex(node: RaftState, from: NodeId, request: ReadIndex): 
     node.post(from, { kind: "readIndexResponse", term, id: request.id, index: undefined });
     return;
   }
-  takeIn(node, role, { kind: "peer", from, id: request.id });
+  admitRead(node, role, { kind: "peer", from, id: request.id });
 }
 
 export function onReadIndexResponse(
@@ -50,17 +50,21 @@ export function onReadIndexResponse(
   response: ReadIndexResponse,
 ): void {
   const read = node.forwardedReads.take(response.id, from);
-  if (read === undefined) return; // given up, or the answer to another start of this node
+  if (read === undefined) return; // timed out, or meant for an earlier run of this node
   if (response.index === undefined) {
-    node.refuse(read.requestId, "LEADER_CHANGED", `${from} does not lead, or is overloaded`);
+    node.refuse(
+      read.requestId,
+      "LEADER_CHANGED",
+      `node ${from} is not the leader or is overloaded`,
+    );
     return;
   }
   node.outbox.reply({ kind: "readIndex", requestId: read.requestId, index: response.index });
 }
 
-function takeIn(node: RaftState, leader: LeaderRole, origin: ReadOrigin): void {
+function admitRead(node: RaftState, leader: LeaderRole, origin: ReadOrigin): void {
   if (node.commitIndex < leader.noopIndex) {
-    leader.reads.park(origin); // what is committed is not known yet (scenario 37)
+    leader.reads.park(origin); // the commit index is not known until the noop commits
     return;
   }
   enqueue(node, leader, [origin]);
@@ -68,8 +72,8 @@ function takeIn(node: RaftState, leader: LeaderRole, origin: ReadOrigin): void {
 }
 
 /**
- * Ties reads to a round that begins after they arrived, never to one under way: its answers may
- * have been given before the read began. Reads that meet a round under way share the next.
+ * Assigns reads to a round that starts after they arrive. Responses to a round in flight may
+ * predate the reads, so reads that arrive during a round share the next one.
  */
 function enqueue(node: RaftState, leader: LeaderRole, origins: readonly ReadOrigin[]): void {
   const { rounds, reads } = leader;
@@ -79,14 +83,14 @@ function enqueue(node: RaftState, leader: LeaderRole, origins: readonly ReadOrig
   if (!roundUnderWay) beginRound(node, leader);
 }
 
-/** The noop has committed: what came too early gets its index now. */
+/** Once the noop has committed, assigns an index to the reads that arrived before it. */
 export function unparkReads(node: RaftState, leader: LeaderRole): void {
   if (node.commitIndex < leader.noopIndex) return;
   const parked = leader.reads.takeParked();
   if (parked.length > 0) enqueue(node, leader, parked);
 }
 
-/** Answers the reads whose round a majority of each half has answered, then begins the next. */
+/** Replies to reads whose round a quorum has acknowledged, then starts the next round if needed. */
 export function confirmReads(node: RaftState, leader: LeaderRole): void {
   if (leader.reads.newestRound === 0) return;
   const confirmed = quorumValue(node.voters, (id) =>
@@ -94,22 +98,28 @@ export function confirmReads(node: RaftState, leader: LeaderRole): void {
   );
   const round = Math.min(confirmed, leader.rounds.current);
   const served = leader.reads.takeConfirmed(round);
-  for (const read of served) answer(node, leader, read.origin, read.index);
+  for (const read of served) replyWithIndex(node, leader, read.origin, read.index);
   if (served.length > 0 && leader.reads.newestRound > leader.rounds.current) {
     beginFollowingRound(node, leader, round);
     confirmReads(node, leader);
   }
 }
 
-function answer(node: RaftState, leader: LeaderRole, origin: ReadOrigin, index: number): void {
+function replyWithIndex(
+  node: RaftState,
+  leader: LeaderRole,
+  origin: ReadOrigin,
+  index: number,
+): void {
   const at = index as typeof node.commitIndex;
   if (origin.kind === "local") {
     node.outbox.reply({ kind: "readIndex", requestId: origin.requestId, index: at });
     return;
   }
-  // The asker will wait for this index: let it hear of the commit now, not at a heartbeat.
+  // The requester will wait for this index, so send it the commit index now rather than with the
+  // next heartbeat.
   const progress = leader.progress.get(origin.from);
-  if (progress !== undefined) spreadCommitTo(node, leader, origin.from, progress);
+  if (progress !== undefined) sendCommitTo(node, leader, origin.from, progress);
   const { term } = node;
   node.post(origin.from, { kind: "readIndexResponse", term, id: origin.id, index: at });
 }

@@ -14,14 +14,14 @@ import {
   voteAnswer,
 } from "../../test/support/messages.js";
 
-/** A follower in term 3 that last heard a leader long ago. */
+/** A follower in term 3 that has not heard from a leader for a long time. */
 function idleFollower(arranged = {}): DrivenNode {
   const node = new DrivenNode({ voters: [1, 2, 3], log: [1, 2], term: 3, ...arranged });
   node.nowMs = 5000;
   return node;
 }
 
-/** A follower in term 3 that hears node 2 lead at 5,000 ms. */
+/** A follower in term 3 that hears from leader 2 at 5,000 ms. */
 function loyalFollower(arranged = {}): DrivenNode {
   const node = idleFollower(arranged);
   node.receive(2, appendEntries({ term: 3, from: 2, prev: [2, 2] }));
@@ -29,7 +29,7 @@ function loyalFollower(arranged = {}): DrivenNode {
 }
 
 describe("onRequestVote", () => {
-  it("writes term and vote down before the vote leaves (scenario 3, I11)", () => {
+  it("persists the term and vote before sending the vote", () => {
     const node = idleFollower();
     expect(node.receive(2, requestVote(4, [2, 2]))).toEqual(
       effects({
@@ -41,13 +41,13 @@ describe("onRequestVote", () => {
           term: inTerm(4),
           leaderId: undefined,
           code: "higherTerm",
-          reason: "node 2 campaigns in term 4",
+          reason: "node 2 is campaigning in term 4",
         },
       }),
     );
   });
 
-  it("gives one vote a term, also over a restart (scenario 3)", () => {
+  it("grants one vote per term, even across a restart", () => {
     const node = idleFollower();
     node.receive(2, requestVote(4, [2, 2]));
     expect(node.receive(3, requestVote(4, [2, 2]))).toMatchObject({
@@ -60,14 +60,14 @@ describe("onRequestVote", () => {
     ]);
   });
 
-  it("repeats the same vote to the same candidate, also over a restart (scenario 4)", () => {
+  it("repeats its vote for the same candidate, even across a restart", () => {
     const restarted = new DrivenNode({ voters: [1, 2, 3], log: [1, 2], term: 4, votedFor: 2 });
     expect(restarted.receive(2, requestVote(4, [2, 2]))).toEqual(
       effects({ send: [{ to: id(2), message: voteAnswer(4, true, [2, 2]) }] }),
     );
   });
 
-  it("does not let a repeated vote overtake the first one to the disk (scenario 3, I11)", () => {
+  it("holds a repeated vote until the first is durable", () => {
     const node = idleFollower();
     node.receive(2, requestVote(4, [2, 2]));
     expect(node.receive(2, requestVote(4, [2, 2]))).toMatchObject({
@@ -78,31 +78,31 @@ describe("onRequestVote", () => {
 
   it.each<{ name: string; lastLog: Position; granted: boolean }>([
     { name: "an equal log", lastLog: [2, 2], granted: true },
-    { name: "a longer log of the same last term", lastLog: [2, 3], granted: true },
-    { name: "a shorter log of a later last term", lastLog: [3, 1], granted: true },
-    { name: "a shorter log of the same last term", lastLog: [2, 1], granted: false },
-    { name: "a longer log of an earlier last term", lastLog: [1, 9], granted: false },
-  ])("answers $granted to $name (§5.4.1)", ({ lastLog, granted }) => {
+    { name: "a longer log with the same last term", lastLog: [2, 3], granted: true },
+    { name: "a shorter log with a later last term", lastLog: [3, 1], granted: true },
+    { name: "a shorter log with the same last term", lastLog: [2, 1], granted: false },
+    { name: "a longer log with an earlier last term", lastLog: [1, 9], granted: false },
+  ])("responds with granted=$granted to $name (§5.4.1)", ({ lastLog, granted }) => {
     const node = idleFollower();
     const step = node.receive(2, requestVote(4, lastLog));
     expect(step.sendAfterPersist).toMatchObject([{ message: { term: 4, granted } }]);
     expect(step.hardState).toMatchObject({ term: 4, votedFor: granted ? 2 : undefined });
   });
 
-  it("refuses an earlier term and answers with its own (R5)", () => {
+  it("rejects an earlier term and returns its own", () => {
     const node = idleFollower();
     expect(node.receive(2, requestVote(2, [9, 9]))).toEqual(
       effects({ send: [{ to: id(2), message: voteAnswer(3, false, [2, 2]) }] }),
     );
   });
 
-  it("gives no vote in term 0, which has no election", () => {
+  it("grants no vote in term 0, which has no election", () => {
     const node = idleFollower({ log: [], term: 0 });
     expect(node.receive(2, requestVote(0, [0, 0])).hardState).toBeUndefined();
     expect(node.status.votedFor).toBeUndefined();
   });
 
-  it("is sticky: within a minimum timeout of hearing a leader it votes for nobody else (R5)", () => {
+  it("refuses other candidates for a minimum election timeout after hearing from a leader", () => {
     const node = loyalFollower();
     node.nowMs += 999;
     expect(node.receive(3, requestVote(9, [9, 9]))).toEqual(
@@ -117,9 +117,9 @@ describe("onRequestVote", () => {
   it.each([
     { name: "a vote request", message: requestVote(4, [1, 1]) },
     { name: "a pre-vote", message: preVote(5, [1, 1]) },
-    { name: "an append of an earlier term", message: appendEntries({ term: 2, from: 2 }) },
-    { name: "an answer", message: appendAnswer({ term: 3, result: matched([1, 1]) }) },
-  ])("does not take $name for hearing a leader (R5)", ({ message }) => {
+    { name: "an append from an earlier term", message: appendEntries({ term: 2, from: 2 }) },
+    { name: "an append response", message: appendAnswer({ term: 3, result: matched([1, 1]) }) },
+  ])("does not count $name as contact with a leader", ({ message }) => {
     const node = idleFollower();
     node.receive(2, message);
     expect(node.receive(3, requestVote(9, [9, 9])).sendAfterPersist).toMatchObject([
@@ -127,14 +127,14 @@ describe("onRequestVote", () => {
     ]);
   });
 
-  it("lifts stickiness for a transfer (R2)", () => {
+  it("ignores leader stickiness for a leadership transfer", () => {
     const node = loyalFollower();
     expect(node.receive(3, requestVote(4, [2, 2], true)).sendAfterPersist).toMatchObject([
       { message: { term: 4, granted: true } },
     ]);
   });
 
-  it("lets the leader that it heard stand again itself (scenario 12)", () => {
+  it("lets its current leader campaign again", () => {
     const node = loyalFollower();
     expect(node.receive(2, preVote(4, [2, 2])).send).toMatchObject([
       { message: { granted: true } },
@@ -144,7 +144,7 @@ describe("onRequestVote", () => {
     ]);
   });
 
-  it("counts a start as having just heard a leader (R3)", () => {
+  it("treats startup as recent contact with a leader", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], term: 3, nowMs: 100 });
     node.nowMs = 1099;
     expect(node.receive(2, requestVote(4, [2, 2])).send).toMatchObject([
@@ -156,7 +156,7 @@ describe("onRequestVote", () => {
     ]);
   });
 
-  it("honours a longer promise of an earlier run for one full period (R3)", () => {
+  it("honors a longer election timeout promised before a restart for one full period", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], term: 3, promiseMs: 3000 });
     for (const nowMs of [1500, 2999]) {
       node.nowMs = nowMs;
@@ -171,7 +171,7 @@ describe("onRequestVote", () => {
     ]);
   });
 
-  it("votes as a learner too: the asker may know of its promotion (scenario 32)", () => {
+  it("votes even as a learner, since the candidate may know of its promotion", () => {
     const node = idleFollower({ voters: [2, 3], learners: [1] });
     expect(node.receive(2, requestVote(4, [2, 2])).sendAfterPersist).toMatchObject([
       { message: { granted: true } },
@@ -179,7 +179,7 @@ describe("onRequestVote", () => {
     expect(node.status.role).toBe("learner");
   });
 
-  it("stops asking for pre-votes once it has voted for another", () => {
+  it("stops requesting pre-votes after voting for another node", () => {
     const node = idleFollower();
     node.tick();
     expect(node.status.role).toBe("preCandidate");
@@ -187,7 +187,7 @@ describe("onRequestVote", () => {
     expect(node.status).toMatchObject({ role: "follower", votedFor: 2, term: 3 });
   });
 
-  it("is refused by a leader whose quorum answers, which keeps its term (R5)", () => {
+  it("refuses and keeps its term as a leader with a responsive quorum", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
     leader.nowMs += 999;
@@ -197,7 +197,7 @@ describe("onRequestVote", () => {
     expect(leader.status).toMatchObject({ role: "leader", term: 1 });
   });
 
-  it("is given by a leader that hears no majority any more", () => {
+  it("grants the vote as a leader that has lost its quorum", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     leader.nowMs += 1001;
     expect(leader.receive(3, requestVote(7, [9, 9])).sendAfterPersist).toMatchObject([
@@ -208,7 +208,7 @@ describe("onRequestVote", () => {
 });
 
 describe("onPreVote", () => {
-  it("grants without changing anything, the term least of all (thesis §9.6, R5)", () => {
+  it("grants a pre-vote without changing its term or any other state (thesis §9.6)", () => {
     const node = idleFollower();
     const before = node.status;
     expect(node.receive(2, preVote(4, [2, 2]))).toEqual(
@@ -222,8 +222,8 @@ describe("onPreVote", () => {
   it.each<{ name: string; node: () => DrivenNode; term: number; lastLog: Position }>([
     { name: "for a term that is not higher", node: idleFollower, term: 3, lastLog: [9, 9] },
     { name: "for a log that is behind", node: idleFollower, term: 4, lastLog: [2, 1] },
-    { name: "while it hears a leader", node: loyalFollower, term: 9, lastLog: [9, 9] },
-  ])("refuses $name, with its own term (R5)", ({ node, term, lastLog }) => {
+    { name: "while in contact with a leader", node: loyalFollower, term: 9, lastLog: [9, 9] },
+  ])("refuses a pre-vote $name and returns its own term", ({ node, term, lastLog }) => {
     expect(node().receive(3, preVote(term, lastLog)).send).toEqual([
       { to: id(3), message: preVoteAnswer({ term: 3, campaignTerm: term, granted: false }) },
     ]);
@@ -234,14 +234,14 @@ describe("onPreVote", () => {
     { name: "a longer log", from: 1, lastLog: [2, 3] as const, role: "follower" },
     { name: "a lower id", from: 1, lastLog: [2, 2] as const, role: "preCandidate" },
     { name: "a shorter log", from: 3, lastLog: [2, 1] as const, role: "preCandidate" },
-  ])("of two that ask at a time one goes first: $name (scenario 5)", ({ from, lastLog, role }) => {
+  ])("breaks a pre-vote tie against a rival with $name", ({ from, lastLog, role }) => {
     const node = idleFollower({ id: 2 });
     node.tick();
     node.receive(from, preVote(4, lastLog));
     expect(node.status.role).toBe(role);
   });
 
-  it("lets the other go first for a heartbeat interval, not for an election timeout", () => {
+  it("yields to a rival for one heartbeat interval rather than an election timeout", () => {
     const node = idleFollower({ id: 2, options: { heartbeatIntervalMs: 100 } });
     node.tick();
     node.receive(3, preVote(4, [2, 2]));
@@ -251,7 +251,7 @@ describe("onPreVote", () => {
     expect(node.status.role).toBe("preCandidate");
   });
 
-  it("makes the one that would vote wait to be asked to (scenario 5)", () => {
+  it("delays its own campaign after granting a pre-vote", () => {
     const node = idleFollower({ options: { heartbeatIntervalMs: 100 } });
     node.receive(2, preVote(4, [2, 2]));
     node.tick(99);
@@ -260,14 +260,14 @@ describe("onPreVote", () => {
     expect(node.status.role).toBe("preCandidate");
   });
 
-  it("does not make one that refuses wait", () => {
+  it("does not delay its own campaign after refusing a pre-vote", () => {
     const node = idleFollower();
     node.receive(2, preVote(4, [2, 1]));
     node.tick();
     expect(node.status.role).toBe("preCandidate");
   });
 
-  it("grants to several in one term: nothing is promised", () => {
+  it("grants pre-votes to several nodes in one term", () => {
     const node = idleFollower();
     node.receive(2, preVote(4, [2, 2]));
     expect(node.receive(3, preVote(4, [2, 2])).send).toMatchObject([
@@ -276,8 +276,8 @@ describe("onPreVote", () => {
   });
 });
 
-describe("answers to votes", () => {
-  it("adopts the term of a refusal before it asks again (scenario 11, R5)", () => {
+describe("vote responses", () => {
+  it("adopts the term of a rejection before campaigning again", () => {
     const node = idleFollower();
     node.tick();
     const step = node.receive(2, preVoteAnswer({ term: 8, campaignTerm: 4, granted: false }));
@@ -292,7 +292,7 @@ describe("answers to votes", () => {
     });
   });
 
-  it("ignores the answer to an earlier campaign", () => {
+  it("ignores a response to an earlier campaign", () => {
     const node = idleFollower();
     node.tick();
     node.receive(2, preVoteAnswer({ term: 2, campaignTerm: 3, granted: true }));
@@ -302,7 +302,7 @@ describe("answers to votes", () => {
     expect(candidate.status).toMatchObject({ role: "candidate", term: 6 });
   });
 
-  it("counts its own vote only when the disk has it (I11)", () => {
+  it("counts its own vote only once it is durable", () => {
     const lone = new DrivenNode({ voters: [1] });
     lone.tick();
     expect(lone.status).toMatchObject({ role: "candidate", term: 1 });
@@ -310,7 +310,7 @@ describe("answers to votes", () => {
     expect(lone.status.role).toBe("leader");
   });
 
-  it("counts each voter once, and no learner", () => {
+  it("counts each voter once and ignores learners", () => {
     const candidate = arrangeCandidate({ voters: [1, 2, 3, 4, 5], learners: [6] });
     candidate.receive(2, voteAnswer(1, true));
     candidate.receive(2, voteAnswer(1, true));
@@ -320,7 +320,7 @@ describe("answers to votes", () => {
     expect(candidate.status.role).toBe("leader");
   });
 
-  it("needs a majority of each half of a joint configuration (§6)", () => {
+  it("requires a majority in each half of a joint configuration (§6)", () => {
     const candidate = arrangeCandidate({ voters: [1, 2, 3], outgoing: [1, 4, 5] });
     candidate.receive(2, voteAnswer(1, true));
     candidate.receive(3, voteAnswer(1, true));
@@ -329,7 +329,7 @@ describe("answers to votes", () => {
     expect(candidate.status.role).toBe("leader");
   });
 
-  it("campaigns again soon after votes were divided (scenario 5)", () => {
+  it("campaigns again quickly after a split vote", () => {
     const candidate = arrangeCandidate({ voters: [1, 2, 3], random: 0.5 });
     const { term } = candidate.status;
     candidate.receive(2, requestVote(term, [0, 0]));
@@ -339,7 +339,7 @@ describe("answers to votes", () => {
     expect(candidate.status).toMatchObject({ role: "preCandidate", term });
   });
 
-  it("follows nobody after a majority has refused, and waits anew", () => {
+  it("becomes a follower and restarts its election timer after a majority refuses", () => {
     const candidate = arrangeCandidate({ voters: [1, 2, 3] });
     candidate.receive(2, voteAnswer(1, false));
     candidate.receive(3, voteAnswer(1, false));

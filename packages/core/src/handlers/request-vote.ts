@@ -6,9 +6,9 @@ import type { RaftState } from "../state.js";
 import { adoptTerm, becomeFollower } from "../transitions.js";
 
 /**
- * Answers one request for a vote (Raft §5.2, §5.4.1; thesis §4.2.3 for stickiness). A vote leaves
- * only after term and vote are on the disk. Learners vote too when asked: the asker's log may
- * hold a promotion that has not arrived here yet (scenario 32).
+ * Handles a vote request (Raft §5.2, §5.4.1; thesis §4.2.3 for leader stickiness). A vote is sent
+ * only after the term and vote are durable. Learners also vote when asked, because the candidate's
+ * log may hold a promotion that they have not received yet.
  */
 export function onRequestVote(node: RaftState, from: NodeId, request: RequestVote): void {
   if (request.term < node.term || request.term === 0) {
@@ -16,23 +16,23 @@ export function onRequestVote(node: RaftState, from: NodeId, request: RequestVot
     return;
   }
   if (request.term === node.term && node.votedFor === from) {
-    // The same vote once more: its first answer may have been lost (scenario 4).
-    answerVote(node, from, true);
+    // Repeat the vote, since the first response may have been lost.
+    sendVoteResponse(node, from, true);
     return;
   }
   if (!request.leadershipTransfer && hearsLeader(node, from)) {
-    refuse(node, from); // and the term stays: a live leader is not to be disturbed
+    refuse(node, from); // keep the current term, so as not to disrupt a live leader
     return;
   }
   if (request.term > node.term) {
-    adoptTerm(node, request.term, `node ${from} campaigns in term ${request.term}`);
+    adoptTerm(node, request.term, `node ${from} is campaigning in term ${request.term}`);
   }
   if (node.votedFor !== undefined) {
     refuse(node, from);
     if (node.role.kind === "candidate") retrySoon(node, node.role);
     return;
   }
-  if (!node.knowsItsAdmission) {
+  if (!node.hasAdmissionEntry) {
     refuse(node, from);
     return;
   }
@@ -47,18 +47,19 @@ export function onRequestVote(node: RaftState, from: NodeId, request: RequestVot
   node.votedFor = from;
   node.saveTermAndVote();
   if (node.role.kind !== "leader") node.role.electionDeadlineMs = node.drawElectionDeadline();
-  answerVote(node, from, true);
+  sendVoteResponse(node, from, true);
 }
 
 /**
- * Answers whether a vote would be given in the term asked about. Promises nothing, and the term
- * stays (thesis §9.6, rule R5); but who would vote for another waits a moment for being asked to.
+ * Reports whether this node would vote for the sender in the given term (thesis §9.6). This
+ * promises nothing and leaves the term unchanged, but granting it briefly delays this node's own
+ * campaign.
  */
 export function onPreVote(node: RaftState, from: NodeId, request: PreVote): void {
   const granted =
     request.term > node.term &&
     !hearsLeader(node, from) &&
-    node.knowsItsAdmission &&
+    node.hasAdmissionEntry &&
     compareLogIds(request.lastLog, node.log.last) >= 0;
   node.post(from, {
     kind: "preVoteResponse",
@@ -66,32 +67,32 @@ export function onPreVote(node: RaftState, from: NodeId, request: PreVote): void
     campaignTerm: request.term,
     granted,
   });
-  if (granted) giveWay(node, from, request);
+  if (granted) yieldToRival(node, from, request);
 }
 
 /**
- * Two that ask at the same time would both be told yes, vote for themselves, and wait for another
- * election timeout (scenario 5). One of them goes first: the one with the longer log, then with
- * the higher id. The other lets it have a heartbeat interval, time enough for its request to
- * arrive; a node that merely hears the question does the same. Left to chance, votes would be
- * divided in a few of a hundred elections. Only waiting times change here, never who may lead.
+ * Breaks ties between simultaneous pre-candidates. Otherwise both would win the pre-vote, vote for
+ * themselves and wait out another election timeout, which would split a few percent of elections.
+ * The node with the longer log, then the higher id, goes first. The other, and any follower that
+ * granted the pre-vote, waits one heartbeat interval for its vote request. This affects only
+ * timing, never who may lead.
  */
-function giveWay(node: RaftState, rival: NodeId, request: PreVote): void {
+function yieldToRival(node: RaftState, rival: NodeId, request: PreVote): void {
   const untilMs = node.nowMs + node.options.heartbeatIntervalMs;
   if (node.role.kind === "follower") {
     node.role.electionDeadlineMs = Math.max(node.role.electionDeadlineMs, untilMs);
   } else if (node.role.kind === "preCandidate") {
     const order = compareLogIds(request.lastLog, node.log.last) || rival - node.id;
     if (order <= 0) return;
-    const cause = { code: "rival", reason: `gives way to node ${rival}` } as const;
+    const cause = { code: "rival", reason: `yielded to node ${rival}` } as const;
     becomeFollower(node, node.term, undefined, cause, untilMs);
   }
 }
 
 /**
- * Another candidate of the same term: votes are divided, and neither may win. To wait for a full
- * election timeout again would help nobody; a random part of one tells the two apart as well. If
- * the other wins after all, the question before the next campaign is answered with no.
+ * Shortens the election timer after a likely split vote. A random fraction of the timeout separates
+ * the candidates just as well as a full one. If the rival wins after all, the next pre-vote is
+ * refused.
  */
 function retrySoon(node: RaftState, role: CandidateRole): void {
   const soonMs = node.stickinessMs * (0.1 + 0.4 * node.random.next());
@@ -99,11 +100,11 @@ function retrySoon(node: RaftState, role: CandidateRole): void {
 }
 
 /**
- * Stickiness: a leader was heard within the minimum election timeout. A leader counts itself
- * while its check-quorum holds. The leader that was heard may ask itself: by asking it says that
- * it leads no longer (scenario 12).
+ * Leader stickiness: whether this node heard from a leader within the minimum election timeout. A
+ * leader counts itself while check-quorum holds. A request from the known leader is exempt, since
+ * it shows that node has stepped down.
  */
-function hearsLeader(node: RaftState, asker: NodeId): boolean {
+function hearsLeader(node: RaftState, candidate: NodeId): boolean {
   const { role } = node;
   if (role.kind === "leader") {
     const heardMs = quorumValue(node.voters, (id) =>
@@ -111,15 +112,15 @@ function hearsLeader(node: RaftState, asker: NodeId): boolean {
     );
     return node.nowMs - heardMs < node.stickinessMs;
   }
-  if (node.heardLeader === asker) return false;
+  if (node.heardLeader === candidate) return false;
   return node.nowMs - node.leaderHeardMs < node.stickinessMs;
 }
 
 function refuse(node: RaftState, to: NodeId): void {
-  answerVote(node, to, false);
+  sendVoteResponse(node, to, false);
 }
 
-function answerVote(node: RaftState, to: NodeId, granted: boolean): void {
+function sendVoteResponse(node: RaftState, to: NodeId, granted: boolean): void {
   const { term } = node;
   node.post(to, { kind: "requestVoteResponse", term, granted, lastLog: node.log.last });
 }

@@ -9,7 +9,7 @@ import {
   type Position,
 } from "../../test/support/messages.js";
 
-/** A leader of term 2 whose log is (1, 6), (1, 7) and its noop; peer 2 lacks what is purged. */
+/** A term 2 leader whose log is (1, 6), (1, 7) and its noop. Peer 2 needs compacted entries. */
 function arrangeSending(): DrivenNode {
   const leader = arrangeLeader({ base: [1, 5], log: [1, 1] });
   const effects = leader.receive(2, appendAnswer({ term: 2, result: conflict(3) }));
@@ -22,7 +22,7 @@ function sent(leader: DrivenNode, label: Position | undefined) {
   return leader.step({ kind: "snapshotSent", peer: id(2), lastIncluded });
 }
 
-/** An answer to the newest heartbeat, which stands at the base. */
+/** Delivers a response to the latest heartbeat, which was sent at the log base. */
 function answerHeartbeat(leader: DrivenNode, afterMs: number) {
   leader.tick(afterMs);
   return leader.receive(2, appendAnswer({ term: 2, round: 2, result: conflict(3) }));
@@ -30,9 +30,13 @@ function answerHeartbeat(leader: DrivenNode, afterMs: number) {
 
 describe("onSnapshotSent", () => {
   it.each([
-    { name: "behind the label", label: [1, 6] as Position, prev: [1, 6] as Position },
     {
-      name: "behind the base, which has moved on",
+      name: "after the snapshot's last entry",
+      label: [1, 6] as Position,
+      prev: [1, 6] as Position,
+    },
+    {
+      name: "after the log base if it has moved past the snapshot",
       label: [1, 3] as Position,
       prev: [1, 5] as Position,
     },
@@ -44,7 +48,7 @@ describe("onSnapshotSent", () => {
     expect(leader.status.peers[0]).toMatchObject({ state: "probe", nextIndex: prev[1] + 1 });
   });
 
-  it("sends another when the peer still lacks what is purged (scenario 45)", () => {
+  it("sends another snapshot if the peer still needs compacted entries", () => {
     const leader = arrangeSending();
     sent(leader, [1, 3]);
     const answer = appendAnswer({ term: 2, result: conflict(4) });
@@ -52,7 +56,7 @@ describe("onSnapshotSent", () => {
     expect(leader.receive(2, answer).snapshots).toEqual([]);
   });
 
-  it("begins a failed one again, an election timeout later and when the peer answers", () => {
+  it("retries a failed transfer when the peer responds after an election timeout", () => {
     const leader = arrangeSending();
     expect(sent(leader, undefined)).toMatchObject({ send: [], snapshots: [] });
     for (const afterMs of [1, 400, 400]) {
@@ -60,10 +64,10 @@ describe("onSnapshotSent", () => {
     }
     expect(leader.propose("a").snapshots).toEqual([]);
     expect(answerHeartbeat(leader, 200).snapshots).toEqual([{ kind: "send", peer: id(2) }]);
-    expect(answerHeartbeat(leader, 900).snapshots).toEqual([]); // one at a time
+    expect(answerHeartbeat(leader, 900).snapshots).toEqual([]); // only one transfer at a time
   });
 
-  it("leaves a peer alone that does not answer", () => {
+  it("does not retry while the peer is unresponsive", () => {
     const leader = arrangeSending();
     sent(leader, undefined);
     leader.step({ kind: "unreachable", peer: id(2) });
@@ -74,7 +78,7 @@ describe("onSnapshotSent", () => {
     expect(leader.status.peers[0]).toMatchObject({ state: "snapshot" });
   });
 
-  it("goes on by appends when the peer has our base from elsewhere", () => {
+  it("resumes appends if the peer reaches the log base some other way", () => {
     const leader = arrangeSending();
     const behind = appendAnswer({ term: 2, result: matched([1, 4]) });
     expect(leader.receive(2, behind)).toMatchObject({ send: [], snapshots: [] });
@@ -89,9 +93,9 @@ describe("onSnapshotSent", () => {
     expect(sent(leader, undefined).send).toEqual([]);
   });
 
-  it("sends nothing that the snapshot covers when a heartbeat is answered first (R7)", () => {
-    // The log keeps a tail behind its snapshot, which ends at 6. The peer has installed it, and its
-    // disk has not said so yet; the heartbeat stands at the base and matches there.
+  it("does not resend entries covered by the snapshot if a heartbeat response arrives first", () => {
+    // The snapshot ends at index 6, but the log base is 5. The peer has installed the snapshot
+    // without reporting it yet, so the heartbeat at the base matches.
     const leader = arrangeSending();
     leader.tick(100);
     const installed = appendAnswer({ term: 2, round: 2, result: matched([1, 5]) });
@@ -103,7 +107,7 @@ describe("onSnapshotSent", () => {
     expect(carried).toEqual([7, 8]);
   });
 
-  it("ignores the end of what an earlier leadership began", () => {
+  it("ignores the end of a transfer started in an earlier term", () => {
     const leader = arrangeLeader({ base: [1, 5], log: [1, 1] });
     expect(sent(leader, [1, 5])).toMatchObject({ send: [], snapshots: [] });
     expect(leader.status.peers[0]).toMatchObject({ state: "probe", nextIndex: 8 });

@@ -3,10 +3,10 @@ import { replicateTo } from "../replication.js";
 import type { RaftState } from "../state.js";
 
 /**
- * A transfer to a peer has ended. Its log is probed from behind the snapshot on; when our base has
- * moved past that meanwhile, the peer's answer asks for the next one (scenario 45). When it came to
- * nothing, an answer of the peer begins another one after an election timeout, no sooner: what
- * fails at once would otherwise be tried as fast as messages travel.
+ * Handles the end of a snapshot transfer. On success, probes the peer after the snapshot; if our
+ * base has since moved past it, the response triggers another snapshot. On failure, waits an
+ * election timeout before a response may trigger a retry, so that an immediate failure does not
+ * cause a tight loop.
  */
 export function onSnapshotSent(
   node: RaftState,
@@ -21,7 +21,7 @@ export function onSnapshotSent(
     progress.resendSnapshotMs = node.nowMs + node.options.electionTimeoutMs;
     return;
   }
-  const behind = Math.max(lastIncluded.index, node.log.base.index);
-  progress.becomeProbe((Math.min(behind, node.log.lastIndex) + 1) as LogIndex);
+  const coveredIndex = Math.max(lastIncluded.index, node.log.base.index);
+  progress.becomeProbe((Math.min(coveredIndex, node.log.lastIndex) + 1) as LogIndex);
   replicateTo(node, leader, peer, progress);
 }

@@ -22,7 +22,7 @@ describe("onTick", () => {
     { random: 0, deadlineMs: 1000 },
     { random: 0.5, deadlineMs: 1500 },
     { random: 0.999, deadlineMs: 1999 },
-  ])("campaigns after a wait drawn from [x, 2x): $random gives $deadlineMs ms (§5.2)", (c) => {
+  ])("campaigns after a random timeout in [t, 2t): $random gives $deadlineMs ms (§5.2)", (c) => {
     const node = new DrivenNode({ voters: [1, 2, 3], random: c.random });
     node.tick(c.deadlineMs - 1);
     expect(node.status.role).toBe("follower");
@@ -30,7 +30,7 @@ describe("onTick", () => {
     expect(node.status.role).toBe("preCandidate");
   });
 
-  it("waits anew whenever it hears the leader of its term", () => {
+  it("restarts the election timer whenever it hears from the leader", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], term: 1 });
     for (let beat = 0; beat < 5; beat++) {
       node.tick(900);
@@ -41,15 +41,15 @@ describe("onTick", () => {
     expect(node.status.role).toBe("preCandidate");
   });
 
-  it("does not let others put its own campaign off by raising the term", () => {
+  it("does not restart the election timer when a rejected candidate raises the term", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], log: [5], term: 5 });
     node.nowMs = 999;
-    node.receive(2, requestVote(6, [1, 1], true)); // refused: its log is behind
+    node.receive(2, requestVote(6, [1, 1], true)); // refused because the candidate's log is behind
     node.tick(1);
     expect(node.status).toMatchObject({ role: "preCandidate", term: 6 });
   });
 
-  it("asks for pre-votes again when a campaign found no majority in time", () => {
+  it("returns to pre-vote when an election times out", () => {
     const candidate = arrangeCandidate({ voters: [1, 2, 3] });
     expect(candidate.tick(1000).send).toMatchObject([
       { to: 2, message: { kind: "preVote", term: 2 } },
@@ -64,7 +64,7 @@ describe("onTick", () => {
     expect(node.status).toMatchObject({ role: "learner", term: 0 });
   });
 
-  it("lets a voter that is alone by an uncommitted entry wait: it may be bound (R3)", () => {
+  it("waits out its timeout if it is the only voter through an uncommitted change", () => {
     const removal = changeEntry([1, 1], change.remove(2));
     const setup = setupOf({ voters: [1, 2], log: [1] });
     const uncommitted = new RaftNode({ ...setup, tail: [removal] });
@@ -77,30 +77,30 @@ describe("onTick", () => {
     expect(committed.status().role).toBe("candidate");
   });
 
-  it("lets a lone voter lead without waiting (R3)", () => {
+  it("campaigns immediately as the only voter", () => {
     const node = new DrivenNode({ voters: [1], nowMs: 50 });
     expect(node.tick().hardState).toMatchObject({ term: 1, votedFor: 1 });
   });
 
-  it("says whom it still heard when it leads no longer for want of a majority", () => {
+  it("names the peers it still heard from when it loses its quorum", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3, 4, 5] });
     leader.nowMs += 600;
     leader.receive(4, appendAnswer({ term: 1, result: matched([1, 1]) }));
     expect(leader.tick(600).roleChange).toMatchObject({
       role: "follower",
       code: "quorumLost",
-      reason: "no majority heard within 1000 ms: only 4",
+      reason: "no majority heard from within 1000 ms: only 4 responded",
     });
   });
 
-  it("sends heartbeats each interval, not each tick", () => {
+  it("sends heartbeats once per interval, not on every tick", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     expect(leader.tick(99).send).toEqual([]);
     expect(leader.tick(1).send).toHaveLength(2);
     expect(leader.tick(99).send).toEqual([]);
   });
 
-  it("steps down when no majority was heard for an election timeout (scenario 7)", () => {
+  it("steps down after an election timeout without hearing from a majority", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3, 4, 5] });
     leader.nowMs += 500;
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
@@ -110,7 +110,7 @@ describe("onTick", () => {
     expect(leader.status).toMatchObject({ role: "follower", term: 1, leaderId: undefined });
   });
 
-  it("asks each half of a joint configuration for that (R5)", () => {
+  it("checks the quorum in each half of a joint configuration", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], outgoing: [1, 4, 5] });
     leader.nowMs += 1000;
     for (const peer of [2, 3]) {
@@ -120,7 +120,7 @@ describe("onTick", () => {
     expect(leader.status.role).toBe("follower");
   });
 
-  it("does not count learners as hearing a majority", () => {
+  it("does not count learners in check-quorum", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], learners: [4, 5] });
     leader.nowMs += 1000;
     for (const peer of [4, 5]) {
@@ -130,7 +130,7 @@ describe("onTick", () => {
     expect(leader.status.role).toBe("follower");
   });
 
-  it("forgets at once that it led, so that it may vote for another (R5)", () => {
+  it("can vote for another node immediately after stepping down", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     leader.tick(1001);
     expect(leader.receive(3, requestVote(2, [1, 1])).sendAfterPersist).toMatchObject([
@@ -138,13 +138,13 @@ describe("onTick", () => {
     ]);
   });
 
-  it("hands out after a start what was known as committed but not applied (R8)", () => {
+  it("delivers committed but unapplied entries after startup", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], log: [1, 1, 1], commit: 2, applied: 1 });
     expect(node.tick().apply).toEqual(entries(2, [1]));
     expect(node.tick().apply).toEqual([]);
   });
 
-  it("writes a changed election timeout down, a lower one after a full old period (R3)", () => {
+  it("persists a lowered election timeout only after the old one has elapsed", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], promiseMs: 3000, random: 0.9 });
     node.receive(2, appendEntries({ term: 1, from: 2 }));
     node.persist();
@@ -157,7 +157,7 @@ describe("onTick", () => {
     expect(node.tick(1).hardState).toBeUndefined();
   });
 
-  it("keeps a longer promise in whatever else it writes meanwhile (R3)", () => {
+  it("keeps the longer promised timeout in other hard state writes until then", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], promiseMs: 3000 });
     expect(node.receive(2, appendEntries({ term: 4, from: 2 })).hardState).toEqual({
       term: 4,
@@ -166,7 +166,7 @@ describe("onTick", () => {
     });
   });
 
-  it("advertises a lower timeout at once and honours the higher one (R3)", () => {
+  it("advertises a lower timeout immediately while honoring the higher one", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], term: 1, promiseMs: 3000 });
     const { send } = node.receive(2, appendEntries({ term: 1, from: 2 }));
     expect(send).toMatchObject([{ message: { minElectionTimeoutMs: 1000 } }]);

@@ -1,16 +1,16 @@
 import type { RoleChangeCause } from "../effects.js";
 import { assertNever } from "../invariant.js";
-import { promoteLearners, tendMembership } from "../membership/lead-membership.js";
+import { advanceMembership, promoteLearners } from "../membership/lead-membership.js";
 import { allVoters } from "../quorum/voter-sets.js";
 import { awaitsNarrowRound } from "../reads/read-rounds.js";
-import { beginRound, spreadCommit } from "../replication.js";
+import { beginRound, broadcastCommit } from "../replication.js";
 import type { LeaderRole } from "../role.js";
 import type { RaftState } from "../state.js";
 import { heardByQuorumMs } from "../tick-due.js";
 import { becomeFollower, becomePreCandidate, listed } from "../transitions.js";
 import { expireTransfer } from "./transfer.js";
 
-/** Looks at the clock: elections, heartbeats, check-quorum, and what has waited too long. */
+/** Runs time-based work: elections, heartbeats, check-quorum and request timeouts. */
 export function onTick(node: RaftState): void {
   if (node.promiseToSaveMs !== node.promiseIssuedMs) node.saveHardState();
   if (node.handedToApply < node.commitIndex) node.handOutCommitted();
@@ -34,15 +34,15 @@ export function onTick(node: RaftState): void {
 }
 
 function lead(node: RaftState, leader: LeaderRole): void {
-  // Check-quorum: a leader that a majority may have left must not answer for it (scenario 7).
+  // Check-quorum: step down if a majority may have moved on to another leader.
   const heardMs = heardByQuorumMs(node, leader);
   if (node.nowMs - heardMs > node.options.electionTimeoutMs) {
     becomeFollower(node, node.term, undefined, quorumLost(node, leader));
     return;
   }
   if (node.nowMs >= leader.nextHeartbeatMs || awaitsNarrowRound(leader)) beginRound(node, leader);
-  else spreadCommit(node, leader);
-  tendMembership(node, leader);
+  else broadcastCommit(node, leader);
+  advanceMembership(node, leader);
   promoteLearners(node, leader);
 }
 
@@ -55,15 +55,15 @@ function quorumLost(
     const peer = leader.progress.get(voter);
     return voter !== id && peer !== undefined && nowMs - peer.heardMs <= electionTimeoutMs;
   });
-  const only = heard.length === 0 ? "nobody" : `only ${listed(heard)}`;
-  const reason = `no majority heard within ${electionTimeoutMs} ms: ${only}`;
+  const only = heard.length === 0 ? "no other voter" : `only ${listed(heard)}`;
+  const reason = `no majority heard from within ${electionTimeoutMs} ms: ${only} responded`;
   return { code: "quorumLost", reason };
 }
 
 function expireForwardedReads(node: RaftState): void {
   const timeoutMs = node.options.electionTimeoutMs;
   for (const read of node.forwardedReads.takeOlder(node.nowMs - timeoutMs)) {
-    const message = `leader ${read.leaderId} did not answer within ${timeoutMs} ms`;
+    const message = `leader ${read.leaderId} did not respond within ${timeoutMs} ms`;
     node.refuse(read.requestId, "CLUSTER_UNAVAILABLE", message);
   }
 }

@@ -11,7 +11,7 @@ import {
   requestVote,
 } from "../../test/support/messages.js";
 
-/** A leader of term 1 that node 2 has caught up with. */
+/** A term 1 leader whose follower 2 is up to date. */
 function leaderWithReadyTarget(): DrivenNode {
   const leader = arrangeLeader({ voters: [1, 2, 3] });
   leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
@@ -25,14 +25,14 @@ function transfer(leader: DrivenNode, target: number) {
 }
 
 describe("onTransfer", () => {
-  it("tells a target that holds the whole log to campaign at once (thesis §3.10)", () => {
+  it("sends TimeoutNow immediately to an up-to-date target (thesis §3.10)", () => {
     const leader = leaderWithReadyTarget();
     expect(transfer(leader, 2).send).toEqual([
       { to: 2, message: { kind: "timeoutNow", term: inTerm(1) } },
     ]);
   });
 
-  it("brings a lagging target up to date first (scenario 14)", () => {
+  it("brings a lagging target up to date first", () => {
     const leader = leaderWithReadyTarget();
     leader.propose("a");
     expect(transfer(leader, 2).send).toEqual([]);
@@ -43,7 +43,7 @@ describe("onTransfer", () => {
     });
   });
 
-  it("takes no proposal meanwhile, and takes them again after the time-out (scenario 14)", () => {
+  it("refuses proposals during a transfer and accepts them again after it times out", () => {
     const leader = leaderWithReadyTarget();
     transfer(leader, 2);
     expect(leader.propose("a").replies).toMatchObject([
@@ -57,7 +57,7 @@ describe("onTransfer", () => {
     expect(leader.propose("b").replies).toMatchObject([{ kind: "proposed" }]);
   });
 
-  it("gives the lease up for the rest of the term, even when the transfer fails (R2)", () => {
+  it("gives up its lease for the rest of the term, even if the transfer fails", () => {
     const leader = leaderWithReadyTarget();
     expect(leader.node.leaseHolds(leader.nowMs)).toBe(true);
     transfer(leader, 2);
@@ -70,14 +70,14 @@ describe("onTransfer", () => {
     expect(leader.node.leaseHolds(leader.nowMs)).toBe(false);
   });
 
-  it("keeps the lease while it only waits for the target", () => {
+  it("keeps its lease while waiting for the target to catch up", () => {
     const leader = leaderWithReadyTarget();
     leader.propose("a");
     transfer(leader, 3);
     expect(leader.node.leaseHolds(leader.nowMs)).toBe(true);
   });
 
-  it("answers when the target leads", () => {
+  it("replies once the target is the leader", () => {
     const leader = leaderWithReadyTarget();
     transfer(leader, 2);
     leader.receive(2, requestVote(2, [1, 1], true));
@@ -86,7 +86,7 @@ describe("onTransfer", () => {
     expect(heard.replies).toEqual([{ kind: "transferred", requestId: 1, target: 2 }]);
   });
 
-  it("says so when another node leads instead", () => {
+  it("fails if a different node becomes the leader", () => {
     const leader = leaderWithReadyTarget();
     transfer(leader, 2);
     const heard = leader.receive(3, appendEntries({ term: 2, from: 3, prev: [1, 1] }));
@@ -97,16 +97,16 @@ describe("onTransfer", () => {
 
   it.each([
     { name: "a follower", target: 2, code: "NOT_LEADER", leads: false },
-    { name: "itself as target", target: 1, code: "INVALID_REQUEST", leads: true },
-    { name: "a stranger as target", target: 9, code: "INVALID_REQUEST", leads: true },
-    { name: "a learner as target", target: 4, code: "INVALID_REQUEST", leads: true },
-  ])("refuses with $name", ({ target, code, leads }) => {
+    { name: "itself as the target", target: 1, code: "INVALID_REQUEST", leads: true },
+    { name: "a non-member as the target", target: 9, code: "INVALID_REQUEST", leads: true },
+    { name: "a learner as the target", target: 4, code: "INVALID_REQUEST", leads: true },
+  ])("refuses a transfer with $name", ({ target, code, leads }) => {
     const arranged = { voters: [1, 2, 3], learners: [4] };
     const node = leads ? arrangeLeader(arranged) : new DrivenNode(arranged);
     expect(transfer(node, target).replies).toMatchObject([{ kind: "refused", refusal: { code } }]);
   });
 
-  it("refuses a second transfer while one is under way", () => {
+  it("refuses a second transfer while one is in progress", () => {
     const leader = leaderWithReadyTarget();
     transfer(leader, 2);
     expect(transfer(leader, 3).replies).toMatchObject([
@@ -123,7 +123,7 @@ describe("onTimeoutNow", () => {
     return node;
   }
 
-  it("campaigns at once without pre-vote, and lifts stickiness at the voters (R2)", () => {
+  it("campaigns immediately without a pre-vote, overriding leader stickiness", () => {
     const node = follower();
     const effects = node.receive(2, { kind: "timeoutNow", term: inTerm(3) });
     expect(effects.send).toEqual([]);
@@ -135,17 +135,17 @@ describe("onTimeoutNow", () => {
   });
 
   it.each([
-    { name: "of an earlier term", from: 2, term: 2 },
-    { name: "of a later term", from: 2, term: 4 },
-    { name: "of a node that does not lead", from: 3, term: 3 },
-  ])("ignores one $name (scenario 15)", ({ from, term }) => {
+    { name: "from an earlier term", from: 2, term: 2 },
+    { name: "from a later term", from: 2, term: 4 },
+    { name: "from a node that is not the leader", from: 3, term: 3 },
+  ])("ignores a TimeoutNow $name", ({ from, term }) => {
     const node = follower();
     const effects = node.receive(from, { kind: "timeoutNow", term: inTerm(term) });
     expect(effects).toMatchObject({ hardState: undefined, sendAfterPersist: [], send: [] });
     expect(node.status).toMatchObject({ role: "follower", term: 3 });
   });
 
-  it("ignores one sent to a learner", () => {
+  it("ignores a TimeoutNow as a learner", () => {
     const node = follower({ voters: [2, 3], learners: [1] });
     node.receive(2, { kind: "timeoutNow", term: inTerm(3) });
     expect(node.status).toMatchObject({ role: "learner", term: 3, last: logId([0, 0]) });

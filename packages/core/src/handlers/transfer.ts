@@ -8,9 +8,9 @@ import type { RaftState } from "../state.js";
 import { becomeCandidate, becomeFollower } from "../transitions.js";
 
 /**
- * Hands leadership to another voter (thesis §3.10): stops taking proposals, brings the target up
- * to date, tells it to campaign at once. After an election timeout without success it gives up
- * and takes proposals again.
+ * Transfers leadership to another voter (thesis §3.10): stops accepting proposals, brings the
+ * target up to date, and sends it TimeoutNow. If that does not succeed within an election timeout,
+ * the leader accepts proposals again.
  */
 export function onTransfer(node: RaftState, requestId: RequestId, target: NodeId): void {
   const leader = node.role;
@@ -19,18 +19,29 @@ export function onTransfer(node: RaftState, requestId: RequestId, target: NodeId
     return;
   }
   if (leader.transfer !== undefined) {
-    const under = leader.transfer.target;
-    node.refuse(requestId, "RATE_LIMITED", `leadership is already being handed over to ${under}`);
+    const pendingTarget = leader.transfer.target;
+    node.refuse(
+      requestId,
+      "RATE_LIMITED",
+      `leadership is already being transferred to ${pendingTarget}`,
+    );
     return;
   }
   if (target === node.id || !isVoter(node.voters, target)) {
-    node.refuse(requestId, "INVALID_REQUEST", `node ${target} is not another voter`);
+    node.refuse(
+      requestId,
+      "INVALID_REQUEST",
+      `cannot transfer leadership to node ${target}: it is not another voter`,
+    );
     return;
   }
   beginTransfer(node, leader, target, requestId);
 }
 
-/** Without a request, for a leader that was removed: when it fails, leadership ends all the same. */
+/**
+ * `requestId` is `undefined` when a removed leader hands over. It steps down even if the transfer
+ * fails.
+ */
 export function beginTransfer(
   node: RaftState,
   leader: LeaderRole,
@@ -38,35 +49,40 @@ export function beginTransfer(
   requestId: RequestId | undefined,
 ): void {
   const progress = leader.progress.get(target);
-  invariant(progress !== undefined, () => `nothing is known of ${target}, which is to lead`);
+  invariant(progress !== undefined, () => `no progress is tracked for transfer target ${target}`);
   const deadlineMs = node.nowMs + node.options.electionTimeoutMs;
   leader.transfer = { requestId, target, deadlineMs, sent: false };
   replicateTo(node, leader, target, progress);
   offerLeadership(node, leader);
 }
 
-/** Sends TimeoutNow once the target holds the whole log. */
+/** Sends TimeoutNow once the target has the whole log. */
 export function offerLeadership(node: RaftState, leader: LeaderRole): void {
   const { transfer } = leader;
   if (transfer === undefined || transfer.sent) return;
   const progress = leader.progress.get(transfer.target);
   if (progress === undefined || progress.matchIndex < node.log.lastIndex) return;
   transfer.sent = true;
-  // From here on the target may win without asking whether this node still leads; a late copy
-  // of the message keeps that true for the whole term (rule R2).
+  // The target can now win an election despite leader stickiness. The message may be delayed, so
+  // the lease is unsafe for the rest of the term (rule: leadership-transfer).
   leader.leaseForbidden = true;
   node.post(transfer.target, { kind: "timeoutNow", term: node.term });
 }
 
-/** Campaigns at once, without pre-vote. One that names another term comes too late (R2). */
+/**
+ * Campaigns immediately, without a pre-vote. A request from a different term is stale and ignored.
+ */
 export function onTimeoutNow(node: RaftState, from: NodeId, request: TimeoutNow): void {
   const { role } = node;
   const meant = request.term === node.term && role.kind === "follower" && role.leaderId === from;
   if (!meant || !node.isVoter) return;
-  becomeCandidate(node, { code: "transfer", reason: `node ${from} asked it to take over` });
+  becomeCandidate(node, {
+    code: "transfer",
+    reason: `node ${from} transferred leadership to this node`,
+  });
 }
 
-/** Gives a transfer up that takes too long; proposals are taken again. */
+/** Aborts a transfer that has timed out, so that proposals are accepted again. */
 export function expireTransfer(node: RaftState): void {
   const leader = node.role.kind === "leader" ? node.role : undefined;
   const transfer = leader?.transfer ?? node.transferAwaited;
@@ -83,7 +99,10 @@ export function expireTransfer(node: RaftState): void {
   becomeFollower(node, node.term, undefined, { code: "removed", reason });
 }
 
-/** A new leader is heard: the transfer has succeeded, or somebody else was faster. */
+/**
+ * Settles a pending transfer on hearing from a new leader, which is either the target or a faster
+ * node.
+ */
 export function settleTransfer(node: RaftState, leaderId: NodeId): void {
   const transfer = node.transferAwaited;
   if (transfer === undefined) return;
@@ -91,5 +110,10 @@ export function settleTransfer(node: RaftState, leaderId: NodeId): void {
   const { requestId, target } = transfer;
   if (requestId === undefined) return;
   if (leaderId === target) node.outbox.reply({ kind: "transferred", requestId, target });
-  else node.refuse(requestId, "LEADER_CHANGED", `node ${leaderId} leads instead of ${target}`);
+  else
+    node.refuse(
+      requestId,
+      "LEADER_CHANGED",
+      `node ${leaderId} became the leader instead of node ${target}`,
+    );
 }

@@ -2,8 +2,8 @@ import type { NodeId } from "../ids.js";
 import type { RaftState } from "../state.js";
 
 /**
- * What was in flight to this peer may be gone, or lie in its log: the next request asks at the same
- * place, and a refusal names the end of what has arrived. Only what is missing is sent again.
+ * In-flight entries may or may not have reached the peer. Probing at the same index makes a
+ * rejection reveal where its log ends, so only missing entries are resent.
  */
 export function onUnreachable(node: RaftState, peer: NodeId): void {
   if (node.role.kind !== "leader") return;

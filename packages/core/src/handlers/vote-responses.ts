@@ -17,29 +17,29 @@ export function onRequestVoteResponse(
   response: RequestVoteResponse,
 ): void {
   if (response.term > node.term) {
-    adoptTerm(node, response.term, `node ${from} answered from term ${response.term}`);
+    adoptTerm(node, response.term, `node ${from} responded with term ${response.term}`);
     return;
   }
   if (node.role.kind !== "candidate" || response.term < node.term) return;
   countVote(node, from, response.granted);
 }
 
-/** Counts one vote of the present campaign, the own one included once it is durable. */
+/** Counts a vote in the current campaign, including this node's own once it is durable. */
 export function countVote(node: RaftState, from: NodeId, granted: boolean): void {
   const { role } = node;
-  invariant(role.kind === "candidate", "a vote counted outside of a campaign");
+  invariant(role.kind === "candidate", "counted a vote outside a campaign");
   if (!role.votes.has(from)) role.votes.set(from, granted);
   const result = quorumVote(node.voters, (id) => role.votes.get(id));
   if (result === "won") becomeLeader(node);
   else if (result === "lost") {
-    const reason = `no majority votes for it: ${refusals(role.votes)}`;
+    const reason = `lost the election: ${refusals(role.votes)}`;
     becomeFollower(node, node.term, undefined, { code: "electionLost", reason });
   }
 }
 
 export function onPreVoteResponse(node: RaftState, from: NodeId, response: PreVoteResponse): void {
   if (response.term > node.term) {
-    adoptTerm(node, response.term, `node ${from} answered from term ${response.term}`);
+    adoptTerm(node, response.term, `node ${from} responded with term ${response.term}`);
     return;
   }
   const { role } = node;
@@ -47,9 +47,9 @@ export function onPreVoteResponse(node: RaftState, from: NodeId, response: PreVo
   if (!role.votes.has(from)) role.votes.set(from, response.granted);
   const result = quorumVote(node.voters, (id) => role.votes.get(id));
   if (result === "won") {
-    becomeCandidate(node, { code: "preVoteWon", reason: "a majority would vote for it" });
+    becomeCandidate(node, { code: "preVoteWon", reason: "won the pre-vote" });
   } else if (result === "lost") {
-    const reason = `no majority would vote for it: ${refusals(role.votes)}`;
+    const reason = `lost the pre-vote: ${refusals(role.votes)}`;
     becomeFollower(node, node.term, undefined, { code: "preVoteRefused", reason });
   }
 }

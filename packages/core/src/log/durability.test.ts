@@ -4,7 +4,7 @@ import { at, batch } from "../../test/support/messages.js";
 import { Durability } from "./durability.js";
 
 describe("Durability", () => {
-  it("knows what is durable by the acknowledged batch", () => {
+  it("advances the durable index when a batch is acknowledged", () => {
     const durability = new Durability(at(3));
     durability.issued(batch(1), at(5));
     durability.issued(batch(2), at(8));
@@ -13,34 +13,34 @@ describe("Durability", () => {
     expect(durability).toMatchObject({ index: 5, batch: 1, pendingCount: 1 });
   });
 
-  it("takes one acknowledgement for all batches before it", () => {
+  it("treats an acknowledgment as covering all earlier batches", () => {
     const durability = new Durability(at(0));
     durability.issued(batch(1), at(1));
     durability.issued(batch(2), at(2));
     durability.persisted(batch(2));
     expect(durability).toMatchObject({ index: 2, batch: 2, pendingCount: 0 });
-    durability.persisted(batch(1)); // overtaken: nothing goes back
+    durability.persisted(batch(1)); // a late acknowledgment changes nothing
     expect(durability).toMatchObject({ index: 2, batch: 2 });
   });
 
-  it("lets no earlier write vouch for a replaced entry (scenario 18)", () => {
+  it("does not let an earlier write mark a replaced entry as durable", () => {
     const durability = new Durability(at(4));
-    durability.issued(batch(1), at(6)); // 5 and 6 of term 1
+    durability.issued(batch(1), at(6)); // entries 5 and 6 in term 1
     durability.truncatedFrom(at(5));
-    durability.issued(batch(2), at(5)); // 5 of term 2
+    durability.issued(batch(2), at(5)); // entry 5 in term 2
     durability.persisted(batch(1));
     expect(durability.index).toBe(4);
     durability.persisted(batch(2));
     expect(durability.index).toBe(5);
   });
 
-  it("lets nothing durable stand that was replaced", () => {
+  it("lowers the durable index on truncation", () => {
     const durability = new Durability(at(9));
     durability.truncatedFrom(at(4));
     expect(durability.index).toBe(3);
   });
 
-  it("stays with what was replaced twice (ABA)", () => {
+  it("handles entries that are replaced twice (ABA)", () => {
     const durability = new Durability(at(0));
     durability.issued(batch(1), at(2));
     durability.truncatedFrom(at(2));
@@ -53,9 +53,9 @@ describe("Durability", () => {
     expect(durability.index).toBe(3);
   });
 
-  it("takes a reset for durable, and no write from before it (18, with a reset)", () => {
+  it("treats a reset as durable and ignores writes issued before it", () => {
     const durability = new Durability(at(2));
-    durability.issued(batch(1), at(20)); // 3 to 20, with an entry at 10 that is not the label's
+    durability.issued(batch(1), at(20)); // entries 3 to 20, conflicting with the snapshot at 10
     durability.reset(at(10));
     expect(durability.index).toBe(10);
     durability.issued(batch(2), at(10)); // the reset itself
@@ -66,7 +66,7 @@ describe("Durability", () => {
     expect(durability.index).toBe(12);
   });
 
-  it("lets a reset raise it over a shorter log, and nothing under way lower it", () => {
+  it("raises the index on a reset, and does not let a pending write lower it", () => {
     const durability = new Durability(at(2));
     durability.issued(batch(1), at(4));
     durability.reset(at(10));
@@ -74,7 +74,7 @@ describe("Durability", () => {
     expect(durability.index).toBe(10);
   });
 
-  it("counts what a snapshot covers, and goes back for none", () => {
+  it("advances to a snapshot's index but never moves back", () => {
     const durability = new Durability(at(2));
     durability.issued(batch(1), at(9));
     durability.covered(at(5));
@@ -85,14 +85,14 @@ describe("Durability", () => {
     expect(durability.index).toBe(9);
   });
 
-  it("refuses batches out of order and acknowledgements of nothing", () => {
+  it("rejects out-of-order batches and acknowledgments of unknown batches", () => {
     const durability = new Durability(at(0));
     durability.issued(batch(2), at(1));
     expect(() => durability.issued(batch(2), at(1))).toThrow("batch 2 issued after 2");
     expect(() => durability.persisted(batch(1))).toThrow("acknowledged but never issued");
   });
 
-  it("never vouches for an entry that the disk has with another term", () => {
+  it("never reports an entry as durable if the disk has it with a different term", () => {
     const change = fc.oneof(
       fc.record({ kind: fc.constant("write" as const), from: fc.nat(8), count: fc.nat(4) }),
       fc.record({ kind: fc.constant("persist" as const), count: fc.integer({ min: 1, max: 3 }) }),

@@ -2,12 +2,12 @@ import type { BatchId, LogIndex } from "../ids.js";
 import { invariant } from "../invariant.js";
 
 /**
- * How far the own log is on the disk. Writes are acknowledged by batch number, never by position:
- * a position can be rewritten while an older write of it is still under way (scenario 18).
+ * Tracks how much of the local log is durable. Writes are acknowledged by batch number rather than
+ * by index, because an index can be rewritten while an older write to it is still in flight.
  *
- * The schedule that goes wrong otherwise: batch 1 writes index 5 of term 1; a new leader replaces
- * it, batch 2 writes index 5 of term 2; batch 1 completes; "5 is durable" would now be said of an
- * entry that is only in memory.
+ * For example, batch 1 writes index 5 in term 1. A new leader replaces it, so batch 2 writes index
+ * 5 in term 2. When batch 1 completes, reporting index 5 as durable would refer to an entry that is
+ * only in memory.
  */
 export class Durability {
   #index: LogIndex;
@@ -19,31 +19,34 @@ export class Durability {
   }
 
   /**
-   * Every entry up to here is durable with the term that the log in memory has for it, or a durable
-   * snapshot holds what it did.
+   * Every entry up to this index is on disk with the same term as in memory, or is covered by a
+   * durable snapshot.
    */
   get index(): LogIndex {
     return this.#index;
   }
 
-  /** The newest batch that is durable. */
+  /** The latest durable batch. */
   get batch(): BatchId {
     return this.#batch;
   }
 
-  /** Batches handed out and not acknowledged yet. */
+  /** The number of batches issued but not yet acknowledged. */
   get pendingCount(): number {
     return this.#pending.length;
   }
 
-  /** Notes a batch that leaves for the disk; it makes the log durable up to `lastIndex`. */
+  /** Records a batch sent to disk that will make the log durable up to `lastIndex`. */
   issued(batch: BatchId, lastIndex: LogIndex): void {
     const newest = this.#pending.at(-1)?.batch ?? this.#batch;
     invariant(batch > newest, () => `batch ${batch} issued after ${newest}`);
     this.#pending.push({ batch, claim: lastIndex });
   }
 
-  /** The log in memory no longer has `index`: no earlier write may vouch for it any more. */
+  /**
+   * Records a truncation at `index`, so that earlier writes no longer count for it or anything
+   * after it.
+   */
   truncatedFrom(index: LogIndex): void {
     const last = (index - 1) as LogIndex;
     if (this.#index > last) this.#index = last;
@@ -51,15 +54,15 @@ export class Durability {
   }
 
   /**
-   * The log begins anew behind `base`, which a durable snapshot holds: no write that is under way
-   * may vouch for what it wrote behind it (scenario 18).
+   * Records a log reset to `base`, which a durable snapshot covers. Pending writes no longer count
+   * for anything after it.
    */
   reset(base: LogIndex): void {
     this.truncatedFrom((base + 1) as LogIndex);
     this.#index = base;
   }
 
-  /** A durable snapshot holds the log's own entries up to here. */
+  /** Records that a durable snapshot covers the log up to `index`. */
   covered(index: LogIndex): void {
     if (index > this.#index) this.#index = index;
   }

@@ -5,7 +5,7 @@ import { at, entries, entry, inTerm, logId, type Position } from "../../test/sup
 import { type Entry, entryBytes } from "../entry.js";
 import { RaftLog } from "./raft-log.js";
 
-/** A log behind `base` with the given terms, the last `cached` entries of it in memory. */
+/** A log after `base` with the given terms, of which the last `cached` entries are in memory. */
 function logOf(
   terms: readonly number[],
   { base = [0, 0] as Position, cached = terms.length } = {},
@@ -23,12 +23,12 @@ const all = Number.POSITIVE_INFINITY;
 
 describe("RaftLog", () => {
   it.each([
-    { name: "a first term that begins behind the base", setup: { termRuns: [logId([1, 2])] } },
-    { name: "a last term that is not the last run's", setup: { last: logId([2, 2]) } },
-    { name: "no term at all", setup: { termRuns: [] } },
+    { name: "a gap between the base and the first term run", setup: { termRuns: [logId([1, 2])] } },
+    { name: "a last term that differs from the last run", setup: { last: logId([2, 2]) } },
+    { name: "no term runs", setup: { termRuns: [] } },
     { name: "a tail that ends too early", setup: { tail: entries(1, [1]) } },
-    { name: "a tail that reaches below the base", setup: { tail: entries(0, [1, 1, 1]) } },
-  ])("refuses to start with $name", ({ setup }) => {
+    { name: "a tail that extends below the base", setup: { tail: entries(0, [1, 1, 1]) } },
+  ])("rejects a setup with $name", ({ setup }) => {
     const whole = {
       base: logId([0, 0]),
       last: logId([1, 2]),
@@ -46,17 +46,17 @@ describe("RaftLog.termAt", () => {
     { index: 5, term: 2 },
     { index: 7, term: 3 },
     { index: 8, term: "absent" },
-  ])("says $term of index $index", ({ index, term }) => {
+  ])("returns $term for index $index", ({ index, term }) => {
     expect(logOf([2, 3, 3], { base: [2, 4] }).termAt(at(index))).toBe(term);
   });
 
-  it("knows the terms of entries that left memory (scenario 23)", () => {
+  it("knows the terms of evicted entries", () => {
     const log = logOf([1, 2, 3]);
     log.evict(at(2), 0);
     expect([1, 2, 3].map((index) => log.termAt(at(index)))).toEqual([1, 2, 3]);
   });
 
-  it("knows the term before an empty log (scenario 47)", () => {
+  it("knows the base term of an empty log", () => {
     const log = logOf([], { base: [4, 9] });
     expect(log.termAt(at(9))).toBe(4);
     expect(log.last).toEqual(logId([4, 9]));
@@ -66,7 +66,7 @@ describe("RaftLog.termAt", () => {
 });
 
 describe("RaftLog.append", () => {
-  it("continues right behind the last entry", () => {
+  it("appends directly after the last entry", () => {
     const log = logOf([1, 1]);
     log.append(entries(3, [1, 2]));
     expect(log.last).toEqual(logId([2, 4]));
@@ -76,14 +76,14 @@ describe("RaftLog.append", () => {
   it.each([
     { name: "a gap", added: entry([1, 4]) },
     { name: "an overlap", added: entry([1, 2]) },
-    { name: "a term that falls", added: entry([0, 3]) },
-  ])("refuses $name", ({ added }) => {
+    { name: "a decreasing term", added: entry([0, 3]) },
+  ])("rejects $name", ({ added }) => {
     expect(() => logOf([1, 1]).append([added])).toThrow("appending");
   });
 });
 
 describe("RaftLog.truncateFrom", () => {
-  it("drops the suffix, its terms and its bytes", () => {
+  it("drops the suffix with its terms and cached bytes", () => {
     const log = logOf([1, 1, 2, 2]);
     log.truncateFrom(at(3));
     expect(log.last).toEqual(logId([1, 2]));
@@ -91,7 +91,7 @@ describe("RaftLog.truncateFrom", () => {
     expect(log.cachedBytes).toBe(entries(1, [1, 1]).reduce((sum, e) => sum + entryBytes(e), 0));
   });
 
-  it("goes down to the base and below what memory holds", () => {
+  it("truncates down to the base, including evicted entries", () => {
     const log = logOf([2, 2, 3], { base: [2, 4], cached: 1 });
     log.truncateFrom(at(5));
     expect(log.last).toEqual(logId([2, 4]));
@@ -99,19 +99,19 @@ describe("RaftLog.truncateFrom", () => {
     expect(log.slice(at(5), at(6), all)).toEqual([entry([5, 5])]);
   });
 
-  it("does nothing behind the end", () => {
+  it("does nothing past the end of the log", () => {
     const log = logOf([1]);
     log.truncateFrom(at(2));
     expect(log.last).toEqual(logId([1, 1]));
   });
 
-  it("refuses to cut into the base", () => {
+  it("refuses to truncate the base", () => {
     expect(() => logOf([2], { base: [2, 4] }).truncateFrom(at(4))).toThrow("truncating at 4");
   });
 });
 
 describe("RaftLog.slice", () => {
-  it("gives at least one entry, and no more than fit", () => {
+  it("returns as many entries as fit, but at least one", () => {
     const log = logOf([1, 1, 1]);
     const size = entryBytes(entry([1, 1]));
     expect(log.slice(at(1), at(4), 2 * size)).toHaveLength(2);
@@ -119,7 +119,7 @@ describe("RaftLog.slice", () => {
     expect(log.slice(at(1), at(4), 0)).toHaveLength(1);
   });
 
-  it("says undefined of what left memory, and gives nothing behind the end", () => {
+  it("returns undefined for evicted entries and nothing past the end", () => {
     const log = logOf([1, 1, 1], { cached: 1 });
     expect(log.slice(at(2), at(4), all)).toBeUndefined();
     expect(log.slice(at(4), at(9), all)).toEqual([]);
@@ -127,7 +127,7 @@ describe("RaftLog.slice", () => {
 });
 
 describe("RaftLog.evict", () => {
-  it("drops the oldest until the rest fits, and nothing above the given index", () => {
+  it("evicts the oldest entries until the cache fits, but none above the given index", () => {
     const log = logOf([1, 1, 1, 1]);
     log.evict(at(4), 2 * entryBytes(entry([1, 1])));
     expect(log.cachedFrom).toBe(3);
@@ -138,7 +138,7 @@ describe("RaftLog.evict", () => {
 });
 
 describe("RaftLog.compact", () => {
-  it("moves the base to a retained entry, in memory or not", () => {
+  it("moves the base to a retained entry, whether cached or not", () => {
     const log = logOf([1, 1, 2, 2, 3], { cached: 2 });
     log.compact(logId([2, 3]));
     expect(log).toMatchObject({ base: logId([2, 3]), cachedFrom: 4, last: logId([3, 5]) });
@@ -149,7 +149,7 @@ describe("RaftLog.compact", () => {
     expect(log.slice(at(5), at(6), all)).toEqual([entry([3, 5])]);
   });
 
-  it("leaves nothing but the base's term when it takes all (scenario 47)", () => {
+  it("keeps only the base's term when compacting the whole log", () => {
     const log = logOf([1, 2]);
     log.compact(logId([2, 2]));
     expect(log).toMatchObject({ base: logId([2, 2]), last: logId([2, 2]), cachedBytes: 0 });
@@ -160,7 +160,7 @@ describe("RaftLog.compact", () => {
     expect(() => log.truncateFrom(at(2))).toThrow("base 2");
   });
 
-  it("changes nothing for an older base", () => {
+  it("ignores an older base", () => {
     const log = logOf([3, 3], { base: [2, 4] });
     log.compact(logId([1, 3]));
     log.compact(logId([9, 4]));
@@ -168,19 +168,19 @@ describe("RaftLog.compact", () => {
   });
 
   it.each([
-    { name: "another term", base: [2, 2] as Position },
-    { name: "an entry that is not there", base: [3, 4] as Position },
-  ])("refuses a base with $name", ({ base }) => {
+    { name: "a different term", base: [2, 2] as Position },
+    { name: "an index past the end", base: [3, 4] as Position },
+  ])("rejects a base with $name", ({ base }) => {
     expect(() => logOf([1, 1, 3]).compact(logId(base))).toThrow("which is not in the log");
   });
 });
 
 describe("RaftLog.reset", () => {
   it.each([
-    { name: "ahead of the log", base: [3, 9] as Position },
-    { name: "in its middle, with another term", base: [3, 2] as Position },
-    { name: "in its middle, with a lower term", base: [1, 2] as Position },
-  ])("begins anew $name", ({ base }) => {
+    { name: "past the end of the log", base: [3, 9] as Position },
+    { name: "inside the log with a different term", base: [3, 2] as Position },
+    { name: "inside the log with a lower term", base: [1, 2] as Position },
+  ])("resets to a base $name", ({ base }) => {
     const log = logOf([1, 2, 2, 2]);
     log.evict(at(1), 0);
     log.reset(logId(base));
@@ -195,7 +195,7 @@ describe("RaftLog.reset", () => {
   });
 });
 
-describe("RaftLog under any sequence of changes", () => {
+describe("RaftLog under random operations", () => {
   const change = fc.oneof(
     fc.record({ kind: fc.constant("append" as const), rise: fc.nat(1), count: fc.nat(3) }),
     fc.record({ kind: fc.constant("truncate" as const), back: fc.nat(6) }),
@@ -204,11 +204,11 @@ describe("RaftLog under any sequence of changes", () => {
     fc.record({ kind: fc.constant("reset" as const), ahead: fc.nat(3) }),
   );
 
-  it("agrees with a plain array", () => {
+  it("behaves like a plain array", () => {
     fc.assert(
       fc.property(fc.array(change, { maxLength: 60 }), (changes) => {
         const log = logOf([]);
-        /** Retained entries; `twin[0]` stands behind `base`. */
+        /** The retained entries; `twin[0]` directly follows `base`. */
         let twin: Entry[] = [];
         let base: Position = [0, 0];
         let evictedTo = 0;
@@ -255,7 +255,7 @@ describe("RaftLog under any sequence of changes", () => {
     );
   });
 
-  it("keeps memory bounded by what is cached, not by what ever was", () => {
+  it("does not grow in memory with evicted entries", () => {
     const log = logOf([]);
     for (let index = 1; index <= 10_000; index++) {
       log.append([entry([1, index], "")]);

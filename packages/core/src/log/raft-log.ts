@@ -3,17 +3,17 @@ import type { LogId, LogIndex, Term } from "../ids.js";
 import { invariant } from "../invariant.js";
 import { TermRuns } from "./term-runs.js";
 
-/** What a node starts from: the log as recovery found it. */
+/** The log as recovered at startup. */
 export interface RaftLogSetup {
-  /** The position right before the first retained entry. */
+  /** The position just before the first retained entry. */
   readonly base: LogId;
   readonly last: LogId;
   readonly termRuns: readonly LogId[];
-  /** The newest entries, up to `last`; at least every entry that is not applied yet. */
+  /** The newest entries, ending at `last`. Must include every unapplied entry. */
   readonly tail: readonly Entry[];
 }
 
-/** Stands where an entry was, which may have held a large value. */
+/** Placeholder for an evicted entry, which lets a large value be garbage collected. */
 const EVICTED: Entry = {
   index: 0 as LogIndex,
   term: 0 as Term,
@@ -21,8 +21,8 @@ const EVICTED: Entry = {
 };
 
 /**
- * The replicated log as the core sees it: terms of every retained entry, and the newest entries
- * themselves. Older ones are on the disk only and come back through `Effects.readLog` (rule R7).
+ * The core's view of the replicated log: the term of every retained entry, and a cache of the
+ * newest entries. Older entries are read from disk through `Effects.readLog` (rule: log-retention).
  * Invariant: base.index <= cachedFrom - 1 <= last.index.
  */
 export class RaftLog {
@@ -30,7 +30,7 @@ export class RaftLog {
   #last: LogId;
   readonly #terms: TermRuns;
   #entries: Entry[];
-  /** What stands before this position of the array is evicted and only awaits being spliced off. */
+  /** Array slots before this position are evicted and waiting to be spliced off. */
   #head = 0;
   #cachedFrom: LogIndex;
   #cachedBytes = 0;
@@ -48,19 +48,22 @@ export class RaftLog {
     );
     this.#entries = [...setup.tail];
     this.#cachedFrom = (setup.last.index - setup.tail.length + 1) as LogIndex;
-    invariant(this.#cachedFrom > setup.base.index, "the cached tail reaches below the log's base");
+    invariant(this.#cachedFrom > setup.base.index, "the cached tail extends below the log base");
     let expected = this.#cachedFrom as number;
     for (const entry of setup.tail) {
       invariant(
         entry.index === expected,
-        () => `tail has ${entry.index} where ${expected} belongs`,
+        () => `the cached tail has index ${entry.index}, expected ${expected}`,
       );
       this.#cachedBytes += entryBytes(entry);
       expected++;
     }
   }
 
-  /** Where the first run of terms must begin: behind the base, unless the log is empty. */
+  /**
+   * The index at which the first term run must start: just after the base, or at the base if the
+   * log is empty.
+   */
   #firstRetained(): number {
     return this.#last.index === this.#base.index ? this.#base.index : this.#base.index + 1;
   }
@@ -77,12 +80,12 @@ export class RaftLog {
     return this.#last.index;
   }
 
-  /** Where the next entry goes. */
+  /** The index of the next entry to be appended. */
   get nextIndex(): LogIndex {
     return (this.#last.index + 1) as LogIndex;
   }
 
-  /** The first index whose entry is in memory; last + 1 when none is. */
+  /** The first index cached in memory, or last + 1 if the cache is empty. */
   get cachedFrom(): LogIndex {
     return this.#cachedFrom;
   }
@@ -98,23 +101,23 @@ export class RaftLog {
     return this.#terms.runOf(index).term;
   }
 
-  /** The first retained index of the term that stands at `index`. */
+  /** The first retained index with the same term as the entry at `index`. */
   firstIndexOfTermAt(index: LogIndex): LogIndex {
     return this.#terms.runOf(index).index;
   }
 
-  /** The last index whose term is at most `term`; the base when there is none. */
+  /** The last index whose term is at most `term`, or the base index if there is none. */
   lastIndexUpToTerm(term: Term): LogIndex {
     return this.#terms.lastIndexUpTo(term, this.#last.index) ?? this.#base.index;
   }
 
-  /** Appends contiguous entries behind the last one. */
+  /** Appends contiguous entries after the last one. */
   append(entries: readonly Entry[]): void {
     for (const entry of entries) {
       invariant(
         entry.index === this.#last.index + 1 && entry.term >= this.#last.term,
         () =>
-          `appending (${entry.term}, ${entry.index}) behind ` +
+          `appending (${entry.term}, ${entry.index}) after ` +
           `(${this.#last.term}, ${this.#last.index})`,
       );
       this.#terms.append(entry.index, entry.term);
@@ -125,7 +128,7 @@ export class RaftLog {
     if (entries.length > 0) this.#last = { term: this.#last.term, index: this.#last.index };
   }
 
-  /** Drops `from` and all behind it. The caller guarantees that none of it is committed. */
+  /** Drops all entries from `from` onward. The caller guarantees that none is committed. */
   truncateFrom(from: LogIndex): void {
     invariant(from > this.#base.index, () => `truncating at ${from}, base ${this.#base.index}`);
     if (from > this.#last.index) return;
@@ -141,7 +144,7 @@ export class RaftLog {
     this.#last = { term, index };
   }
 
-  /** Moves the base up to a retained position; an older one changes nothing. */
+  /** Advances the base to a retained position. An older base is ignored. */
   compact(base: LogId): void {
     if (base.index <= this.#base.index) return;
     invariant(
@@ -154,7 +157,10 @@ export class RaftLog {
     this.#base = base;
   }
 
-  /** Forgets everything: the log goes on behind `base`, an installed snapshot's label. */
+  /**
+   * Discards all entries and restarts the log after `base`, the last entry of an installed
+   * snapshot.
+   */
   reset(base: LogId): void {
     this.#base = base;
     this.#last = base;
@@ -166,8 +172,8 @@ export class RaftLog {
   }
 
   /**
-   * Entries `[from, to)` from memory, at most `bytesMax` bytes of them but at least one.
-   * `undefined` when `from` is no longer cached.
+   * Returns cached entries in `[from, to)`, limited to `bytesMax` bytes but at least one entry.
+   * Returns `undefined` if `from` is no longer cached.
    */
   slice(from: LogIndex, to: LogIndex, bytesMax: number): Entry[] | undefined {
     if (from < this.#cachedFrom) return undefined;
@@ -183,7 +189,7 @@ export class RaftLog {
     return this.#entries.slice(start, at);
   }
 
-  /** Forgets cached entries at or below `upTo` until the cache fits into `bytesMax`. */
+  /** Evicts entries at or below `upTo` until the cache fits in `bytesMax`. */
   evict(upTo: LogIndex, bytesMax: number): void {
     while (this.#cachedBytes > bytesMax && this.#cachedFrom <= upTo) this.#dropOldest();
     this.#spliceHead();
@@ -196,7 +202,10 @@ export class RaftLog {
     this.#cachedFrom = (this.#cachedFrom + 1) as LogIndex;
   }
 
-  /** Not at every eviction: that would move the whole array each time. */
+  /**
+   * Splices only occasionally, because doing so on every eviction would move the whole array each
+   * time.
+   */
   #spliceHead(): void {
     if (this.#head <= 1024 || this.#head * 2 <= this.#entries.length) return;
     this.#entries.splice(0, this.#head);

@@ -18,7 +18,7 @@ describe("TermRuns", () => {
     [4, [4, 4]],
     [5, [4, 4]],
     [9, [6, 6]],
-  ])("knows which run holds index %d", (index, run) => {
+  ])("finds the run that contains index %d", (index, run) => {
     expect(runsOf([1, 1, 1, 4, 4, 6, 6, 6, 6]).runOf(at(index))).toEqual(logId(run));
   });
 
@@ -33,13 +33,13 @@ describe("TermRuns", () => {
     expect(runsOf([1, 1, 1, 4, 4, 6, 6]).lastIndexUpTo(inTerm(term), at(7))).toBe(last);
   });
 
-  it("refuses a term or an index that goes back", () => {
+  it("rejects a decreasing term or index", () => {
     expect(() => runsOf([2, 1])).toThrow("term 1 at 2 after term 2 from 1");
     const runs = runsOf([1]);
     expect(() => runs.append(at(1), inTerm(2))).toThrow("term 2 at 1 after term 1 from 1");
   });
 
-  it("knows nothing of an index before its first run", () => {
+  it("throws for an index before the first run", () => {
     expect(() => runsOf([1], 5).runOf(at(4))).toThrow("no term is known for index 4");
   });
 
@@ -47,8 +47,8 @@ describe("TermRuns", () => {
     ["within a run", [4, 5], [4, 5], [6, 6]],
     ["at the end of a run", [1, 3], [1, 3], [4, 4]],
     ["at the start of a run", [4, 4], [4, 4], [4, 4]],
-    ["at the end", [6, 7], [6, 7], [6, 7]],
-  ])("forgets what is before a base %s", (_name, base, own, next) => {
+    ["at the end of the log", [6, 7], [6, 7], [6, 7]],
+  ])("compacts to a base %s", (_name, base, own, next) => {
     const runs = runsOf([1, 1, 1, 4, 4, 6, 6]);
     runs.compactTo(logId(base));
     expect(runs.first).toEqual(logId(own));
@@ -57,12 +57,12 @@ describe("TermRuns", () => {
     expect(() => runs.runOf(at(base[1] - 1))).toThrow("no term is known");
   });
 
-  it("refuses a base of another term than its run's, and one before all runs", () => {
+  it("rejects a base with the wrong term or before the first run", () => {
     expect(() => runsOf([1, 1]).compactTo(logId([2, 2]))).toThrow("no run of term 2");
     expect(() => runsOf([1, 1], 5).compactTo(logId([1, 4]))).toThrow("no run of term 1");
   });
 
-  it("begins anew, with a lower term too, and goes on behind it", () => {
+  it("resets, even to a lower term, and accepts further appends", () => {
     const runs = runsOf([1, 7, 7]);
     runs.reset(logId([4, 9]));
     runs.append(at(10), inTerm(4));
@@ -73,7 +73,7 @@ describe("TermRuns", () => {
     expect(runs.lastIndexUpTo(inTerm(3), at(9))).toBeUndefined();
   });
 
-  it("agrees with a plain list of terms after any appends and truncations", () => {
+  it("behaves like a plain list of terms under random appends and truncations", () => {
     const edit = fc.oneof(
       fc.record({ kind: fc.constant("append" as const), rise: fc.nat(2) }),
       fc.record({ kind: fc.constant("truncate" as const), keep: fc.nat(12) }),

@@ -2,9 +2,9 @@ import type { LogId, LogIndex, Term } from "../ids.js";
 import { invariant } from "../invariant.js";
 
 /**
- * The term of every retained entry, kept as one record for each run of equal terms: a log of a
- * million entries and ten leaders costs ten records, and no term is ever looked up on the disk.
- * Invariant: index and term grow strictly from run to run.
+ * Stores the term of every retained entry as one record per run of equal terms. A million entries
+ * from ten leaders take ten records, so terms never have to be read from disk. Invariant: index and
+ * term strictly increase from run to run.
  */
 export class TermRuns {
   readonly #runs: LogId[];
@@ -22,7 +22,7 @@ export class TermRuns {
     return this.#runs[this.#runs.length - 1];
   }
 
-  /** Notes that the entry at `index`, the new last one, is of `term`. */
+  /** Records the term of a new last entry. */
   append(index: LogIndex, term: Term): void {
     const { last } = this;
     if (last !== undefined) {
@@ -35,35 +35,38 @@ export class TermRuns {
     this.#runs.push({ term, index });
   }
 
-  /** Forgets `index` and everything behind it. */
+  /** Drops `index` and everything after it. */
   truncateFrom(index: LogIndex): void {
     let length = this.#runs.length;
     while (length > 0 && this.#runs[length - 1]!.index >= index) length--;
     this.#runs.length = length;
   }
 
-  /** Forgets everything before `base`, whose own term stays. */
+  /** Drops everything before `base`, keeping the base's own term. */
   compactTo(base: LogId): void {
     const at = this.#position(base.index);
-    invariant(this.#runs[at]?.term === base.term, () => `no run of term ${base.term} at its index`);
+    invariant(
+      this.#runs[at]?.term === base.term,
+      () => `no run of term ${base.term} contains the base index`,
+    );
     this.#runs.splice(0, at);
     this.#runs[0] = base;
   }
 
-  /** Forgets everything; `base` is all there is. */
+  /** Drops everything and starts over at `base`. */
   reset(base: LogId): void {
     this.#runs.length = 0;
     this.#runs.push(base);
   }
 
-  /** The run that holds `index`, which must be retained. */
+  /** Returns the run that contains `index`, which must be retained. */
   runOf(index: LogIndex): LogId {
     const run = this.#runs[this.#position(index)];
     invariant(run !== undefined, () => `no term is known for index ${index}`);
     return run;
   }
 
-  /** The last index whose term is at most `term`, or `undefined` when every run is later. */
+  /** The last index whose term is at most `term`, or `undefined` if every run has a later term. */
   lastIndexUpTo(term: Term, lastIndex: LogIndex): LogIndex | undefined {
     for (let at = this.#runs.length - 1; at >= 0; at--) {
       if (this.#runs[at]!.term > term) continue;
@@ -73,11 +76,11 @@ export class TermRuns {
     return undefined;
   }
 
-  /** Where the run that holds `index` stands; -1 when `index` is before all of them. */
+  /** Returns the array position of the run that contains `index`, or -1 if it precedes all runs. */
   #position(index: LogIndex): number {
     let low = 0;
     let high = this.#runs.length - 1;
-    // The newest run is asked about nearly always.
+    // Fast path: most lookups hit the newest run.
     if (high >= 0 && this.#runs[high]!.index <= index) return high;
     while (low <= high) {
       const middle = (low + high) >>> 1;

@@ -15,7 +15,7 @@ function idsOf(status: string, { members }: { members: typeof before.members }) 
 }
 
 describe("changeConfiguration", () => {
-  it("adds a learner, in order of ids, promotable unless said otherwise", () => {
+  it("adds a learner in id order, promotable by default", () => {
     const after = changeConfiguration(before, change.add(4, "unspecified"), entry);
     expect(after.logId).toEqual(entry);
     expect(after.members.map((member) => member.id)).toEqual([1, 2, 3, 4, 5, 6]);
@@ -30,14 +30,19 @@ describe("changeConfiguration", () => {
   it.each([
     { name: "removes one voter", change: change.remove(2), voters: [1, 3], learners: [5, 6] },
     { name: "removes learners", change: change.remove(5, 6), voters: [1, 2, 3], learners: [] },
-    { name: "promotes one", change: change.promote(5), voters: [1, 2, 3, 5], learners: [6] },
+    {
+      name: "promotes one learner",
+      change: change.promote(5),
+      voters: [1, 2, 3, 5],
+      learners: [6],
+    },
     {
       name: "removes one voter along with a learner",
       change: change.remove(2, 6),
       voters: [1, 3],
       learners: [5],
     },
-  ])("$name by a simple change", ({ change: asked, voters, learners }) => {
+  ])("$name without a joint configuration", ({ change: asked, voters, learners }) => {
     const after = changeConfiguration(before, asked, entry);
     expect(idsOf("active", after)).toEqual(voters);
     expect(idsOf("promotable", after)).toEqual(learners);
@@ -45,7 +50,7 @@ describe("changeConfiguration", () => {
     expect(after.leaving).toBeUndefined();
   });
 
-  it("changes several voters by a joint configuration, which knows where both halves are", () => {
+  it("uses a joint configuration for several voters and keeps the addresses of both halves", () => {
     const removal = changeConfiguration(before, change.remove(2, 3, 6), entry);
     expect(voterSetsOf(removal)).toEqual({ incoming: [1], outgoing: [1, 2, 3] });
     expect(removal.leaving).toEqual([
@@ -57,7 +62,7 @@ describe("changeConfiguration", () => {
     expect(promotion.leaving).toEqual([]);
   });
 
-  it("leaves a joint configuration with the new half", () => {
+  it("keeps only the incoming half when leaving a joint configuration", () => {
     const joint = changeConfiguration(before, change.remove(2, 3), entry);
     const after = changeConfiguration(joint, change.leave, logId([2, 10]));
     expect(after).toEqual({
@@ -67,14 +72,16 @@ describe("changeConfiguration", () => {
   });
 
   it.each([
-    { name: "a leave outside of a joint configuration", change: change.leave },
-    { name: "an unknown member", change: change.remove(9) },
-    { name: "a member once more", change: change.add(1) },
-  ])("stops at $name in the log (R12)", ({ change: asked }) => {
-    expect(() => changeConfiguration(before, asked, entry)).toThrow(/entry 9 changes the members/);
+    { name: "leaveJoint outside a joint configuration", change: change.leave },
+    { name: "the removal of an unknown member", change: change.remove(9) },
+    { name: "a duplicate member", change: change.add(1) },
+  ])("halts if the log contains $name", ({ change: asked }) => {
+    expect(() => changeConfiguration(before, asked, entry)).toThrow(
+      /entry 9 has an invalid membership change/,
+    );
   });
 
-  it("leaves no two quorums in a row apart, and never nobody to vote (I8)", () => {
+  it("keeps consecutive quorums overlapping and never leaves zero voters", () => {
     const ids = fc.uniqueArray(fc.integer({ min: 1, max: 6 }), { minLength: 1, maxLength: 4 });
     const changes = fc.oneof(
       ids.map((some) => change.remove(...some)),

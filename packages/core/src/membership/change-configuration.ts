@@ -5,12 +5,13 @@ import { problemOf } from "./check-change.js";
 import type { Member, MembershipConfiguration } from "./configuration.js";
 
 /**
- * The configuration that a change makes of another. The same on every node and at every time: a
- * leader looks ahead with it, and every node appends and applies with it.
+ * Computes the configuration that results from a change. It is deterministic: the leader uses it to
+ * preview a change, and every node uses it on append and on apply.
  *
- * Several voters at once make a joint configuration (paper §6), left by `leaveJoint`.
+ * Changing several voters produces a joint configuration (paper §6), which `leaveJoint` ends.
  *
- * @throws InvariantViolation for a change that no leader proposes in `configuration`
+ * @throws InvariantViolation if the change is invalid in `configuration`, since no leader would
+ *   have proposed it
  */
 export function changeConfiguration(
   configuration: MembershipConfiguration,
@@ -18,7 +19,10 @@ export function changeConfiguration(
   logId: LogId,
 ): MembershipConfiguration {
   const problem = problemOf(configuration, change);
-  invariant(problem === undefined, () => `entry ${logId.index} changes the members: ${problem}`);
+  invariant(
+    problem === undefined,
+    () => `entry ${logId.index} has an invalid membership change: ${problem}`,
+  );
   const { members } = configuration;
   switch (change.kind) {
     case "leaveJoint":
@@ -39,7 +43,10 @@ export function changeConfiguration(
   }
 }
 
-/** Simple when at most one voter comes or goes, so that all majorities of both overlap. */
+/**
+ * No joint configuration is needed if at most one voter is added or removed, because old and new
+ * majorities always overlap.
+ */
 function changeVoters(
   before: MembershipConfiguration,
   logId: LogId,
@@ -47,10 +54,10 @@ function changeVoters(
 ): MembershipConfiguration {
   const outgoingVoters = votersOf(before.members);
   const incoming = votersOf(members);
-  const gone = outgoingVoters.filter((id) => !incoming.includes(id));
-  const come = incoming.filter((id) => !outgoingVoters.includes(id));
-  if (gone.length + come.length <= 1) return simple(logId, members);
-  const leaving = before.members.filter((member) => gone.includes(member.id));
+  const removed = outgoingVoters.filter((id) => !incoming.includes(id));
+  const added = incoming.filter((id) => !outgoingVoters.includes(id));
+  if (removed.length + added.length <= 1) return simple(logId, members);
+  const leaving = before.members.filter((member) => removed.includes(member.id));
   return { logId, members, outgoingVoters, leaving };
 }
 

@@ -4,11 +4,11 @@ import { assertNever } from "../invariant.js";
 import type { Member, MembershipConfiguration } from "./configuration.js";
 
 /**
- * Why a change makes no sense in a configuration, in words for whoever asked for it; `undefined`
- * when it does. A leader refuses such a change, a log that holds one is broken (rule R12).
+ * Returns a user-facing reason why the change is invalid in this configuration, or `undefined` if
+ * it is valid. A leader refuses an invalid change, and a log that contains one is corrupt.
  *
- * To add a member once more is refused, also with the same address and status: whether a repeated
- * request to join is the lost answer to the first is for the server to find out.
+ * Adding an existing member is refused even with the same address and status. The server decides
+ * whether a repeated join request is a retry after a lost response.
  */
 export function problemOf(
   configuration: MembershipConfiguration,
@@ -16,9 +16,10 @@ export function problemOf(
 ): string | undefined {
   const isJoint = configuration.outgoingVoters !== undefined;
   if (change.kind === "leaveJoint") {
-    return isJoint ? undefined : "leaving a joint configuration, but none is in effect";
+    return isJoint ? undefined : "cannot leave a joint configuration: none is in effect";
   }
-  if (isJoint) return `${change.kind} in a joint configuration, which only a leave may follow`;
+  if (isJoint)
+    return `${change.kind} is not allowed in a joint configuration; only a leave may follow`;
   const { members } = configuration;
   switch (change.kind) {
     case "addNode":
@@ -55,8 +56,9 @@ function problemOfAdding(
 }
 
 /**
- * Why nobody can be added at an address, in words for whoever asked for it: a member is there. Only a leader looks,
- * which knows who has moved away (`movedTo`); the log may name an address twice.
+ * Returns a user-facing reason if a change adds a node at an existing member's address. Only the
+ * leader checks this, because it knows which members have moved (`movedTo`). The log itself may
+ * contain an address twice.
  */
 export function ownerProblem(
   { members }: MembershipConfiguration,
@@ -82,7 +84,7 @@ function problemOfPromoting(
   status: NodeStatus | "unspecified",
 ): string | undefined {
   if (status !== "active" && status !== "unspecified") {
-    return `a promotion makes voters, status must be active, got ${status}`;
+    return `status must be active for a promotion, got ${status}`;
   }
   const problem = problemOfIds(members, ids);
   if (problem !== undefined) return problem;
@@ -95,7 +97,7 @@ function problemOfPromoting(
   return undefined;
 }
 
-/** Named at all, each once, and members. */
+/** Checks that the list is not empty, has no duplicates, and contains only members. */
 function problemOfIds(members: readonly Member[], ids: readonly NodeId[]): string | undefined {
   if (ids.length === 0) return "the change lists no node";
   const twice = ids.find((id, at) => ids.indexOf(id) !== at);

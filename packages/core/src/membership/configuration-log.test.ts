@@ -5,7 +5,7 @@ import { ConfigurationLog } from "./configuration-log.js";
 
 const base = configurationOf({ voters: [1, 2, 3] });
 
-/** Entry 2 adds node 4, entry 4 makes it a voter, entry 5 removes node 1. */
+/** Entry 2 adds node 4, entry 4 promotes it, and entry 5 removes node 1. */
 function changed(): ConfigurationLog {
   const log = new ConfigurationLog(base);
   for (const appended of [
@@ -27,7 +27,7 @@ const votersAt = (log: ConfigurationLog, index: number) =>
     .map((member) => member.id);
 
 describe("ConfigurationLog", () => {
-  it("takes a configuration in as it is appended (paper §6)", () => {
+  it("adopts a configuration as soon as it is appended (paper §6)", () => {
     const log = new ConfigurationLog(base);
     expect(log.append(noop([1, 1]))).toBe(false);
     expect(log.current).toBe(base);
@@ -35,7 +35,7 @@ describe("ConfigurationLog", () => {
     expect(log.current.logId).toEqual({ term: 1, index: 2 });
   });
 
-  it("knows the one at each index, as a snapshot there must hold it (scenario 28)", () => {
+  it("returns the configuration in effect at any index, for snapshots", () => {
     const log = changed();
     expect([0, 1, 3, 4, 5, 9].map((index) => votersAt(log, index))).toEqual([
       [1, 2, 3],
@@ -47,7 +47,7 @@ describe("ConfigurationLog", () => {
     ]);
   });
 
-  it("rolls back with what is truncated (scenarios 20, 27)", () => {
+  it("rolls back configurations that are truncated", () => {
     const log = changed();
     expect(log.truncateFrom(at(6))).toBe(false);
     expect(log.truncateFrom(at(4))).toBe(true);
@@ -56,7 +56,7 @@ describe("ConfigurationLog", () => {
     expect(log.current).toBe(base);
   });
 
-  it("rolls a joint configuration back, and its leave alone (scenario 27)", () => {
+  it("rolls back a leave entry and its joint configuration separately", () => {
     const log = new ConfigurationLog(base);
     log.append(changeEntry([1, 1], change.remove(2, 3)));
     log.append(changeEntry([1, 2], change.leave));
@@ -66,15 +66,15 @@ describe("ConfigurationLog", () => {
     expect(log.current).toBe(base);
   });
 
-  it("forgets what a compaction leaves behind, but for the one in effect there", () => {
+  it("drops compacted configurations except the one in effect at the base", () => {
     const log = changed();
     log.compact(at(4));
-    expect(log.at(at(1)).logId.index).toBe(4); // nothing older is known any more
+    expect(log.at(at(1)).logId.index).toBe(4); // older configurations are gone
     log.truncateFrom(at(5));
     expect(log.current.logId.index).toBe(4);
   });
 
-  it("begins anew with an installed snapshot's", () => {
+  it("resets to the configuration of an installed snapshot", () => {
     const log = changed();
     log.reset(base);
     expect(log.current).toBe(base);

@@ -4,30 +4,30 @@ import { changeConfiguration } from "./change-configuration.js";
 import type { MembershipConfiguration } from "./configuration.js";
 
 /**
- * The configurations that the retained log makes, in log order: one takes effect when it is
- * appended and is gone when it is truncated (paper §6; scenarios 20, 27).
+ * The configurations in the retained log, in order. Each takes effect when it is appended and is
+ * rolled back when it is truncated (paper §6).
  */
 export class ConfigurationLog {
-  /** Never empty; the first is older than every entry that can still be truncated. */
+  /** Never empty. The first configuration predates every entry that can still be truncated. */
   #configurations: MembershipConfiguration[];
 
   constructor(base: MembershipConfiguration) {
     this.#configurations = [base];
   }
 
-  /** The one in effect. */
+  /** The configuration in effect. */
   get current(): MembershipConfiguration {
     return this.#configurations[this.#configurations.length - 1]!;
   }
 
-  /** The newest one at or below `index`. */
+  /** The latest configuration at or below `index`. */
   at(index: LogIndex): MembershipConfiguration {
     const all = this.#configurations;
     for (let i = all.length - 1; i > 0; i--) if (all[i]!.logId.index <= index) return all[i]!;
     return all[0]!;
   }
 
-  /** Takes in an appended entry; true when it changed the configuration. */
+  /** Processes an appended entry, and returns whether it changed the configuration. */
   append(entry: Entry): boolean {
     if (entry.payload.kind !== "config") return false;
     const { term, index } = entry;
@@ -36,7 +36,7 @@ export class ConfigurationLog {
     return true;
   }
 
-  /** True when a configuration was rolled back. */
+  /** Returns whether a configuration was rolled back. */
   truncateFrom(index: LogIndex): boolean {
     const all = this.#configurations;
     const before = all.length;
@@ -44,13 +44,16 @@ export class ConfigurationLog {
     return all.length < before;
   }
 
-  /** Everything up to `index` is committed for good: only the newest of it is still needed. */
+  /**
+   * Drops all but the latest configuration up to `index`. They are committed, so they cannot be
+   * rolled back.
+   */
   compact(index: LogIndex): void {
     const all = this.#configurations;
     while (all.length > 1 && all[1]!.logId.index <= index) all.shift();
   }
 
-  /** An installed snapshot's, when the log begins anew behind it. */
+  /** Starts over with the configuration of an installed snapshot. */
   reset(configuration: MembershipConfiguration): void {
     this.#configurations = [configuration];
   }

@@ -1,30 +1,33 @@
 import type { NodeStatus } from "../entry.js";
 import type { LogId, NodeId } from "../ids.js";
 
-/** One member as the configuration knows it. */
+/** A member of a cluster configuration. */
 export interface Member {
   readonly id: NodeId;
-  /** `host:port`, dialable by peers and clients. */
+  /** The `host:port` that peers and clients connect to. */
   readonly address: string;
   readonly status: NodeStatus;
-  /** A label such as the name of a data center, once the member has said it. No part of the log's change. */
+  /**
+   * A label such as a data center name, once the member has reported it. It is not part of
+   * membership change entries.
+   */
   readonly zone?: string;
 }
 
 /**
- * The members of a cluster at one position of the log. Immutable. A member is a voter exactly
- * when its status is `active` (rule R12).
+ * An immutable view of a cluster's members at one log position. A member is a voter if and only if
+ * its status is `active`.
  */
 export interface MembershipConfiguration {
-  /** The entry that made this configuration; (0, 0) for a bootstrap configuration. */
+  /** The entry that created this configuration, or (0, 0) for the bootstrap configuration. */
   readonly logId: LogId;
-  /** Ordered by id. In a joint configuration these are the members of the new half. */
+  /** The members, sorted by id. In a joint configuration, these are the incoming half. */
   readonly members: readonly Member[];
-  /** The voters of the old half while two voter sets must agree; otherwise `undefined`. */
+  /** The voters of the outgoing half in a joint configuration; otherwise `undefined`. */
   readonly outgoingVoters: readonly NodeId[] | undefined;
   /**
-   * In a joint configuration the outgoing voters that the new half does not have. They must be
-   * dialed as long as their votes and logs count; ordered by id.
+   * The outgoing voters of a joint configuration that are not in the incoming half, sorted by id.
+   * Nodes must stay connected to them while their votes and logs count.
    */
   readonly leaving?: readonly Member[] | undefined;
 }

@@ -42,7 +42,7 @@ describe("a follower's configuration", () => {
     expect(node.status.committedConfiguration.logId.index).toBe(0);
   });
 
-  it("goes with the entry that a conflict truncates (scenarios 20, 27)", () => {
+  it("rolls back when a conflict truncates its entry", () => {
     const node = new DrivenNode({ id: 3, voters: [1, 2, 3] });
     const entries = [noop([1, 1]), changeEntry([1, 2], change.remove(1, 2))];
     node.receive(1, appendEntries({ term: 1, from: 1, entries }));
@@ -52,7 +52,7 @@ describe("a follower's configuration", () => {
     expect(node.status.changeOutstanding).toBe(false);
   });
 
-  it("is told once, and not at all when it stays the same", () => {
+  it("is reported once per step, and only if it changed", () => {
     const node = new DrivenNode({ id: 3, voters: [1, 2, 3] });
     const entries = [noop([1, 1])];
     const request = appendEntries({ term: 1, from: 1, entries });
@@ -64,9 +64,9 @@ describe("a follower's configuration", () => {
   });
 
   it.each([
-    { name: "a change of an unknown member", impossible: change.remove(9) },
-    { name: "a leave outside of a joint configuration", impossible: change.leave },
-  ])("stops the node at $name (R12)", ({ impossible }) => {
+    { name: "a change to an unknown member", impossible: change.remove(9) },
+    { name: "leaveJoint outside a joint configuration", impossible: change.leave },
+  ])("halts the node on $name", ({ impossible }) => {
     const node = new DrivenNode({ id: 3, voters: [1, 2, 3] });
     const entries = [changeEntry([1, 1], impossible)];
     expect(() => node.receive(1, appendEntries({ term: 1, from: 1, entries }))).toThrow(
@@ -74,7 +74,7 @@ describe("a follower's configuration", () => {
     );
   });
 
-  it("is read from the log at a start, with what is not committed", () => {
+  it("is restored at startup, including an unfinished change", () => {
     const first = new DrivenNode({ id: 3, voters: [1, 2, 3] });
     expect(first.status.changeOutstanding).toBe(false);
     const bootJoint = new DrivenNode({ id: 3, voters: [1, 2, 3], outgoing: [3] });
@@ -83,7 +83,7 @@ describe("a follower's configuration", () => {
 });
 
 describe("a node's role", () => {
-  it("a learner that became a voter campaigns, after a full wait of its own", () => {
+  it("lets a promoted learner campaign after a full election timeout", () => {
     const node = new DrivenNode({ id: 4, voters: [1, 2, 3], learners: [4] });
     node.tick(9000);
     const entries = [changeEntry([1, 1], change.promote(4))];
@@ -95,7 +95,7 @@ describe("a node's role", () => {
     expect(node.status.role).toBe("preCandidate");
   });
 
-  it("a learner whose promotion is rolled back campaigns no more", () => {
+  it("stops a learner from campaigning when its promotion is rolled back", () => {
     const node = new DrivenNode({ id: 4, voters: [1, 2, 3], learners: [4] });
     const entries = [changeEntry([1, 1], change.promote(4))];
     node.receive(1, appendEntries({ term: 1, from: 1, entries }));
@@ -104,18 +104,18 @@ describe("a node's role", () => {
     expect(node.status).toMatchObject({ role: "learner", term: 2 });
   });
 
-  it("a removed voter campaigns until its removal is committed, and then never (§4.2.2)", () => {
+  it("lets a removed voter campaign only until its removal is committed (§4.2.2)", () => {
     const node = new DrivenNode({ id: 3, voters: [1, 2, 3] });
     const entries = [changeEntry([1, 1], change.remove(3))];
     node.receive(1, appendEntries({ term: 1, from: 1, entries }));
     expect(node.status.role).toBe("follower");
-    const told = appendEntries({ term: 1, from: 1, prev: [1, 1], commit: 1 });
-    expect(node.receive(1, told).roleChange).toMatchObject({ role: "learner" });
+    const commitNotice = appendEntries({ term: 1, from: 1, prev: [1, 1], commit: 1 });
+    expect(node.receive(1, commitNotice).roleChange).toMatchObject({ role: "learner" });
     node.tick(9000);
     expect(node.status.role).toBe("learner");
   });
 
-  it("a removed voter does not count its own vote", () => {
+  it("does not count a removed voter's own vote", () => {
     const node = new DrivenNode({ id: 3, voters: [1, 2, 3] });
     const entries = [changeEntry([1, 1], change.remove(3))];
     node.receive(1, appendEntries({ term: 1, from: 1, entries }));
@@ -131,7 +131,7 @@ describe("a node's role", () => {
     expect(node.status.role).toBe("leader");
   });
 
-  it("a voter demoted by a snapshot while campaigning stops, and counts no vote (scenario 33)", () => {
+  it("ends a campaign and ignores its votes when a snapshot demotes the node", () => {
     for (const campaigns of ["preCandidate", "candidate"]) {
       const node = campaigns === "candidate" ? arrangeCandidate() : new DrivenNode({ term: 1 });
       if (campaigns === "preCandidate") node.tick(1000);
@@ -150,14 +150,14 @@ describe("a node's role", () => {
     }
   });
 
-  it("a voter that stays one through a snapshot goes on campaigning", () => {
+  it("continues a campaign when a snapshot keeps the node a voter", () => {
     const node = arrangeCandidate();
     const same = { ...configurationOf({ voters: [1, 2, 3] }), logId: logId([1, 4]) };
     snapshotOf(node, 5, same);
     expect(node.status.role).toBe("candidate");
   });
 
-  it("a learner votes when it is asked to: it may be a voter by the asker's log (scenario 32)", () => {
+  it("lets a learner vote, since it may be a voter in the candidate's log", () => {
     const node = new DrivenNode({ id: 4, voters: [1, 2, 3], learners: [4] });
     node.tick(1000);
     const { sendAfterPersist } = node.receive(1, requestVote(1, [0, 0]));
@@ -178,7 +178,7 @@ describe("a leader's peers", () => {
   const answer = (leader: DrivenNode, from: number, round: number, index: number) =>
     leader.receive(from, appendAnswer({ term: 1, round, result: matched([1, index]) }));
 
-  it("one that joins is asked at once where its log stands", () => {
+  it("probes a new member immediately", () => {
     const leader = ready();
     const { send, configuration } = leader.change(change.add(4));
     expect(configuration?.logId).toEqual(logId([1, 2]));
@@ -192,23 +192,23 @@ describe("a leader's peers", () => {
     ]);
   });
 
-  it("one that is removed is sent to until it has answered that this is committed (R12)", () => {
+  it("replicates to a removed member until it acknowledges the commit of its removal", () => {
     const leader = ready();
     leader.change(change.remove(3));
     leader.persist();
     expect(peersOf(leader)).toEqual([2, 3]);
-    const { send } = answer(leader, 2, 1, 2); // committed: told in a round of its own
+    const { send } = answer(leader, 2, 1, 2); // the commit is announced in a separate round
     expect(send).toMatchObject([
       { to: 2, message: { round: 2, leaderCommit: 2 } },
       { to: 3, message: { round: 2, leaderCommit: 2 } },
     ]);
-    answer(leader, 3, 1, 2); // holds the entry, but answers what was sent before
+    answer(leader, 3, 1, 2); // has the entry, but responds to an earlier round
     expect(peersOf(leader)).toEqual([2, 3]);
     answer(leader, 3, 2, 2);
     expect(peersOf(leader)).toEqual([2]);
   });
 
-  it("one that does not answer is given up an election timeout after the commit (R12)", () => {
+  it("drops an unresponsive removed member one election timeout after the commit", () => {
     const leader = ready();
     leader.change(change.remove(3));
     leader.persist();
@@ -221,13 +221,13 @@ describe("a leader's peers", () => {
     expect(peersOf(leader)).toEqual([2]);
   });
 
-  it("one that left a joint configuration goes only when the leave is committed", () => {
+  it("keeps an outgoing voter until the leave entry is committed", () => {
     const leader = ready([1, 2, 3, 4, 5]);
     leader.change(change.remove(4, 5));
     leader.persist();
     expect(peersOf(leader)).toEqual([2, 3, 4, 5]);
     answer(leader, 2, 1, 2);
-    answer(leader, 3, 1, 2); // joint committed; the leave is appended
+    answer(leader, 3, 1, 2); // commits the joint entry and appends the leave entry
     expect(leader.status.configuration.outgoingVoters).toBeUndefined();
     for (const round of [2, 3]) answer(leader, 4, round, 2);
     expect(peersOf(leader)).toContain(4);
@@ -237,26 +237,27 @@ describe("a leader's peers", () => {
     expect(peersOf(leader)).toEqual([2, 3, 5]);
   });
 
-  it("one that joins under the id of one just removed is known from nothing", () => {
+  it("starts with fresh progress for a member that reuses a removed id", () => {
     const leader = ready();
     leader.change(change.remove(3));
     leader.persist();
     answer(leader, 2, 1, 2);
-    leader.change(change.add(3)); // round 3 begins with it
+    leader.change(change.add(3)); // starts round 3
     expect(leader.status.peers.find((peer) => peer.id === 3)).toMatchObject({ matchIndex: 0 });
-    answer(leader, 3, 2, 2); // what its namesake said
+    answer(leader, 3, 2, 2); // a response from the removed node with the same id
     expect(leader.status.peers.find((peer) => peer.id === 3)).toMatchObject({ matchIndex: 0 });
     answer(leader, 3, 3, 2);
     expect(leader.status.peers.find((peer) => peer.id === 3)).toMatchObject({ matchIndex: 2 });
   });
 
-  it("counts nobody that is no voter, itself included (R12)", () => {
+  it("counts only voters toward a commit, excluding itself once removed", () => {
     const leader = ready([1, 2, 3, 4], [5]);
     leader.change(change.remove(1));
     leader.persist();
     answer(leader, 5, 1, 2);
     answer(leader, 2, 1, 2);
-    expect(leader.status.commitIndex).toBe(1); // 1 and 2 of four; 2 alone of three
+    // nodes 1 and 2 committed the noop, but node 2 is only one of three
+    expect(leader.status.commitIndex).toBe(1);
     answer(leader, 3, 1, 2);
     expect(leader.status.commitIndex).toBe(2);
   });

@@ -6,9 +6,9 @@ import type { RaftState } from "../state.js";
 import { adaptToMembership, peersOf } from "../transitions.js";
 
 /**
- * Makes voters, role and progress follow the configuration in effect, which is the newest in the
- * log, committed or not (paper §6). To be called after whatever may have changed it, or committed
- * it: an append, a truncation, an installed snapshot.
+ * Updates voters, role and progress to match the latest configuration in the log, committed or not
+ * (paper §6). Call it after any append, truncation or snapshot install that may have changed or
+ * committed the configuration.
  */
 export function followConfiguration(node: RaftState): void {
   const { configuration } = node;
@@ -23,9 +23,9 @@ export function followConfiguration(node: RaftState): void {
 }
 
 /**
- * A removed peer is replicated to until it knows of its removal (rule R12). One that joins is
- * known from nothing, also under the id of one just removed: its log may be another, or empty.
- * A round of its own tells its answers from those to messages that were sent before.
+ * Updates the leader's peers. A removed peer keeps receiving entries until it learns of its
+ * removal. A new peer starts with fresh progress even if it reuses a removed id, since its log may
+ * differ. A new round separates its responses from those to earlier messages.
  */
 function followPeers(node: RaftState, leader: LeaderRole, before: ReadonlySet<number>): void {
   const { index } = node.configuration.logId;

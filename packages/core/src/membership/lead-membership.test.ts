@@ -16,7 +16,7 @@ function answer(leader: DrivenNode, from: number, index: number, round = 1): Eff
   return leader.receive(from, appendAnswer({ term, round, result: matched(position) }));
 }
 
-/** A leader of term 1 whose noop is committed and known to every voter. */
+/** A term 1 leader whose noop is committed and acknowledged by every voter. */
 function ready(arranged: Arranged): DrivenNode {
   const leader = arrangeLeader(arranged);
   for (const peer of arranged.voters!.slice(1)) answer(leader, peer, 1);
@@ -26,28 +26,29 @@ function ready(arranged: Arranged): DrivenNode {
 const payloads = ({ append }: Effects) =>
   append.map(({ payload }) => (payload.kind === "config" ? payload.change : payload.kind));
 
-describe("leaving a joint configuration (R12)", () => {
-  it("is proposed as soon as the joint entry is committed by both halves", () => {
+describe("leaving a joint configuration", () => {
+  it("is proposed as soon as both halves have committed the joint entry", () => {
     const leader = ready({ voters: [1, 2, 3, 4, 5] });
     leader.change(change.remove(2, 3));
     leader.persist();
-    expect(payloads(answer(leader, 4, 2))).toEqual([]); // the new half; of the old one two of five
+    // a majority of the incoming half, but only two of five outgoing voters
+    expect(payloads(answer(leader, 4, 2))).toEqual([]);
     const { append, configuration } = answer(leader, 2, 2);
     expect(append).toEqual([changeEntry([1, 3], change.leave)]);
     expect(configuration).toMatchObject({ logId: { index: 3 }, outgoingVoters: undefined });
   });
 
-  it("is proposed by whoever finds itself leading one, after its noop", () => {
+  it("is proposed by a new leader that inherits the joint configuration, after its noop commits", () => {
     const leader = arrangeLeader({ id: 4, voters: [1, 2, 3], outgoing: [1, 4, 5] });
     expect(leader.status.changeOutstanding).toBe(true);
     answer(leader, 1, 1);
     expect(payloads(leader.tick(10))).toEqual([]);
     expect(payloads(answer(leader, 5, 1))).toEqual([]);
     expect(payloads(answer(leader, 2, 1))).toEqual([change.leave]);
-    expect(payloads(leader.tick(10))).toEqual([]); // once
+    expect(payloads(leader.tick(10))).toEqual([]); // proposed only once
   });
 
-  it("waits for a transfer under way to end", () => {
+  it("waits for a leadership transfer to finish", () => {
     const leader = ready({ voters: [1, 2, 3, 4, 5] });
     leader.change(change.remove(2, 3));
     leader.persist();
@@ -60,7 +61,7 @@ describe("leaving a joint configuration (R12)", () => {
   });
 });
 
-describe("a removed leader (R12, scenario 29)", () => {
+describe("a removed leader", () => {
   function removing(): DrivenNode {
     const leader = ready({ voters: [1, 2, 3, 4] });
     leader.change(change.remove(1));
@@ -68,7 +69,7 @@ describe("a removed leader (R12, scenario 29)", () => {
     return leader;
   }
 
-  it("commits its removal without itself, then tells the most caught-up voter to take over", () => {
+  it("commits its removal without its own vote, then transfers to the most up-to-date voter", () => {
     const leader = removing();
     leader.propose("a");
     answer(leader, 2, 2);
@@ -79,7 +80,7 @@ describe("a removed leader (R12, scenario 29)", () => {
     ]);
   });
 
-  it("sends TimeoutNow when the successor has everything, and stays up for it", () => {
+  it("sends TimeoutNow once the successor is up to date, and remains leader until it takes over", () => {
     const leader = removing();
     answer(leader, 2, 2);
     expect(answer(leader, 3, 2).send).toContainEqual({
@@ -89,7 +90,7 @@ describe("a removed leader (R12, scenario 29)", () => {
     expect(leader.status.role).toBe("leader");
   });
 
-  it("passes over a voter that was not heard lately", () => {
+  it("skips a successor that has not responded recently", () => {
     const leader = removing();
     answer(leader, 4, 2);
     leader.nowMs += 1001;
@@ -98,7 +99,7 @@ describe("a removed leader (R12, scenario 29)", () => {
     expect(send).toContainEqual({ to: 3, message: { kind: "timeoutNow", term: inTerm(1) } });
   });
 
-  it("steps down an election timeout later, and answers nobody's request twice", () => {
+  it("steps down without a reply if the transfer times out", () => {
     const leader = removing();
     for (const peer of [2, 3]) answer(leader, peer, 2);
     leader.nowMs += 999;
@@ -115,7 +116,7 @@ describe("a removed leader (R12, scenario 29)", () => {
     });
   });
 
-  it("serves no lease read from when it appends its removal: the last voter may be alone (R3)", () => {
+  it("stops lease reads once it appends its removal, since the last voter may act alone", () => {
     const leader = arrangeLeader({ voters: [1, 2] });
     answer(leader, 2, 1);
     leader.step({ kind: "applied", upTo: at(1) });
@@ -124,17 +125,18 @@ describe("a removed leader (R12, scenario 29)", () => {
     expect(leader.node.leaseHolds(leader.nowMs)).toBe(false);
   });
 
-  it("steps down when it hears no majority of the voters that stay (check-quorum)", () => {
+  it("steps down without a majority of the remaining voters (check-quorum)", () => {
     const leader = ready({ voters: [1, 2, 3] });
     leader.change(change.remove(1));
     leader.nowMs += 1001;
     answer(leader, 2, 1);
     leader.tick();
-    expect(leader.status.role).toBe("follower"); // of 2 and 3 one alone; its removal is not committed
+    // node 3 is silent, and the removal is not committed
+    expect(leader.status.role).toBe("follower");
   });
 });
 
-describe("automatic promotion (R12)", () => {
+describe("automatic promotion", () => {
   function promoted(voters: number[], learners: number[], caughtUp: Record<number, number>) {
     const leader = ready({ voters, learners, options: { promotionLagMax: 5 } });
     leader.propose("a", "b", "c", "d", "e", "f", "g");
@@ -144,38 +146,50 @@ describe("automatic promotion (R12)", () => {
   }
 
   it.each([
-    { name: "one beside two voters", voters: [1, 2], learners: [3], caughtUp: { 3: 8 }, ids: [3] },
     {
-      name: "two beside one",
+      name: "one learner to join two voters",
+      voters: [1, 2],
+      learners: [3],
+      caughtUp: { 3: 8 },
+      ids: [3],
+    },
+    {
+      name: "two learners to join one voter",
       voters: [1],
       learners: [3, 4],
       caughtUp: { 3: 8, 4: 8 },
       ids: [3, 4],
     },
-    { name: "none to make four", voters: [1, 2, 3], learners: [4], caughtUp: { 4: 8 }, ids: [] },
     {
-      name: "the most caught-up one of two",
+      name: "no learner if that would make four voters",
+      voters: [1, 2, 3],
+      learners: [4],
+      caughtUp: { 4: 8 },
+      ids: [],
+    },
+    {
+      name: "the more up-to-date of two learners",
       voters: [1, 2],
       learners: [3, 4],
       caughtUp: { 3: 7, 4: 8 },
       ids: [4],
     },
     {
-      name: "of equal ones the lowest id",
+      name: "the lower id of two equal learners",
       voters: [1, 2],
       learners: [3, 4],
       caughtUp: { 4: 8, 3: 8 },
       ids: [3],
     },
     {
-      name: "as many as make an odd number",
+      name: "as many learners as leave an odd number of voters",
       voters: [1, 2],
       learners: [3, 4, 5, 6],
       caughtUp: { 3: 7, 4: 8, 5: 8, 6: 8 },
       ids: [4, 5, 6],
     },
-    { name: "none that lags", voters: [1, 2], learners: [3], caughtUp: { 3: 2 }, ids: [] },
-    { name: "none that is silent", voters: [1, 2], learners: [3], caughtUp: {}, ids: [] },
+    { name: "no lagging learner", voters: [1, 2], learners: [3], caughtUp: { 3: 2 }, ids: [] },
+    { name: "no unresponsive learner", voters: [1, 2], learners: [3], caughtUp: {}, ids: [] },
   ])("promotes $name", ({ voters, learners, caughtUp, ids }) => {
     const effects = promoted(voters, learners, caughtUp);
     const nodeIds = ids as never[];
@@ -185,8 +199,12 @@ describe("automatic promotion (R12)", () => {
   });
 
   it.each([
-    { name: "where no voter is", zones: { 1: "a", 2: "b", 3: "a", 4: "c" }, ids: [4] },
-    { name: "apart from each other", zones: { 1: "a", 3: "b", 4: "b", 5: "c" }, ids: [3, 5] },
+    { name: "prefers a zone without voters", zones: { 1: "a", 2: "b", 3: "a", 4: "c" }, ids: [4] },
+    {
+      name: "picks learners from different zones",
+      zones: { 1: "a", 3: "b", 4: "b", 5: "c" },
+      ids: [3, 5],
+    },
   ])("spreads voters across zones: $name", ({ zones, ids }) => {
     const all = Object.keys(zones).map(Number);
     const learners = all.filter((id) => id > 2);
@@ -198,7 +216,7 @@ describe("automatic promotion (R12)", () => {
     ]);
   });
 
-  it("waits for the noop and for any change under way, and is an option", () => {
+  it("waits for the noop and pending changes, and can be disabled", () => {
     const early = arrangeLeader({ voters: [1, 2], learners: [3] });
     answer(early, 3, 1);
     expect(payloads(early.tick(10))).toEqual([]);
@@ -207,7 +225,7 @@ describe("automatic promotion (R12)", () => {
     expect(payloads(early.tick(10))).toEqual([]);
     early.persist();
     answer(early, 2, 2);
-    expect(payloads(early.tick(10))).toEqual([]); // 3 does not know this configuration
+    expect(payloads(early.tick(10))).toEqual([]); // node 3 does not have the latest configuration
     answer(early, 3, 2);
     expect(payloads(early.tick(10))).toHaveLength(1);
 
@@ -216,7 +234,7 @@ describe("automatic promotion (R12)", () => {
     expect(payloads(off.tick(10))).toEqual([]);
   });
 
-  it("never promotes a read-only learner (scenario 34)", () => {
+  it("never promotes a read-only learner", () => {
     const leader = ready({ voters: [1, 2] });
     leader.change(change.add(3, "readOnly"));
     leader.persist();

@@ -8,7 +8,7 @@ import type { RaftState } from "../state.js";
 import { followConfiguration } from "./follow-configuration.js";
 import { lagOf, silenceOf } from "./readiness.js";
 
-/** Appends a change that was found valid; it is in effect from here on (paper §6). */
+/** Appends a validated change, which takes effect immediately (paper §6). */
 export function appendChange(
   node: RaftState,
   leader: LeaderRole,
@@ -24,11 +24,11 @@ export function appendChange(
 }
 
 /**
- * What a leader owes its configuration once that is committed: to leave a joint one, whoever began
- * it (R12); to hand over when it is no member itself; to let removed peers go. Nothing before its
- * noop commits (scenario 25).
+ * Follows up on a committed configuration: drops removed peers, leaves a joint configuration (even
+ * one inherited from another leader), or transfers leadership if this node was removed. No change
+ * is made before the leader's noop commits.
  */
-export function tendMembership(node: RaftState, leader: LeaderRole): void {
+export function advanceMembership(node: RaftState, leader: LeaderRole): void {
   if (leader.departing.size > 0) dismissRemoved(node, leader);
   if (!mayChange(node, leader)) return;
   if (node.configuration.outgoingVoters !== undefined) {
@@ -39,8 +39,8 @@ export function tendMembership(node: RaftState, leader: LeaderRole): void {
 }
 
 /**
- * Makes voters of learners, as many as make the number of voters odd (rule R12). They have all been heard
- * lately, so that no majority is put at risk by it.
+ * Promotes as many ready learners as leave an odd number of voters. All of them have responded
+ * recently, so the quorum is not at risk.
  */
 export function promoteLearners(node: RaftState, leader: LeaderRole): void {
   if (!node.options.autoPromote || node.changeOutstanding || !mayChange(node, leader)) return;
@@ -53,8 +53,8 @@ export function promoteLearners(node: RaftState, leader: LeaderRole): void {
 }
 
 /**
- * The learners that could vote at once, in the order in which they should: first whoever is in the zone with
- * the fewest voters, counting those before it; then the most caught-up one; then the lowest id.
+ * Returns the learners that are ready for promotion, best first. Prefers the zone with the fewest
+ * voters (counting learners earlier in the list), then the most up-to-date log, then the lowest id.
  */
 export function readyLearners(node: RaftState, leader: LeaderRole): readonly NodeId[] {
   const left = node.configuration.members
@@ -62,13 +62,13 @@ export function readyLearners(node: RaftState, leader: LeaderRole): readonly Nod
     .map((member) => member.id)
     .sort((a, b) => matchOf(leader, b) - matchOf(leader, a) || a - b);
   const zones = node.voters.incoming.map(node.zoneOf);
-  const votersBeside = (id: NodeId): number => {
+  const votersInZoneOf = (id: NodeId): number => {
     const zone = node.zoneOf(id);
     return zones.filter((other) => other === zone).length;
   };
   const ordered: NodeId[] = [];
   while (left.length > 0) {
-    const next = left.reduce((a, b) => (votersBeside(b) < votersBeside(a) ? b : a));
+    const next = left.reduce((a, b) => (votersInZoneOf(b) < votersInZoneOf(a) ? b : a));
     left.splice(left.indexOf(next), 1);
     ordered.push(next);
     zones.push(node.zoneOf(next));
@@ -76,7 +76,9 @@ export function readyLearners(node: RaftState, leader: LeaderRole): readonly Nod
   return ordered;
 }
 
-/** The leader's noop and the configuration in effect are committed, and nobody takes over. */
+/**
+ * Whether the leader's noop and current configuration are committed and no transfer is in progress.
+ */
 function mayChange(node: RaftState, leader: LeaderRole): boolean {
   return (
     node.commitIndex >= leader.noopIndex &&
@@ -86,8 +88,8 @@ function mayChange(node: RaftState, leader: LeaderRole): boolean {
 }
 
 /**
- * A removed peer gets the entry that removes it, and word that it is committed; when it has
- * answered that, or an election timeout later, it is forgotten (rule R12).
+ * Sends each removed peer its removal entry and the commit of that entry. The peer is dropped once
+ * it acknowledges both, or after an election timeout.
  */
 function dismissRemoved(node: RaftState, leader: LeaderRole): void {
   const fresh = [...leader.departing.values()].filter(
@@ -100,7 +102,7 @@ function dismissRemoved(node: RaftState, leader: LeaderRole): void {
   for (const [peer, { index, farewell }] of leader.departing) {
     if (farewell === undefined) continue;
     const progress = leader.progress.get(peer);
-    invariant(progress !== undefined, () => `nothing is known of ${peer}, which is leaving`);
+    invariant(progress !== undefined, () => `no progress is tracked for departing node ${peer}`);
     const knows = progress.matchIndex >= index && progress.ackedRound >= farewell.round;
     if (!knows && node.nowMs < farewell.deadlineMs) continue;
     leader.departing.delete(peer);
@@ -108,16 +110,16 @@ function dismissRemoved(node: RaftState, leader: LeaderRole): void {
   }
 }
 
-/** Of the voters that were heard lately, or else of all, the one with the longest log. */
+/** Picks the voter with the longest log, preferring voters that have responded recently. */
 function successorOf(node: RaftState, leader: LeaderRole): NodeId {
   const { incoming } = node.voters;
-  const awake = incoming.filter(
+  const responsive = incoming.filter(
     (id) => silenceOf(node, leader, id) <= node.options.electionTimeoutMs,
   );
-  const [first] = [...(awake.length > 0 ? awake : incoming)].sort(
+  const [first] = [...(responsive.length > 0 ? responsive : incoming)].sort(
     (a, b) => matchOf(leader, b) - matchOf(leader, a) || a - b,
   );
-  invariant(first !== undefined, "a configuration without voters");
+  invariant(first !== undefined, "the configuration has no voters");
   return first;
 }
 

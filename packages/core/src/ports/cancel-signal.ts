@@ -1,6 +1,6 @@
 /**
- * What the driver needs of an `AbortSignal`. Every `AbortSignal` is one; a caller with thousands
- * of calls under way may bring something that costs less.
+ * The subset of `AbortSignal` that the driver needs. A caller with thousands of calls in flight can
+ * supply a cheaper implementation.
  */
 export interface CancelSignal {
   readonly aborted: boolean;

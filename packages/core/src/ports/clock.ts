@@ -1,26 +1,32 @@
-/** Time as the driver sees it. */
+/** The driver's source of time and timers. */
 export interface Clock {
-  /** Monotonic milliseconds, with fractions; never goes back. */
+  /** Monotonic time in fractional milliseconds. */
   nowMs(): number;
-  /** Milliseconds since the epoch: for people and for noticing jumps, never for decisions. */
+  /**
+   * Unix time in milliseconds. Use it only for display and for detecting clock jumps, never for
+   * decisions.
+   */
   wallMs(): number;
-  /** Calls back once after `delayMs`, in a turn of its own. */
+  /** Calls back once after `delayMs`, as a separate event-loop task. */
   setTimer(delayMs: number, callback: () => void): Timer;
-  /** Calls back once, as soon as the current turn and what it has queued is done. */
+  /**
+   * Calls back once, as soon as the current event-loop iteration and the work it queued have
+   * finished.
+   */
   defer(callback: () => void): void;
   /**
-   * The same without letting other events of the loop come first. For what nobody else is kept waiting
-   * by; a clock without it has only turns.
+   * Like `defer`, but does not yield to other events first. Use it only for work that delays
+   * nothing else. Callers fall back to `defer` if it is missing.
    */
   soon?(callback: () => void): void;
   /**
-   * Keeps the process from ending, as timers do not, until what it returns is cancelled. A clock without
-   * it has no process to keep.
+   * Keeps the process alive, which timers do not, until the returned handle is canceled. Clocks
+   * without a real process omit it.
    */
   keepProcess?(): Timer;
 }
 
 export interface Timer {
-  /** After this the callback does not run. Idempotent. */
+  /** Prevents the callback from running. Idempotent. */
   cancel(): void;
 }

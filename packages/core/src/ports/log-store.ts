@@ -4,43 +4,46 @@ import type { BatchId, LogId, LogIndex } from "../ids.js";
 
 /** One numbered persistence batch. */
 export interface LogWrite {
-  /** One more than the batch before. */
+  /** The batch number, one higher than the previous batch's. */
   readonly batch: BatchId;
   readonly hardState: HardState | undefined;
   /**
-   * An installed snapshot's label: everything before is void, the log goes on right behind it
-   * (rule R9). Holds before `entries`.
+   * The last entry of an installed snapshot. The existing log is discarded and continues after it.
+   * Applied before `entries`.
    */
   readonly reset?: LogId | undefined;
-  /** Contiguous; replaces any suffix from `entries[0].index` on. */
+  /** Contiguous entries that replace any existing ones from `entries[0].index` onward. */
   readonly entries: readonly Entry[];
-  /** The commit index known now; written along, never synced for its own sake (rule R8). */
+  /** The current commit index. It is written with the batch but never causes a sync by itself. */
   readonly commitIndex: LogIndex;
 }
 
-/** How a log store reports back. Both are called outside of any call into the store. */
+/** Callbacks from a log store. They are never invoked synchronously from a call into the store. */
 export interface LogStoreListener {
-  /** This batch and all before it are durable. Called in growing order, once for each write. */
+  /** This batch and all earlier ones are durable. Called once per write, in order. */
   persisted(batch: BatchId): void;
-  /** The disk failed. Nothing after the last `persisted` is promised; the node must stop. */
+  /**
+   * The disk failed. Nothing after the last `persisted` call is guaranteed durable, and the node
+   * must stop.
+   */
   failed(error: Error): void;
   /**
-   * Whether the store has room for another segment. While `false`, the node refuses proposals
-   * with `DISK_FULL` and still serves reads (rule R10).
+   * Reports whether there is disk space for another segment. While `false`, the node refuses
+   * proposals with `DISK_FULL` but still serves reads.
    */
   room?(available: boolean): void;
 }
 
-/** What opening a log found. */
+/** The state recovered when a log is opened. */
 export interface RecoveredLog {
   readonly hardState: HardState | undefined;
-  /** The position right before the first retained entry: (0, 0), or the snapshot's label. */
+  /** The position just before the first retained entry: (0, 0), or the last entry of a snapshot. */
   readonly base: LogId;
-  /** The last durable entry; equals `base` when there is none. */
+  /** The last durable entry, or `base` if the log is empty. */
   readonly last: LogId;
-  /** The newest commit index found in the log; at most `last.index`. */
+  /** The latest commit index recorded in the log; at most `last.index`. */
   readonly commitIndex: LogIndex;
-  /** The first position of each term in the retained log, ascending. */
+  /** The first position of each term in the retained log, in ascending order. */
   readonly termRuns: readonly LogId[];
 }
 
@@ -51,35 +54,35 @@ export interface EntryLocation {
 }
 
 /**
- * The durable log and hard state of one node. `write` queues and returns; whatever is queued
- * while a write is under way goes to the disk together in the next one (group commit).
+ * A node's durable log and hard state. `write` queues a batch and returns. Batches queued during a
+ * disk write are written together in the next one (group commit).
  */
 export interface LogStore {
   readonly recovered: RecoveredLog;
-  /** Names who hears about durability. Called once, before the first `write`. */
+  /** Registers the listener for durability events. Called once, before the first `write`. */
   start(listener: LogStoreListener): void;
   write(write: LogWrite): void;
   /**
-   * Tells of a newer commit index, for the next batch or seal to carry; it causes no write and no
-   * sync (rule R8). Without it a log that goes idle forgets that its last batch was committed.
+   * Records a newer commit index for the next batch or seal, without causing a write or sync.
+   * Without this, an idle log would not record that its last batch was committed.
    */
   committed?(index: LogIndex): void;
   /**
-   * Entries `[from, to)`, at least one and otherwise at most `bytesMax` bytes of them. Rejects with
-   * `EngineError` `INVALID_REQUEST` when the range is not retained.
+   * Reads entries in `[from, to)`, limited to `bytesMax` bytes but at least one entry. Rejects with
+   * `EngineError` `INVALID_REQUEST` if the range is not retained.
    */
   read(from: LogIndex, to: LogIndex, bytesMax: number): Promise<readonly Entry[]>;
-  /** Where a durable entry is stored, for the error that reports it as damaged. */
+  /** Returns where a durable entry is stored, for use in corruption errors. */
   locationOf?(index: LogIndex): EntryLocation | undefined;
   /**
-   * How far the log can be purged: the base that it would have then, at most `upTo`, with at least
-   * the newest `tailBytes` of the log still there. `undefined` when nothing would be won.
+   * Returns the highest base, at most `upTo`, to which the log can be purged while keeping its
+   * newest `tailBytes`. Returns `undefined` if purging would free nothing.
    */
   purgePoint(upTo: LogIndex, tailBytes: number): LogId | undefined;
-  /** Gives up entries at or below `upTo.index`, which a durable snapshot must cover. */
+  /** Deletes entries at or below `upTo.index`, which a durable snapshot must cover. */
   purge(upTo: LogId): Promise<void>;
-  /** Bytes of segments on the disk. */
+  /** Total size of the log's segments on disk, in bytes. */
   readonly bytes: number;
-  /** Writes what is queued and a seal, then releases. Idempotent. */
+  /** Writes queued batches and a seal, then releases the store's resources. Idempotent. */
   close(): Promise<void>;
 }

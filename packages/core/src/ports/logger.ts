@@ -1,19 +1,22 @@
-/** Facts that belong to a line, by name. */
+/** Structured fields attached to a log line. */
 export type LogFields = Readonly<Record<string, unknown>>;
 
 /**
- * Where a node writes lines for people. `console` fits. Calls must not throw and must not block:
- * they are made on the path of every role change and of every failure.
+ * Receives a node's log messages. `console` satisfies this interface. Methods must not throw or
+ * block, because they are called during role changes and failure handling.
  */
 export interface Logger {
   info(message: string, fields?: LogFields): void;
   warn(message: string, fields?: LogFields): void;
   error(message: string, fields?: LogFields): void;
-  /** Lines that were lost because nobody took them, where that can be. Shown as a metric. */
+  /**
+   * The number of lines dropped because the output was not being read, if the logger can drop
+   * lines. Exposed as a metric.
+   */
   readonly linesDropped?: number;
 }
 
-/** The default of an embedded engine: says nothing. */
+/** A logger that discards everything. The default for an embedded engine. */
 export const silentLogger: Logger = Object.freeze({
   info: ignore,
   warn: ignore,
@@ -21,5 +24,5 @@ export const silentLogger: Logger = Object.freeze({
 });
 
 function ignore(): void {
-  // A silent logger is silent.
+  // Intentionally empty.
 }

@@ -1,5 +1,7 @@
-/** A source of chance. Cryptographic strength is not needed; in simulation it is seeded. */
+/**
+ * A source of random numbers. It need not be cryptographically secure, and is seeded in simulation.
+ */
 export interface Random {
-  /** Uniform in [0, 1). */
+  /** Returns a uniformly distributed number in [0, 1). */
   next(): number;
 }

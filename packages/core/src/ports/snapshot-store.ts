@@ -2,56 +2,56 @@ import type { LogId } from "../ids.js";
 import type { SnapshotLabel } from "../message.js";
 
 /**
- * The snapshots of one node. A snapshot is durable under its name as a whole or not at all; what
- * a crash left half written is removed or, when it was being received, taken up again.
+ * Stores a node's snapshots. A snapshot becomes durable atomically. After a crash, a partial
+ * snapshot is removed, or resumed if it was being received.
  */
 export interface SnapshotStore {
-  /** The newest complete one. */
+  /** The newest complete snapshot. */
   readonly newest: SnapshotLabel | undefined;
-  /** Complete ones on the disk, oldest first. */
+  /** The complete snapshots on disk, oldest first. */
   readonly retained: readonly SnapshotLabel[];
   /**
-   * Begins a snapshot of this node's own state. Rejects with `DISK_FULL` when there is no room
-   * even without the older ones, which are then removed but for the newest (rule R10).
+   * Starts a snapshot of this node's state. If space is short, all but the newest snapshot are
+   * removed. Rejects with `DISK_FULL` if that is not enough.
    */
   create(lastIncluded: LogId): Promise<SnapshotWriter>;
   /**
-   * Begins to receive a snapshot, or goes on with one of the same label: `writer.bytes` says from
-   * where. A partial one of another label is given up.
+   * Starts receiving a snapshot, or resumes one with the same label from `writer.bytes`. A partial
+   * snapshot with a different label is discarded.
    */
   receive(label: SnapshotLabel): Promise<SnapshotWriter>;
-  /** Opens a complete one. Rejects with `INVALID_REQUEST` when it is not retained any more. */
+  /** Opens a complete snapshot. Rejects with `INVALID_REQUEST` if it is no longer retained. */
   open(lastIncluded: LogId): Promise<SnapshotFile>;
 }
 
 export interface SnapshotWriter {
-  /** Bytes taken so far. */
+  /** Bytes written so far. */
   readonly bytes: number;
-  /** Appends; one call at a time. Rejects with `DISK_FULL` or `STORAGE_IO_ERROR`. */
+  /** Appends bytes. Calls must not overlap. Rejects with `DISK_FULL` or `STORAGE_IO_ERROR`. */
   write(bytes: Uint8Array): Promise<void>;
   /**
-   * Makes it durable under its name, and removes what retention no longer wants; never one that
-   * is open. Rejects with `DATA_CORRUPTION` when the bytes do not have the announced checksum.
+   * Makes the snapshot durable and removes older ones beyond the retention limit, unless they are
+   * open. Rejects with `DATA_CORRUPTION` if the bytes do not match the expected checksum.
    */
   commit(): Promise<SnapshotLabel>;
-  /** Removes what was written. Idempotent. */
+  /** Removes the partial snapshot. Idempotent. */
   abort(): Promise<void>;
-  /** Closes, and keeps what was received for a later `receive`. Idempotent. */
+  /** Closes the writer but keeps the partial snapshot for a later `receive`. Idempotent. */
   suspend(): Promise<void>;
 }
 
-/** A complete snapshot. It stays on the disk as long as it is open. */
+/** A complete snapshot. It is not deleted while it is open. */
 export interface SnapshotFile {
   readonly label: SnapshotLabel;
-  /** Where it is stored, for the error that reports it as damaged. */
+  /** The file's path, for use in corruption errors. */
   readonly path?: string;
-  /** Up to `length` bytes from `position` on; fewer only at the end. */
+  /** Reads `length` bytes starting at `position`, or fewer at the end of the file. */
   read(position: number, length: number): Promise<Uint8Array>;
   /**
-   * The whole file in pieces of about `pieceBytes`. Rejects behind the last piece with
-   * `DATA_CORRUPTION` when the checksum is not the label's: trust nothing before it has ended.
+   * Streams the whole file in pieces of about `pieceBytes`. Rejects after the last piece with
+   * `DATA_CORRUPTION` if the checksum does not match, so trust nothing until the stream ends.
    */
   pieces(pieceBytes: number): AsyncIterable<Uint8Array>;
-  /** Idempotent. */
+  /** Closes the file. Idempotent. */
   close(): Promise<void>;
 }

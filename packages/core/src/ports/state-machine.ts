@@ -2,16 +2,17 @@ import type { LogIndex } from "../ids.js";
 import type { MembershipConfiguration } from "../membership/configuration.js";
 
 /**
- * What `StateMachine.apply` may return to who asked it to work in parts: it has done one, and wants to
- * be called again with the same arguments.
+ * Returned by `StateMachine.apply`, if incremental apply is enabled, when it has done part of a
+ * command and must be called again with the same arguments.
  */
 export const APPLY_AGAIN: unique symbol = Symbol("apply again");
 
 /**
- * The replicated state. All calls are synchronous, in log order, and must give the same state and
- * results on every node: no clock, no randomness, no dependence on locale or iteration order.
+ * The replicated state machine. Calls are synchronous and in log order. They must produce the same
+ * state and results on every node, so they cannot depend on clocks, randomness, locale or iteration
+ * order.
  *
- * @typeParam Result what applying one command answers to whoever proposed it
+ * @typeParam Result the value that applying a command returns to its proposer
  *
  * @example
  * class Counter implements StateMachine<number> {
@@ -26,83 +27,88 @@ export const APPLY_AGAIN: unique symbol = Symbol("apply again");
  * }
  */
 export interface StateMachine<Result = unknown> {
-  /** Index of the last entry that `apply` or `skip` was called with; 0 before the first. */
+  /** Index of the last entry passed to `apply` or `skip`; initially 0. */
   readonly lastApplied: LogIndex;
   /**
-   * Looks at a command before the leader appends it (rule R14). Throws `EngineError`
-   * `INVALID_REQUEST` when `apply` could not execute it.
+   * Validates a command before the leader appends it. Throws `EngineError` `INVALID_REQUEST` if
+   * `apply` could not execute it.
    */
   validate(command: Uint8Array): void;
   /**
    * Executes one committed command. `index` is always `lastApplied + 1`. The bytes belong to the
-   * log: keep views of them, never write to them. Throwing stops the node.
+   * log: you may keep views of them but must not modify them. Throwing stops the node.
    *
-   * A command may take longer than the event loop should wait. Then a machine may do a part of it
-   * with each call, returning `APPLY_AGAIN` until it is done: `lastApplied` stays what it was, and so
-   * does everything that can be read, in snapshots too. It must not do so unless it was set up to.
+   * To avoid blocking the event loop, a machine may execute a long command over several calls,
+   * returning `APPLY_AGAIN` until it is done. Until then, `lastApplied` and all readable state,
+   * including snapshots, must not change. This is allowed only if the machine was configured for
+   * it.
    */
   apply(index: LogIndex, command: Uint8Array): Result;
-  /** Moves `lastApplied` past an entry without a command (noop, configuration). */
+  /** Advances `lastApplied` past an entry without a command (a noop or configuration change). */
   skip(index: LogIndex): void;
-  /** The members as of the entry skipped last, or of the snapshot restored. Optional. */
+  /** Receives the membership as of the last skipped entry or restored snapshot. Optional. */
   configured?(configuration: MembershipConfiguration): void;
   /**
-   * The state as of `lastApplied`, for ever, whatever is applied meanwhile. Returns in about a
-   * millisecond. Without it and `restore`, the log of the node is never purged.
+   * Returns an immutable view of the state as of `lastApplied`, unaffected by later commands. It
+   * should take about a millisecond. Without this method and `restore`, the node's log is never
+   * purged.
    */
   snapshot?(): StateSnapshot;
   /**
-   * About how many records a snapshot would have now; asked often, so it must cost next to nothing. Optional:
-   * with it, no snapshot is made that would take as long to load as the log that it replaces.
+   * The approximate number of records in a snapshot taken now. It is read often, so it must be
+   * cheap. If provided, the node skips snapshots that would load no faster than the log they
+   * replace.
    */
   readonly snapshotRecords?: number | undefined;
-  /** Begins a replacement of the whole state, which goes on serving until `finish`. */
+  /** Starts replacing the whole state. The current state keeps serving until `finish`. */
   restore?(): StateRestoration;
 }
 
-/** One record of a snapshot. The first byte of the key names its namespace. */
+/** One record of a snapshot. The first byte of the key is its namespace. */
 export interface SnapshotRecord {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
 }
 
-/** The first bytes of keys in a snapshot, and who writes them. */
+/** Snapshot namespaces, identified by the first byte of a record's key. */
 export const SNAPSHOT_NAMESPACE = Object.freeze({
-  /** The driver: the membership configuration. */
+  /** The membership configuration, written by the driver. */
   configuration: 0x01,
-  /** The system's own state around the users' state machine: instances, seals. */
+  /** Internal state kept alongside the user's state machine, such as instance ids and seals. */
   system: 0x02,
-  /** The last record of a backup: a checksum of everything before it. No snapshot has one. */
+  /** The last record of a backup, a checksum of everything before it. Snapshots do not have it. */
   backupSeal: 0x03,
-  /** From here on the namespaces of the users' state machine. */
+  /** The first namespace available to the user's state machine. */
   stateMachineFrom: 0x20,
 });
 
-/** A frozen state that is read piece by piece, so that the event loop turns in between. */
+/** A frozen state that is read in pieces, so the event loop can run in between. */
 export interface StateSnapshot {
   readonly lastApplied: LogIndex;
   /**
-   * The next records in a fixed order, about `bytesMax` bytes of them but at least one; none at
-   * the end. May be called again whenever the caller has time.
+   * Returns the next records in a fixed order: about `bytesMax` bytes but at least one record, or
+   * none at the end. Any amount of time may pass between calls.
    */
   next(bytesMax: number): readonly SnapshotRecord[];
-  /** Lets go of the frozen state. Idempotent. */
+  /** Releases the frozen state. Idempotent. */
   release(): void;
 }
 
-/** A state that is being built beside the one in use. Dropped by forgetting it. */
+/** A new state being built alongside the current one. To abandon it, drop the reference. */
 export interface StateRestoration {
   /**
-   * Takes the next record, in the order in which the snapshot gave them. Its bytes are a view of
-   * what was received: copy what is kept.
+   * Adds the next record, in snapshot order. Its bytes are a view of the received data, so copy
+   * anything you keep.
    *
-   * @throws EngineError `DATA_CORRUPTION`, `VERSION_MISMATCH` for a record it does not know
+   * @throws EngineError `DATA_CORRUPTION` for a malformed record, or `VERSION_MISMATCH` for an
+   *   unknown one
    */
   add(record: SnapshotRecord): void;
   /**
-   * Replaces the state in one step, in constant time; `lastApplied` of the machine follows.
+   * Swaps in the new state atomically and in constant time, and updates the machine's
+   * `lastApplied`.
    *
-   * @throws EngineError `DATA_CORRUPTION` when records are missing; the state is then unchanged
+   * @throws EngineError `DATA_CORRUPTION` if records are missing, leaving the state unchanged
    */
   finish(lastApplied: LogIndex): void;
 }

@@ -3,23 +3,23 @@ import type { MembershipConfiguration } from "../membership/configuration.js";
 import type { LogStore } from "./log-store.js";
 import type { SnapshotStore } from "./snapshot-store.js";
 
-/** Who a data directory belongs to (rule R13). Written once, when the directory is made. */
+/** The identity of a data directory, written once when the directory is created. */
 export interface NodeIdentity {
   readonly nodeId: NodeId;
-  /** 32 hexadecimal digits; every member of a cluster has the same. */
+  /** 32 hexadecimal digits, shared by all members of the cluster. */
   readonly clusterId: string;
-  /** 32 hexadecimal digits, random for each data directory ever made. */
+  /** 32 random hexadecimal digits, unique to this data directory. */
   readonly instanceId: string;
-  /** The configuration before the first entry of the log. */
+  /** The configuration in effect before the first log entry. */
   readonly bootstrap: MembershipConfiguration;
   /**
-   * The entry that added this node to a running cluster; 0 for a member from the beginning. An
-   * earlier removal of the same id was that of a predecessor.
+   * The index of the entry that added this node to a running cluster, or 0 for an initial member.
+   * Any earlier removal of the same id applied to a predecessor.
    */
   readonly joinedAt: LogIndex;
 }
 
-/** Reports a long recovery, so that people see that it moves. */
+/** Progress of a long recovery, for display. */
 export interface RecoveryProgress {
   readonly phase: "log" | "snapshot" | "replay";
   readonly done: number;
@@ -29,60 +29,66 @@ export interface RecoveryProgress {
 
 export interface OpenStorageOptions {
   /**
-   * Used when the storage is new; otherwise what is stored wins. May take its time, as a node does
-   * that asks a running cluster to let it in: nobody else can have the storage meanwhile.
+   * Creates the identity of new storage; existing storage keeps its own. It may be slow, as when a
+   * node asks to join a cluster. The storage stays locked in the meantime.
    */
   readonly createIdentity: () => NodeIdentity | Promise<NodeIdentity>;
   readonly onProgress?: (progress: RecoveryProgress) => void;
-  /** One line for people about something unusual that was handled, such as a cut torn tail. */
+  /** Receives a human-readable notice about a handled anomaly, such as a truncated torn write. */
   readonly onNotice?: (notice: string) => void;
 }
 
 export interface OpenedStorage {
   readonly identity: NodeIdentity;
   readonly log: LogStore;
-  /** Without it nothing is ever purged, and no peer can be brought up from a snapshot. */
+  /**
+   * The snapshot store. Without it, the log is never purged and peers cannot catch up from a
+   * snapshot.
+   */
   readonly snapshots?: SnapshotStore | undefined;
-  /** Without it nobody notices a storage that was copied, or set back to an earlier state. */
+  /** The startup records. Without them, copied or rolled-back storage goes undetected. */
   readonly starts?: StartRecords | undefined;
   /** Releases the lock on the storage. Idempotent; closes the log first if it is still open. */
   close(): Promise<void>;
 }
 
-/** Where a node keeps what must survive. `open` takes the storage for itself alone. */
+/** A node's durable storage. `open` acquires it exclusively. */
 export interface StorageEngine {
   open(options: OpenStorageOptions): Promise<OpenedStorage>;
 }
 
 /**
- * One start of a data directory. Copies of a directory, and one that was set back to an earlier state, begin
- * with a count that others have met already, and with another nonce.
+ * Identifies one start of a data directory. A copied or rolled-back directory reuses a count that
+ * peers have already seen, but with a different nonce.
  */
 export interface DirectoryStart {
-  /** How many there were with this one, from 1. */
+  /** The number of starts so far, including this one. */
   readonly count: number;
-  /** 16 hexadecimal digits, random for each start. */
+  /** 16 hexadecimal digits, chosen randomly at each start. */
   readonly nonce: string;
   /**
-   * The first digits of the nonces of the starts before, newest first. They give away a directory that was set back
-   * and then started so often that its count is ahead again.
+   * Prefixes of the nonces of earlier starts, newest first. They reveal a directory that was rolled
+   * back and then restarted until its count was ahead again.
    */
   readonly lineage?: string;
 }
 
-/** The newest start of a member that was met, and of which directory. */
+/** The latest known start of a member, with the instance id of its directory. */
 export interface KnownStart extends DirectoryStart {
-  /** Whether a copy of the directory has shown itself that did not go through this start. */
+  /** Whether a copy of the directory has been seen that does not descend from this start. */
   readonly hasFork?: boolean;
-  /** 32 hexadecimal digits. */
+  /** The directory's instance id, 32 hexadecimal digits. */
   readonly instanceId: string;
 }
 
-/** What a data directory remembers of starts, its own and those of the other members. */
+/** A data directory's record of its own starts and those of other members. */
 export interface StartRecords {
-  /** Durable before the storage is open. */
+  /** This node's current start, which is durable before the storage finishes opening. */
   readonly own: DirectoryStart;
   of(id: NodeId): KnownStart | undefined;
-  /** Durable soon after; what is lost by a crash in between is met again. */
+  /**
+   * Records a member's start. It becomes durable shortly afterward; if a crash loses it, the next
+   * handshake restores it.
+   */
   remember(id: NodeId, start: KnownStart): void;
 }

@@ -3,7 +3,7 @@ import { at } from "../../test/support/messages.js";
 import { InflightWindow } from "./inflight.js";
 
 describe("InflightWindow", () => {
-  it("is full at its bound in messages", () => {
+  it("is full at its message limit", () => {
     const window = new InflightWindow(2, 1000);
     window.add(at(1), 10);
     expect(window.full).toBe(false);
@@ -11,7 +11,7 @@ describe("InflightWindow", () => {
     expect(window).toMatchObject({ full: true, count: 2, bytes: 20 });
   });
 
-  it("is full at its bound in bytes, which one request may overshoot", () => {
+  it("is full at its byte limit, which one request may exceed", () => {
     const window = new InflightWindow(10, 100);
     window.add(at(1), 99);
     expect(window.full).toBe(false);
@@ -24,7 +24,7 @@ describe("InflightWindow", () => {
     { match: 3, count: 2, bytes: 50 },
     { match: 7, count: 1, bytes: 30 },
     { match: 9, count: 0, bytes: 0 },
-  ])("frees what ends at or below $match", ({ match, count, bytes }) => {
+  ])("frees requests that end at or below $match", ({ match, count, bytes }) => {
     const window = new InflightWindow(10, 1000);
     window.add(at(3), 10);
     window.add(at(6), 20);
@@ -33,7 +33,7 @@ describe("InflightWindow", () => {
     expect(window).toMatchObject({ count, bytes });
   });
 
-  it("is empty after a fall back to probing", () => {
+  it("is empty after being cleared", () => {
     const window = new InflightWindow(1, 10);
     window.add(at(1), 10);
     window.clear();

@@ -1,8 +1,8 @@
 import type { LogIndex } from "../ids.js";
 
 /**
- * The append requests with entries that one peer has not acknowledged. Bounded in messages and
- * in bytes; at the bound nothing more is sent until an answer or a fall back to probing.
+ * Tracks the non-empty append requests that a peer has not acknowledged. Once the message or byte
+ * limit is reached, nothing more is sent until the peer responds or returns to probing.
  */
 export class InflightWindow {
   readonly #messagesMax: number;
@@ -23,7 +23,7 @@ export class InflightWindow {
     return this.#bytes;
   }
 
-  /** Full means: no further request. One request may overshoot the byte bound. */
+  /** Whether no further request may be sent. A single request may exceed the byte limit. */
   get full(): boolean {
     return this.#sent.length >= this.#messagesMax || this.#bytes >= this.#bytesMax;
   }

@@ -8,7 +8,7 @@ const progressAt = (next: number, options = {}) =>
   new Progress(at(next), 50, { ...RAFT_DEFAULTS, ...options });
 
 describe("Progress", () => {
-  it("begins by probing, one request at a time", () => {
+  it("starts by probing, one request at a time", () => {
     const progress = progressAt(8);
     expect(progress).toMatchObject({ state: "probe", matchIndex: 0, heardMs: 50 });
     expect(progress.mayReplicate).toBe(true);
@@ -16,7 +16,7 @@ describe("Progress", () => {
     expect(progress.mayReplicate).toBe(false);
   });
 
-  it("replicates in a window once the logs agree", () => {
+  it("pipelines requests once the logs match", () => {
     const progress = progressAt(8, { inflightMessagesMax: 1 });
     progress.acknowledge(at(7));
     expect(progress).toMatchObject({ state: "replicate", matchIndex: 7, nextIndex: 8 });
@@ -26,14 +26,14 @@ describe("Progress", () => {
     expect(progress).toMatchObject({ mayReplicate: true, nextIndex: 10 });
   });
 
-  it("moves next with a match beyond it, and never back (scenario 17)", () => {
+  it("advances the next index past a higher match and never moves back", () => {
     const progress = progressAt(3);
     progress.acknowledge(at(9));
     progress.acknowledge(at(4));
     expect(progress).toMatchObject({ matchIndex: 9, nextIndex: 10 });
   });
 
-  it("forgets what was in flight when it probes again, but not the match (scenario 22)", () => {
+  it("clears in-flight requests but keeps the match index when it returns to probing", () => {
     const progress = progressAt(3);
     progress.acknowledge(at(5));
     progress.nextIndex = at(20);
@@ -43,7 +43,7 @@ describe("Progress", () => {
     expect(progress.inflight.count).toBe(0);
   });
 
-  it("sends no entries while it waits for a snapshot or for the disk", () => {
+  it("sends no entries while waiting for a snapshot or a log read", () => {
     const progress = progressAt(3);
     progress.readingLog = true;
     expect(progress.mayReplicate).toBe(false);
@@ -52,7 +52,7 @@ describe("Progress", () => {
     expect(progress).toMatchObject({ state: "snapshot", mayReplicate: false });
   });
 
-  it("keeps match below next under any answers (I2)", () => {
+  it("keeps the match index below the next index for any sequence of responses", () => {
     const change = fc.record({ acknowledge: fc.boolean(), index: fc.integer({ min: 1, max: 20 }) });
     fc.assert(
       fc.property(fc.array(change), (changes) => {

@@ -3,49 +3,57 @@ import type { RaftOptions } from "../options.js";
 import { InflightWindow } from "./inflight.js";
 
 /**
- * How a leader sends to one peer.
- * - `probe`: where the logs agree is not known; one request at a time.
- * - `replicate`: they agree; requests are pipelined and `nextIndex` runs ahead of the answers.
- * - `snapshot`: the peer needs entries that the log no longer has; only heartbeats are sent, and
- *   a snapshot outside of the core.
+ * How a leader replicates to one peer.
+ * - `probe`: the match point is unknown, so only one request is sent at a time.
+ * - `replicate`: the logs match, so requests are pipelined and `nextIndex` runs ahead of responses.
+ * - `snapshot`: the peer needs compacted entries. The core sends only heartbeats while the driver
+ *   sends a snapshot.
  */
 export type ReplicationState = "probe" | "replicate" | "snapshot";
 
-/** What a leader knows about one other member. Lives as long as the leadership. */
+/** A leader's replication state for one peer. It is discarded when leadership ends. */
 export class Progress {
   state: ReplicationState = "probe";
-  /** The peer holds everything up to here, durable and equal to ours. Never goes back. */
+  /** The peer's log is durable and matches ours up to this index. It never decreases. */
   matchIndex = 0 as LogIndex;
-  /** The newest round when that was told: an answer to a later one comes from the same log or a longer one. */
+  /**
+   * The current round when `matchIndex` last rose. A response to a later round must come from a log
+   * at least that long.
+   */
   matchedRound = 0;
   /** The next entry to send. Invariant: nextIndex > matchIndex. */
   nextIndex: LogIndex;
   /**
-   * In `probe`: a request is out, and none follows before an answer. When it was lost, the answer
-   * to the next heartbeat, which stands at the same place, takes its part.
+   * In `probe`, whether a request is outstanding. If it is lost, the next heartbeat probes the same
+   * index and its response serves instead.
    */
   probeSent = false;
   /**
-   * The newest round when a refusal ended `replicate`. Answers up to it may be to what was in flight
-   * then: they end the probe only by raising the match.
+   * The current round when a rejection ended `replicate`. Responses up to this round may be for
+   * requests sent before then, so they end the probe only if they raise the match.
    */
   refusedRound = 0;
-  /** Entries are being read back from the disk for this peer; none other is asked for. */
+  /** Whether entries are being read from disk for this peer. Only one read runs at a time. */
   readingLog = false;
-  /** In `snapshot`: none is on its way, and an answer from then on begins another transfer. */
+  /**
+   * In `snapshot`, set after a failed transfer: the earliest time at which a response triggers a
+   * retry.
+   */
   resendSnapshotMs: number | undefined;
   readonly inflight: InflightWindow;
-  /** The highest commit index that was sent, so that a quiet follower learns of a newer one. */
+  /**
+   * The highest commit index sent to the peer, used to notify an idle follower of newer commits.
+   */
   sentCommit = 0 as LogIndex;
-  /** When any answer of this term last came in (check-quorum). */
+  /** When the peer last responded in this term, for check-quorum. */
   heardMs: number;
-  /** The newest round that the peer has answered; 0 before the first. */
+  /** The latest round that the peer has acknowledged; initially 0. */
   ackedRound = 0;
-  /** When that round was sent; what a lease may count from. */
+  /** When `ackedRound` was sent. Leases count from this time. */
   ackedRoundSentMs = Number.NEGATIVE_INFINITY;
-  /** The election timeout that the peer promised with that answer; 0 when it promised none. */
+  /** The election timeout that the peer promised for `ackedRound`, or 0 if none. */
   promisedTimeoutMs = 0;
-  /** Answers to earlier rounds are those of a namesake that was removed. */
+  /** Responses to rounds before this one came from a removed node with the same id. */
   readonly firstRound: number;
 
   constructor(nextIndex: LogIndex, nowMs: number, options: RaftOptions, firstRound = 0) {
@@ -55,15 +63,15 @@ export class Progress {
     this.inflight = new InflightWindow(options.inflightMessagesMax, options.inflightBytesMax);
   }
 
-  /** Whether another request with entries may leave now. */
+  /** Whether another request with entries may be sent now. */
   get mayReplicate(): boolean {
     if (this.readingLog || this.state === "snapshot") return false;
     return this.state === "probe" ? !this.probeSent : !this.inflight.full;
   }
 
   /**
-   * Raises the match; an older answer that arrives late changes nothing (scenario 17).
-   * @param round - the round that the answer echoes, if it tells one.
+   * Raises the match index. A stale response changes nothing.
+   * @param round - the round echoed by the response, if any
    */
   acknowledge(matchIndex: LogIndex, round?: number): void {
     const raises = matchIndex > this.matchIndex;
@@ -73,23 +81,22 @@ export class Progress {
     }
     this.inflight.freeTo(this.matchIndex);
     if (this.state === "probe") {
-      // 1. Requests overtake each other, and the one that came too early is refused. 2. The others
-      // are answered, while the peer's disk has none of them yet. 3. If any such answer opened the
-      // window again, a whole window would be sent for each refusal and answer, at the speed of the
-      // network, until the disk is done.
+      // After reordered requests cause a rejection, the other in-flight requests are acknowledged
+      // before the peer has persisted any of them. If those responses reopened the window, each one
+      // would resend the whole window at network speed until the disk caught up.
       if (!raises && round !== undefined && round <= this.refusedRound) return;
       this.state = "replicate";
     }
     this.probeSent = false;
   }
 
-  /** The peer refused a request: asks where the logs agree, from `nextIndex` on. */
+  /** Handles a rejection by probing from `nextIndex`. */
   refuse(nextIndex: LogIndex, round: number): void {
     if (this.state === "replicate") this.refusedRound = round;
     this.becomeProbe(nextIndex);
   }
 
-  /** Goes back to asking where the logs agree, from `nextIndex` on. */
+  /** Returns to probing for the match point, starting at `nextIndex`. */
   becomeProbe(nextIndex: LogIndex): void {
     this.state = "probe";
     this.nextIndex = Math.max(nextIndex, this.matchIndex + 1) as LogIndex;

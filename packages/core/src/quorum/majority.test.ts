@@ -25,15 +25,15 @@ describe("majorityValue", () => {
     { values: [7, 3, 5], reached: 5 },
     { values: [1, 9, 9, 1], reached: 1 },
     { values: [1, 2, 3, 4, 5], reached: 3 },
-  ])("of $values is $reached", ({ values, reached }) => {
+  ])("returns $reached for $values", ({ values, reached }) => {
     expect(majorityValue(voters(values.length), (n) => values[n - 1]!)).toBe(reached);
   });
 
-  it("is Infinity for an empty set, which binds nothing", () => {
+  it("returns Infinity for an empty set, which imposes no constraint", () => {
     expect(majorityValue([], () => 0)).toBe(Number.POSITIVE_INFINITY);
   });
 
-  it("is the greatest value that a counted majority has reached", () => {
+  it("returns the highest value that a majority has reached", () => {
     fc.assert(
       fc.property(fc.array(fc.nat(9), { minLength: 1, maxLength: 9 }), (values) => {
         const result = majorityValue(voters(values.length), (n) => values[n - 1]!);
@@ -46,12 +46,12 @@ describe("majorityValue", () => {
 });
 
 describe("majorityVote", () => {
-  it("is decided as soon as no missing vote can change it", () => {
+  it("decides as soon as the missing votes cannot change the result", () => {
     fc.assert(
       fc.property(
         fc.array(fc.constantFrom(true, false, undefined), { minLength: 1, maxLength: 9 }),
         (votes) => {
-          // The slow twin fills in every missing vote both ways.
+          // The reference implementation tries the missing votes both ways.
           const ends = new Set<boolean>();
           for (const filling of [true, false]) {
             const yes = votes.filter((vote) => vote ?? filling).length;
@@ -64,12 +64,12 @@ describe("majorityVote", () => {
     );
   });
 
-  it("does not count anybody else's vote", () => {
+  it("ignores votes from non-voters", () => {
     const votes = new Map([4, 5, 6].map((n) => [id(n), true]));
     expect(majorityVote(voters(3), (n) => votes.get(n))).toBe("pending");
   });
 
-  it("is won by an empty set, which binds nothing", () => {
+  it("counts an empty set as won, since it imposes no constraint", () => {
     expect(majorityVote([], () => undefined)).toBe("won");
   });
 });

@@ -1,6 +1,6 @@
 import type { NodeId } from "../ids.js";
 
-/** Whether a vote is in, and how it went. */
+/** The outcome of a vote so far. */
 export type VoteResult = "won" | "lost" | "pending";
 
 /** The number of members that form a majority of `count`. */
@@ -9,13 +9,13 @@ export function majorityOf(count: number): number {
 }
 
 /**
- * The greatest value that a majority of `voters` has reached. An empty set binds nothing and
- * gives `Infinity`, which makes it neutral as one half of a joint configuration.
+ * The highest value that a majority of `voters` has reached. An empty set returns `Infinity`, which
+ * makes it neutral as one half of a joint configuration.
  */
 export function majorityValue(voters: readonly NodeId[], reached: (id: NodeId) => number): number {
   if (voters.length === 0) return Number.POSITIVE_INFINITY;
   if (voters.length === 1) return reached(voters[0]!);
-  // Sorted by insertion, the greatest first: for so few, `sort` takes several times as long.
+  // Insertion sort, highest first. For so few values, `sort` is several times slower.
   const values: number[] = [];
   for (const voter of voters) {
     const value = reached(voter);
@@ -26,7 +26,7 @@ export function majorityValue(voters: readonly NodeId[], reached: (id: NodeId) =
   return values[majorityOf(voters.length) - 1]!;
 }
 
-/** Counts yes and no among `voters`; votes of anybody else do not count. */
+/** Tallies the votes of `voters`, ignoring all other nodes. */
 export function majorityVote(
   voters: readonly NodeId[],
   voteOf: (id: NodeId) => boolean | undefined,

@@ -18,7 +18,7 @@ const setsOf = (incoming: readonly number[], outgoing: readonly number[] = []): 
   outgoing: outgoing.map(id),
 });
 
-/** Every set of members that may decide, found by trying all of them. */
+/** Enumerates every quorum by brute force. */
 function deciding(sets: VoterSets): ReadonlySet<NodeId>[] {
   const members = [...new Set([...sets.incoming, ...sets.outgoing])];
   const halves = [sets.incoming, sets.outgoing].filter((half) => half.length > 0);
@@ -36,12 +36,12 @@ const half = fc.uniqueArray(fc.integer({ min: 1, max: 5 }), { maxLength: 4 });
 const anySets = fc.tuple(half, half).map(([a, b]) => setsOf(a, b));
 
 describe("voterSetsOf", () => {
-  it("takes active members for voters, and the old half as it stands (R12)", () => {
+  it("uses active members as incoming voters and copies the outgoing half", () => {
     const arranged = { voters: [1, 2], learners: [3], outgoing: [2, 4] };
     expect(voterSetsOf(configurationOf(arranged))).toEqual(setsOf([1, 2], [2, 4]));
   });
 
-  it("names each voter of both halves once", () => {
+  it("lists each voter of both halves once", () => {
     expect(allVoters(setsOf([1, 2, 3], [3, 4]))).toEqual([1, 2, 3, 4]);
   });
 
@@ -52,18 +52,18 @@ describe("voterSetsOf", () => {
     { sets: setsOf([1], [1, 2]), lone: false },
     { sets: setsOf([2]), lone: false },
     { sets: setsOf([]), lone: false },
-  ])("says $lone of being alone in $sets", ({ sets, lone }) => {
+  ])("returns $lone from isLoneVoter for $sets", ({ sets, lone }) => {
     expect(isLoneVoter(sets, id(1))).toBe(lone);
   });
 
-  it("calls a voter whoever votes in either half", () => {
+  it("treats a member of either half as a voter", () => {
     const sets = setsOf([1], [2]);
     expect([1, 2, 3].map((n) => isVoter(sets, id(n)))).toEqual([true, true, false]);
   });
 });
 
 describe("quorumValue", () => {
-  it("is the greatest value that some deciding set has reached (I8, §6)", () => {
+  it("returns the highest value that some quorum has reached (§6)", () => {
     fc.assert(
       fc.property(anySets, fc.array(fc.nat(9), { minLength: 5, maxLength: 5 }), (sets, values) => {
         const reached = (n: NodeId) => values[n - 1]!;
@@ -73,13 +73,13 @@ describe("quorumValue", () => {
     );
   });
 
-  it("decides nothing without any voter", () => {
+  it("returns -Infinity without voters", () => {
     expect(quorumValue(setsOf([]), () => 5)).toBe(Number.NEGATIVE_INFINITY);
   });
 });
 
 describe("quorumVote", () => {
-  it("is won by a deciding set, and lost when none can come about (§6)", () => {
+  it("is won by a quorum, and lost once no quorum is possible (§6)", () => {
     const ballots = fc.array(fc.constantFrom(true, false, undefined), {
       minLength: 5,
       maxLength: 5,
@@ -94,7 +94,7 @@ describe("quorumVote", () => {
     );
   });
 
-  it("lets no two candidates win the same voters (I1)", () => {
+  it("never lets two candidates win the same election", () => {
     const ballots = fc.array(fc.constantFrom("a", "b", undefined), { minLength: 5, maxLength: 5 });
     fc.assert(
       fc.property(anySets, ballots, (sets, votes) => {

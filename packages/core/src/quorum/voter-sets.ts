@@ -3,8 +3,8 @@ import type { MembershipConfiguration } from "../membership/configuration.js";
 import { majorityValue, majorityVote, type VoteResult } from "./majority.js";
 
 /**
- * Who must agree. Outside of a joint configuration `outgoing` is empty; inside one, every
- * decision needs a majority of each half (paper §6, rule R5).
+ * The voters that form quorums. `outgoing` is empty except in a joint configuration, where every
+ * decision needs a majority of each half (paper §6).
  */
 export interface VoterSets {
   readonly incoming: readonly NodeId[];
@@ -16,7 +16,7 @@ export function voterSetsOf(configuration: MembershipConfiguration): VoterSets {
   return { incoming, outgoing: configuration.outgoingVoters ?? [] };
 }
 
-/** Every id that votes in one half or both, each once. */
+/** The voters of both halves, without duplicates. */
 export function allVoters(sets: VoterSets): readonly NodeId[] {
   if (sets.outgoing.length === 0) return sets.incoming;
   return [...new Set([...sets.incoming, ...sets.outgoing])];
@@ -26,15 +26,15 @@ export function isVoter(sets: VoterSets, id: NodeId): boolean {
   return sets.incoming.includes(id) || sets.outgoing.includes(id);
 }
 
-/** Whether `id` alone decides everything. */
+/** Whether `id` is the only voter. */
 export function isLoneVoter(sets: VoterSets, id: NodeId): boolean {
   const voters = allVoters(sets);
   return voters.length === 1 && voters[0] === id;
 }
 
 /**
- * The greatest value that a majority of each half has reached; `-Infinity` without any voter,
- * so that nothing is ever decided by nobody.
+ * The highest value that a majority of each half has reached. Returns `-Infinity` without voters,
+ * so that an empty configuration decides nothing.
  */
 export function quorumValue(sets: VoterSets, reached: (id: NodeId) => number): number {
   if (sets.incoming.length === 0 && sets.outgoing.length === 0) return Number.NEGATIVE_INFINITY;
@@ -43,7 +43,7 @@ export function quorumValue(sets: VoterSets, reached: (id: NodeId) => number): n
   return Math.min(incoming, majorityValue(sets.outgoing, reached));
 }
 
-/** Lost as soon as one half is lost, won when both are. Nobody can win without any voter. */
+/** The vote is won if both halves are won, and lost if either is lost or there are no voters. */
 export function quorumVote(
   sets: VoterSets,
   voteOf: (id: NodeId) => boolean | undefined,

@@ -10,7 +10,7 @@ const read = (requestId: number, leaderId = 2, sentMs = 0) => ({
 });
 
 describe("ForwardedReads", () => {
-  it("never uses an id twice, not even for the same request (scenario 39, R4)", () => {
+  it("never reuses an id, even for the same request", () => {
     const reads = new ForwardedReads(7);
     const first = reads.add(read(1));
     reads.take(first, id(2));
@@ -19,7 +19,7 @@ describe("ForwardedReads", () => {
     expect(new ForwardedReads(8).add(read(1))).not.toEqual(first);
   });
 
-  it("gives a read out once", () => {
+  it("returns a read only once", () => {
     const reads = new ForwardedReads(7);
     const asked = reads.add(read(1));
     expect(reads.take(asked, id(2))).toEqual(read(1));
@@ -28,16 +28,16 @@ describe("ForwardedReads", () => {
   });
 
   it.each([
-    { name: "an answer of another node", nonce: 7, from: 3 },
-    { name: "an answer to another start of this node", nonce: 6, from: 2 },
-  ])("ignores $name, and goes on waiting", ({ nonce, from }) => {
+    { name: "a response from a different node", nonce: 7, from: 3 },
+    { name: "a response meant for an earlier run of this node", nonce: 6, from: 2 },
+  ])("ignores $name and keeps waiting", ({ nonce, from }) => {
     const reads = new ForwardedReads(7);
     const { sequence } = reads.add(read(1));
     expect(reads.take({ nonce, sequence }, id(from))).toBeUndefined();
     expect(reads.size).toBe(1);
   });
 
-  it("gives up what was sent before a time", () => {
+  it("removes reads sent before a given time", () => {
     const reads = new ForwardedReads(7);
     for (const sentMs of [10, 20, 30]) reads.add(read(sentMs, 2, sentMs));
     expect(reads.takeOlder(20)).toEqual([read(10, 2, 10)]);
@@ -45,7 +45,7 @@ describe("ForwardedReads", () => {
     expect(reads.size).toBe(1);
   });
 
-  it("gives up what was asked of another leader", () => {
+  it("removes reads sent to a different leader", () => {
     const reads = new ForwardedReads(7);
     reads.add(read(1, 2));
     reads.add(read(2, 3));

@@ -1,7 +1,7 @@
 import type { NodeId, RequestId } from "../ids.js";
 import type { ReadIndexId } from "../message.js";
 
-/** A read of this node that waits for the leader's answer. */
+/** A local read that is waiting for the leader's response. */
 export interface ForwardedRead {
   readonly requestId: RequestId;
   readonly leaderId: NodeId;
@@ -9,9 +9,9 @@ export interface ForwardedRead {
 }
 
 /**
- * The reads for which a follower or learner has asked the leader for an index. Ids are never used
- * twice, over restarts neither: the answer to a first try must not confirm a second one, which
- * may have begun after a later write (scenario 39, rule R4).
+ * The reads for which a follower or learner has requested an index from the leader. Ids are never
+ * reused, even across restarts: the response to a first attempt must not confirm a retry, which may
+ * have begun after a later write.
  */
 export class ForwardedReads {
   readonly #nonce: number;
@@ -32,7 +32,10 @@ export class ForwardedReads {
     return { nonce: this.#nonce, sequence: this.#sequence };
   }
 
-  /** Removes the read that `id` names; `undefined` for one answered, given up, or foreign. */
+  /**
+   * Removes and returns the read with this `id`, or `undefined` if it is finished, abandoned or
+   * unknown.
+   */
   take(id: ReadIndexId, from: NodeId): ForwardedRead | undefined {
     if (id.nonce !== this.#nonce) return undefined;
     const read = this.#pending.get(id.sequence);
@@ -45,14 +48,14 @@ export class ForwardedReads {
   takeOlder(beforeMs: number): readonly ForwardedRead[] {
     const old: ForwardedRead[] = [];
     for (const [sequence, read] of this.#pending) {
-      if (read.sentMs >= beforeMs) break; // in order of sending
+      if (read.sentMs >= beforeMs) break; // the map is in send order
       old.push(read);
       this.#pending.delete(sequence);
     }
     return old;
   }
 
-  /** Removes every read that was asked of another node than `leaderId`. */
+  /** Removes every read that was sent to a node other than `leaderId`. */
   takeOthers(leaderId: NodeId | undefined): readonly ForwardedRead[] {
     const others: ForwardedRead[] = [];
     for (const [sequence, read] of this.#pending) {

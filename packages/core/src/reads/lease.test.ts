@@ -21,53 +21,58 @@ function leaseOf(voters: readonly number[], grants: Grants, outgoing: readonly n
 
 describe("leaseUntilMs", () => {
   it.each<{ name: string; voters: number[]; grants: Grants; until: number }>([
-    { name: "a lone voter for ever", voters: [1], grants: {}, until: Number.POSITIVE_INFINITY },
-    { name: "nobody without an answer", voters: [1, 2, 3], grants: {}, until: never },
     {
-      name: "from the send time of the round that a majority answered",
+      name: "never expires for a single voter",
+      voters: [1],
+      grants: {},
+      until: Number.POSITIVE_INFINITY,
+    },
+    { name: "grants no lease without a response", voters: [1, 2, 3], grants: {}, until: never },
+    {
+      name: "starts when the round that a majority acknowledged was sent",
       voters: [1, 2, 3],
       grants: { 2: [100, 1000] },
       until: 900,
     },
     {
-      name: "from the older of two rounds when both are needed",
+      name: "starts at the older of two rounds if both are needed",
       voters: [1, 2, 3, 4, 5],
       grants: { 2: [100, 1000], 3: [300, 1000] },
       until: 900,
     },
     {
-      name: "no longer than the shortest promise in the quorum, less the drift (R3)",
+      name: "is limited by the shortest promise in the quorum, minus clock drift",
       voters: [1, 2, 3, 4, 5],
       grants: { 2: [100, 1000], 3: [100, 500] },
       until: 550,
     },
     {
-      name: "not at all on an answer that promises nothing",
+      name: "grants no time for a response that promises nothing",
       voters: [1, 2, 3],
       grants: { 2: [100, 0] },
       until: 100,
     },
     {
-      name: "without regard to a promise that came with an older round",
+      name: "ignores a promise from an older round",
       voters: [1, 2, 3],
       grants: { 2: [100, 1000], 3: [50, 10] },
       until: 900,
     },
-  ])("lasts $name", ({ voters, grants, until }) => {
+  ])("$name", ({ voters, grants, until }) => {
     expect(leaseOf(voters, grants)).toBe(until);
   });
 
-  it("needs a majority of each half of a joint configuration (R5)", () => {
+  it("requires a majority in each half of a joint configuration", () => {
     expect(leaseOf([1, 2, 3], { 2: [100, 1000] }, [1, 4, 5])).toBe(never);
     expect(leaseOf([1, 2, 3], { 2: [100, 1000], 4: [50, 1000] }, [1, 4, 5])).toBe(850);
   });
 
-  it("asks the others alone when the leader is not a voter (R12)", () => {
+  it("counts only the other nodes if the leader is not a voter", () => {
     expect(leaseOf([2, 3], { 2: [100, 1000] })).toBe(never);
     expect(leaseOf([2, 3], { 2: [100, 1000], 3: [80, 1000] })).toBe(880);
   });
 
-  it("never outlasts a majority of promises, each counted from its send (R3)", () => {
+  it("never outlasts the promises of a majority", () => {
     const grant = fc.option(fc.tuple(fc.nat(1000), fc.nat(2000)), { nil: undefined });
     fc.assert(
       fc.property(fc.array(grant, { minLength: 1, maxLength: 6 }), (grants) => {
@@ -76,8 +81,8 @@ describe("leaseUntilMs", () => {
           grants.flatMap((g, at) => (g === undefined ? [] : [[at + 2, g] as const])),
         );
         const until = leaseOf(voters, given);
-        // While the lease holds, those still bound, with the leader, must be a majority: then no
-        // other majority can elect anybody.
+        // While the lease holds, the leader and the voters still bound by a promise must form a
+        // majority, so that no other leader can be elected.
         const bound = Object.values(given).filter(
           ([sentMs, promisedMs]) => sentMs + promisedMs * (1 - limits.clockDriftMax) >= until,
         ).length;

@@ -1,19 +1,19 @@
 import type { NodeId } from "../ids.js";
 import { allVoters, quorumValue, type VoterSets } from "../quorum/voter-sets.js";
 
-/** What one voter's newest answer lets a lease conclude. */
+/** The lease information from a voter's latest response. */
 export interface LeaseGrant {
-  /** When the answered round was sent, on this node's clock. */
+  /** When the acknowledged round was sent, on this node's clock. */
   readonly sentMs: number;
-  /** How long the voter has promised to vote for nobody else, from when it answered. */
+  /** How long after responding the voter has promised not to vote for another node. */
   readonly promisedTimeoutMs: number;
 }
 
 /**
- * Until when a leader may answer lease reads. It counts from the time at which the newest round
- * that a majority of each half answered was *sent*, and lasts for the configured duration or the
- * shortest promise within that quorum less the drift bound, whichever is less (rule R3). The own
- * vote needs no promise: a leader that votes for another has stepped down.
+ * Returns the time until which a leader may serve lease reads. The lease starts when the latest
+ * round acknowledged by a quorum was *sent*. It lasts for the configured duration or the quorum's
+ * shortest promise minus clock drift, whichever is less (rule: lease-timeouts). The leader needs no
+ * promise from itself, since it steps down before voting for another node.
  */
 export function leaseUntilMs(
   sets: VoterSets,
@@ -26,7 +26,7 @@ export function leaseUntilMs(
     return grantOf(id)?.sentMs ?? Number.NEGATIVE_INFINITY;
   };
   const start = quorumValue(sets, sentMs);
-  if (start === Number.POSITIVE_INFINITY) return start; // a lone voter asks nobody
+  if (start === Number.POSITIVE_INFINITY) return start; // a single voter needs no confirmation
   if (start === Number.NEGATIVE_INFINITY) return start;
   let duration = limits.leaseDurationMs;
   for (const voter of allVoters(sets)) {

@@ -9,7 +9,7 @@ const local = (requestId: number): ReadOrigin => ({
 });
 
 describe("ReadQueue", () => {
-  it("gives up to a round what waits for it, in order of arrival", () => {
+  it("returns the reads confirmed by a round in arrival order", () => {
     const queue = new ReadQueue();
     queue.add({ origin: local(1), index: at(5), round: 3 });
     queue.add({ origin: local(2), index: at(6), round: 4 });
@@ -21,7 +21,7 @@ describe("ReadQueue", () => {
     expect(queue).toMatchObject({ size: 0, newestRound: 0 });
   });
 
-  it("keeps what came before the noop apart (scenario 37)", () => {
+  it("parks reads that arrive before the noop commits", () => {
     const queue = new ReadQueue();
     queue.park(local(1));
     expect(queue).toMatchObject({ size: 1, newestRound: 0 });
@@ -30,7 +30,7 @@ describe("ReadQueue", () => {
     expect(queue.takeParked()).toEqual([]);
   });
 
-  it("gives everybody up when leadership ends", () => {
+  it("returns all reads when leadership ends", () => {
     const queue = new ReadQueue();
     const peer: ReadOrigin = { kind: "peer", from: id(2), id: { nonce: 1, sequence: 1 } };
     queue.park(local(1));

@@ -1,24 +1,24 @@
 import type { LogIndex, NodeId, RequestId } from "../ids.js";
 import type { ReadIndexId } from "../message.js";
 
-/** Who waits for a read index: the own driver, or another member that asked for it. */
+/** The source of a read-index request: the local driver or another member. */
 export type ReadOrigin =
   | { readonly kind: "local"; readonly requestId: RequestId }
   | { readonly kind: "peer"; readonly from: NodeId; readonly id: ReadIndexId };
 
-/** A read that waits for a majority to confirm that the leader still leads (thesis §6.4). */
+/** A read waiting for a majority to confirm that this node is still the leader (thesis §6.4). */
 export interface PendingRead {
   readonly origin: ReadOrigin;
-  /** The commit index when the read was taken in; what it must see. */
+  /** The commit index when the read was accepted. The read must observe at least this index. */
   readonly index: LogIndex;
-  /** The round, begun after the read arrived, that confirms it. */
+  /** The round that confirms the read. It starts after the read arrives. */
   readonly round: number;
 }
 
 /**
- * The leader's reads, in order of arrival. Reads that arrive before the noop of the term commits
- * are parked (scenario 37); the others are tied to a round begun after their arrival.
- * Bounded by the caller through `size`.
+ * The leader's pending reads, in arrival order. Reads that arrive before the term's noop commits
+ * are parked. The others wait for a round that starts after they arrive. The caller limits the
+ * queue using `size`.
  */
 export class ReadQueue {
   #parked: ReadOrigin[] = [];
@@ -28,7 +28,7 @@ export class ReadQueue {
     return this.#parked.length + this.#pending.length;
   }
 
-  /** The newest round that a read waits for; 0 when none waits. */
+  /** The latest round that any read is waiting for, or 0 if none is waiting. */
   get newestRound(): number {
     return this.#pending.at(-1)?.round ?? 0;
   }
@@ -54,7 +54,7 @@ export class ReadQueue {
     return count === 0 ? [] : this.#pending.splice(0, count);
   }
 
-  /** Removes and returns every origin, when leadership ends. */
+  /** Removes all reads and returns their origins. Called when leadership ends. */
   takeAll(): readonly ReadOrigin[] {
     const all = [...this.#pending.map((read) => read.origin), ...this.#parked];
     this.#parked = [];

@@ -9,7 +9,7 @@ function acknowledge(leader: DrivenNode, from: number, round: number): Effects {
 
 const asked = ({ send }: Effects): number[] => send.map(({ to }) => to);
 
-/** Round 2 is under way for one read, and another read waits behind it. */
+/** A leader with round 2 in flight for one read, and a second read queued after it. */
 function leaderWithQueue(voters = [1, 2, 3]): DrivenNode {
   const leader = arrangeLeader({ voters });
   for (const peer of voters.slice(1)) acknowledge(leader, peer, 1);
@@ -18,8 +18,8 @@ function leaderWithQueue(voters = [1, 2, 3]): DrivenNode {
   return leader;
 }
 
-describe("a round for reads that have queued", () => {
-  it("goes to the majority that confirmed the one before", () => {
+describe("a round for queued reads", () => {
+  it("goes only to the majority that confirmed the previous round", () => {
     const leader = leaderWithQueue([1, 2, 3, 4, 5]);
     acknowledge(leader, 5, 2);
     expect(asked(acknowledge(leader, 3, 2))).toEqual([3, 5]);
@@ -27,13 +27,13 @@ describe("a round for reads that have queued", () => {
     expect(acknowledge(leader, 5, 3).replies).toMatchObject([{ requestId: 2 }]);
   });
 
-  it("is not confirmed by a late answer to the one before (scenario 38)", () => {
+  it("is not confirmed by a late response to the previous round", () => {
     const leader = leaderWithQueue();
     acknowledge(leader, 2, 2);
     expect(acknowledge(leader, 3, 2).replies).toEqual([]);
   });
 
-  it("goes to those voters also when a heartbeat has come in between", () => {
+  it("goes to the same voters even after an intervening heartbeat", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     acknowledge(leader, 2, 1);
     leader.read();
@@ -42,7 +42,7 @@ describe("a round for reads that have queued", () => {
     expect(acknowledge(leader, 2, 2).send).toMatchObject([{ to: 2, message: { round: 4 } }]);
   });
 
-  it("is followed by one to all peers at the next tick, in case a voter has stalled", () => {
+  it("is followed by a round to all peers on the next tick, in case a voter has stalled", () => {
     const leader = leaderWithQueue();
     acknowledge(leader, 2, 2);
     expect(leader.node.tickDueMs).toBe(leader.nowMs);
@@ -51,7 +51,7 @@ describe("a round for reads that have queued", () => {
     expect(asked(leader.tick(1))).toEqual([]);
   });
 
-  it("goes to all peers when they were last asked a tenth of a heartbeat interval ago", () => {
+  it("goes to all peers if the last full round was a tenth of a heartbeat interval ago", () => {
     const leader = leaderWithQueue();
     leader.nowMs += 9;
     expect(asked(acknowledge(leader, 2, 2))).toEqual([2]);

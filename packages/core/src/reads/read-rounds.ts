@@ -3,19 +3,23 @@ import { beginRound, sendHeartbeat } from "../replication.js";
 import type { LeaderRole } from "../role.js";
 import type { RaftState } from "../state.js";
 
-/** All peers are asked again after this part of a heartbeat interval, so that the quickest may change. */
-const narrowShare = 0.1;
+/**
+ * After this fraction of a heartbeat interval, a round goes to all peers again, so the fastest
+ * majority can change.
+ */
+const narrowRoundFraction = 0.1;
 
 /**
- * Begins the round for reads that have queued behind the round `confirmed`. It goes only to the voters that
- * answered that one, because a majority is enough and each further peer costs both sides a message and a
- * wake-up. Over long distances, where rounds are few anyway, every round goes to all peers.
+ * Starts the round for reads that queued during round `confirmed`. It goes only to the voters that
+ * acknowledged that round: a majority is enough, and each extra peer costs both sides a message and
+ * a wake-up. On high-latency links, where rounds are rare anyway, every round goes to all peers.
  *
- * This decides who is asked, never what counts as confirmed, and a narrow round is no heartbeat.
+ * This affects only which peers are asked, never what counts as confirmed. A narrow round does not
+ * count as a heartbeat.
  */
 export function beginFollowingRound(node: RaftState, leader: LeaderRole, confirmed: number): void {
   const { rounds, progress } = leader;
-  if (node.nowMs - leader.askedAllMs >= narrowShare * node.options.heartbeatIntervalMs) {
+  if (node.nowMs - leader.askedAllMs >= narrowRoundFraction * node.options.heartbeatIntervalMs) {
     beginRound(node, leader);
     return;
   }
@@ -27,7 +31,10 @@ export function beginFollowingRound(node: RaftState, leader: LeaderRole, confirm
   }
 }
 
-/** Whether reads depend on voters that may have stalled. The next tick then asks all peers. */
+/**
+ * Whether reads are waiting on a narrow round, whose voters may have stalled. If so, the next tick
+ * asks all peers.
+ */
 export function awaitsNarrowRound({ narrowRound, rounds, reads }: LeaderRole): boolean {
   return narrowRound === rounds.current && reads.newestRound !== 0;
 }

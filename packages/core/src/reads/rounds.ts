@@ -1,15 +1,15 @@
-/** Rounds older than this many are forgotten; their answers count for replication only. */
+/** How many rounds are remembered. Responses to older rounds count only for replication. */
 const roundsKeptMax = 256;
 
 /**
- * The leader's rounds of heartbeats within one term. A round's time is read before its first
- * message leaves, so that whatever is concluded from an answer errs on the safe side.
+ * The leader's heartbeat rounds within one term. A round's time is read before its first message is
+ * sent, so leases derived from it err on the safe side.
  */
 export class Rounds {
   #current = 0;
   #sentMs: number[] = [];
 
-  /** The newest round; 0 before the first. */
+  /** The latest round; initially 0. */
   get current(): number {
     return this.#current;
   }
@@ -20,7 +20,7 @@ export class Rounds {
     return ++this.#current;
   }
 
-  /** When `round` was begun, or `undefined` for one never begun or forgotten. */
+  /** When `round` started, or `undefined` if it never started or has been forgotten. */
   sentMs(round: number): number | undefined {
     return this.#sentMs[round - (this.#current - this.#sentMs.length) - 1];
   }

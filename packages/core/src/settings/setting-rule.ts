@@ -1,10 +1,10 @@
-/** What the value of one setting may be. */
+/** The values that a setting accepts. */
 export type SettingRule =
   | {
       readonly kind: "integer" | "number";
       readonly min: number;
       readonly max: number;
-      /** The value is a multiple of this. */
+      /** The value must be a multiple of this. */
       readonly step?: number;
     }
   | { readonly kind: "choice"; readonly choices: readonly (string | boolean)[] }
@@ -12,12 +12,15 @@ export type SettingRule =
 
 export type SettingRules<Settings> = { readonly [K in keyof Settings]: SettingRule };
 
-/** What is wrong with a value, to go behind its name; `undefined` when nothing is. */
+/**
+ * Describes why a value is invalid, as text to follow the setting's name. Returns `undefined` if it
+ * is valid.
+ */
 export function problemOf(rule: SettingRule, value: unknown): string | undefined {
   return fits(rule, value) ? undefined : `must be ${demandOf(rule)}, got ${shownSetting(value)}`;
 }
 
-/** What a rule demands, to go behind "must be". */
+/** Describes the values that a rule accepts, as text to follow "must be". */
 export function demandOf(rule: SettingRule): string {
   switch (rule.kind) {
     case "text":
@@ -32,7 +35,7 @@ export function demandOf(rule: SettingRule): string {
   }
 }
 
-/** A value as messages show it. */
+/** Formats a setting's value for an error message. */
 export function shownSetting(value: unknown): string {
   return typeof value === "string" ? JSON.stringify(value) : String(value);
 }
@@ -51,7 +54,7 @@ function fits(rule: SettingRule, value: unknown): boolean {
   }
 }
 
-/** A rule for whole numbers, both ends allowed, of which each is a multiple of `step`. */
+/** A rule for integers from `min` to `max` inclusive that are multiples of `step`. */
 export function integer(min: number, max: number, step?: number): SettingRule {
   return { kind: "integer", min, max, ...(step === undefined ? {} : { step }) };
 }

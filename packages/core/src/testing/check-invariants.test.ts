@@ -4,7 +4,7 @@ import { appendAnswer, at, id, inTerm, logId, matched } from "../../test/support
 import type { RaftStatus } from "../status.js";
 import { checkInvariants } from "./check-invariants.js";
 
-/** A leader of term 2 with entries up to 5, of which 4 are committed and 3 applied. */
+/** A term 2 leader with 5 entries, of which 4 are committed and 3 applied. */
 function healthy(): RaftStatus {
   const leader = arrangeLeader({ voters: [1, 2, 3], log: [1, 1, 1] });
   leader.receive(2, appendAnswer({ term: 2, result: matched([2, 4]) }));
@@ -14,7 +14,7 @@ function healthy(): RaftStatus {
 }
 
 describe("checkInvariants", () => {
-  it("passes a healthy node, the same again, and one that moved on", () => {
+  it("accepts a healthy node, an unchanged status and normal progress", () => {
     const status = healthy();
     checkInvariants(status, undefined);
     checkInvariants(status, status);
@@ -32,7 +32,7 @@ describe("checkInvariants", () => {
     { broken: "I1", change: { role: "follower" } },
     { broken: "I2", change: { peers: [{ ...healthy().peers[0]!, matchIndex: at(6) }] } },
     { broken: "I2", change: { peers: [{ ...healthy().peers[0]!, nextIndex: at(7) }] } },
-  ])("says $broken to $change", ({ broken, change }) => {
+  ])("reports $broken for $change", ({ broken, change }) => {
     expect(() => checkInvariants({ ...healthy(), ...change }, undefined)).toThrow(broken);
   });
 
@@ -44,7 +44,7 @@ describe("checkInvariants", () => {
     { broken: "I1: node 1 follows 2", change: { role: "follower", leaderId: id(2) } },
     { broken: "I2: leader 1", change: { last: logId([2, 4]), peers: [] } },
     { broken: "I2: match", change: { peers: [{ ...healthy().peers[0]!, matchIndex: at(3) }] } },
-  ])("says $broken when the next step shows $change", ({ broken, change }) => {
+  ])("reports $broken if the next step has $change", ({ broken, change }) => {
     const previous = healthy();
     expect(() => checkInvariants({ ...previous, ...change }, previous)).toThrow(broken);
   });

@@ -4,11 +4,11 @@ import type { MembershipConfiguration } from "../membership/configuration.js";
 import type { RaftStatus } from "../status.js";
 
 /**
- * Checks what must hold for one node after every step, and what must hold between one step and
- * the next. `previous` is the status after the step before, of the same start of the node;
- * `undefined` after its first. What spans restarts and nodes is `ClusterChecker`'s matter.
+ * Checks the invariants of one node after a step, and those between consecutive steps. `previous`
+ * is the status after the preceding step, or `undefined` for the first step since startup.
+ * `ClusterChecker` checks invariants that span restarts and nodes.
  *
- * @throws InvariantViolation that names the invariant: I1, I2, I6, I9 of the fault catalogue
+ * @throws InvariantViolation whose message starts with the id of the violated invariant
  */
 export function checkInvariants(status: RaftStatus, previous: RaftStatus | undefined): void {
   checkPositions(status);
@@ -38,7 +38,7 @@ function checkRole(status: RaftStatus): void {
   const { id, role, leaderId, votedFor, last } = status;
   invariant(
     (role === "leader") === (leaderId === id),
-    () => `I1: node ${id} is a ${role} and takes ${leaderId} for the leader`,
+    () => `I1: node ${id} is a ${role} but considers ${leaderId} the leader`,
   );
   if (role === "leader" || role === "candidate") {
     invariant(votedFor === id, () => `I1: node ${id} is a ${role} that voted for ${votedFor}`);
@@ -47,8 +47,8 @@ function checkRole(status: RaftStatus): void {
     invariant(
       peer.matchIndex < peer.nextIndex && peer.nextIndex <= last.index + 1,
       () =>
-        `I2: node ${id} has match ${peer.matchIndex} and next ${peer.nextIndex} for ${peer.id}, ` +
-        `its own last is ${last.index}`,
+        `I2: node ${id} has match ${peer.matchIndex} and next ${peer.nextIndex} for peer ` +
+        `${peer.id}, but its log ends at ${last.index}`,
     );
   }
 }
@@ -57,15 +57,15 @@ function isMember({ members, outgoingVoters }: MembershipConfiguration, id: Node
   return members.some((member) => member.id === id) || outgoingVoters?.includes(id) === true;
 }
 
-function checkNotBack(id: NodeId, field: string, before: number, now: number): void {
-  invariant(now >= before, () => `I6: ${field} of node ${id} goes back from ${before} to ${now}`);
+function checkMonotonic(id: NodeId, field: string, before: number, now: number): void {
+  invariant(now >= before, () => `I6: ${field} of node ${id} decreased from ${before} to ${now}`);
 }
 
 function checkProgress(status: RaftStatus, previous: RaftStatus): void {
   const { id, term } = status;
-  checkNotBack(id, "term", previous.term, term);
-  checkNotBack(id, "commitIndex", previous.commitIndex, status.commitIndex);
-  checkNotBack(id, "appliedIndex", previous.appliedIndex, status.appliedIndex);
+  checkMonotonic(id, "term", previous.term, term);
+  checkMonotonic(id, "commitIndex", previous.commitIndex, status.commitIndex);
+  checkMonotonic(id, "appliedIndex", previous.appliedIndex, status.appliedIndex);
   if (term !== previous.term) return;
   invariant(
     previous.votedFor === undefined || status.votedFor === previous.votedFor,
@@ -83,12 +83,13 @@ function checkProgress(status: RaftStatus, previous: RaftStatus): void {
     () => `I2: leader ${id} shortens its log from ${previous.last.index} to ${status.last.index}`,
   );
   for (const peer of status.peers) {
-    // One that was no member before begins anew, perhaps under the id of one just removed.
+    // A new member starts with fresh progress, even if it reuses the id of a removed one.
     if (!isMember(previous.configuration, peer.id)) continue;
     const before = previous.peers.find((other) => other.id === peer.id);
     invariant(
       before === undefined || peer.matchIndex >= before.matchIndex,
-      () => `I2: match of ${peer.id} goes back from ${before?.matchIndex} to ${peer.matchIndex}`,
+      () =>
+        `I2: match index of peer ${peer.id} decreased from ${before?.matchIndex} to ${peer.matchIndex}`,
     );
   }
 }

@@ -4,17 +4,17 @@ import type { AppendEntriesResponse, Envelope, Message } from "../message.js";
 import type { DurableModel } from "./durable-model.js";
 
 /**
- * Checks that a message rests on nothing that its sender could still forget (I11): its term, a
- * vote, and what it says of its log and of its election timeout are durable when it leaves.
+ * Checks that a message depends on nothing that its sender could lose in a crash. The term, vote,
+ * log position and election timeout that it reports must be durable when it is sent.
  *
  * @throws InvariantViolation
  */
 export function checkSent(id: NodeId, { to, message }: Envelope, durable: DurableModel): void {
-  const term = termShown(message);
+  const term = senderTermOf(message);
   const held = durable.hardState?.term ?? 0;
   invariant(
     held >= term,
-    () => `I11: node ${id} sends ${message.kind} of term ${term}, has ${held}`,
+    () => `I11: node ${id} sends ${message.kind} in term ${term}, but its durable term is ${held}`,
   );
   if (message.kind === "requestVote") {
     checkVote(id, id, message.term, durable);
@@ -27,12 +27,12 @@ export function checkSent(id: NodeId, { to, message }: Envelope, durable: Durabl
   } else if (message.kind === "requestVoteResponse" && message.granted) {
     checkVote(id, to, message.term, durable);
   } else if (message.kind === "appendEntriesResponse") {
-    checkAppendAnswer(id, message, durable);
+    checkAppendResponse(id, message, durable);
   } else if (message.kind === "installSnapshotResponse" && message.installed) {
     const { term, index } = message.lastIncluded;
     invariant(
       durable.everHeld(message.lastIncluded),
-      () => `I11: node ${id} says (${term}, ${index}) is installed before it is durable`,
+      () => `I11: node ${id} reports (${term}, ${index}) as installed before it is durable`,
     );
   } else if (message.kind === "installSnapshot") {
     const { term, index } = message.label.lastIncluded;
@@ -47,11 +47,11 @@ function checkVote(id: NodeId, candidate: NodeId, term: Term, durable: DurableMo
   const vote = durable.voteIn(term);
   invariant(
     vote === candidate,
-    () => `I11: node ${id} votes for ${candidate} in term ${term}, on its disk is ${vote}`,
+    () => `I11: node ${id} votes for ${candidate} in term ${term}, but its durable vote is ${vote}`,
   );
 }
 
-function checkAppendAnswer(
+function checkAppendResponse(
   id: NodeId,
   { result, minElectionTimeoutMs }: AppendEntriesResponse,
   durable: DurableModel,
@@ -59,18 +59,19 @@ function checkAppendAnswer(
   const promised = durable.hardState?.minElectionTimeoutMs ?? 0;
   invariant(
     minElectionTimeoutMs <= promised,
-    () => `R3: node ${id} promises ${minElectionTimeoutMs} ms, on its disk are ${promised} ms`,
+    () =>
+      `R3: node ${id} promises an election timeout of ${minElectionTimeoutMs} ms, but has persisted only ${promised} ms`,
   );
   if (result.kind !== "success") return;
   const { term, index } = result.lastMatch;
   invariant(
     durable.everHeld(result.lastMatch),
-    () => `I11: node ${id} vouches for (${term}, ${index}) before it is durable`,
+    () => `I11: node ${id} acknowledges (${term}, ${index}) before it is durable`,
   );
 }
 
-/** The term that the sender shows to be its own by sending this. */
-function termShown(message: Message): number {
+/** The sender's current term, as implied by the message. */
+function senderTermOf(message: Message): number {
   switch (message.kind) {
     case "preVote":
       return message.term - 1;

@@ -27,7 +27,7 @@ import type { Message } from "../message.js";
 import type { RaftStatus } from "../status.js";
 import { ClusterChecker } from "./cluster-checker.js";
 
-/** A status that is consistent in itself. */
+/** Builds a self-consistent status. */
 function status(fields: {
   readonly id: number;
   readonly term?: number;
@@ -68,7 +68,7 @@ function status(fields: {
 const origin = logId([0, 0]);
 const bootstrap = configurationOf({ voters: [1, 2, 3] });
 
-/** Nodes that start with these logs, all of them durable. */
+/** A checker whose nodes start with these logs, all durable. */
 function started(...logs: readonly Entry[][]): ClusterChecker {
   const checker = new ClusterChecker();
   logs.forEach((log, offset) => {
@@ -89,15 +89,15 @@ function written(number: number, fields: Partial<Effects>): Effects {
 }
 
 describe("ClusterChecker", () => {
-  it("I1: refuses two leaders in one term, over restarts too", () => {
+  it("rejects two leaders in one term, even across restarts", () => {
     const checker = started([], [], []);
     checker.stepped(id(1), effects({}), status({ id: 1, term: 4, leads: true }));
     expect(() =>
       checker.stepped(id(2), effects({}), status({ id: 2, term: 4, leads: true })),
-    ).toThrow("I1: 1 and 2 lead term 4");
+    ).toThrow("I1: nodes 1 and 2 both lead term 4");
   });
 
-  it("I2: refuses a leader that replaces an entry", () => {
+  it("rejects a leader that overwrites one of its entries", () => {
     const log = entries(1, [1, 1]);
     const checker = started(log);
     checker.stepped(id(1), effects({}), status({ id: 1, log, leads: true }));
@@ -107,12 +107,12 @@ describe("ClusterChecker", () => {
     );
   });
 
-  it("I3: refuses one entry with two predecessors, or two contents", () => {
+  it("rejects an entry with two different predecessors or payloads", () => {
     expect(() => started(entries(1, [1, 3]), entries(1, [2, 3]))).toThrow("I3: (3, 2)");
     expect(() => started([entry([1, 1], "a")], [entry([1, 1], "b")])).toThrow("I3: (1, 1)");
   });
 
-  /** Entry (1, 1) is committed by node 1 in term 1; nodes 1 and 2 hold it. */
+  /** Node 1 has committed entry (1, 1) in term 1. Nodes 1 and 2 have the entry. */
   function committed(): ClusterChecker {
     const log = entries(1, [1]);
     const checker = started(log, log, []);
@@ -120,14 +120,14 @@ describe("ClusterChecker", () => {
     return checker;
   }
 
-  it("I4: refuses a later leader without a committed entry, not one of the same term", () => {
+  it("rejects a leader that lacks an entry committed in an earlier term", () => {
     committed().stepped(id(3), effects({}), status({ id: 3, term: 1, leads: true }));
     expect(() =>
       committed().stepped(id(3), effects({}), status({ id: 3, term: 2, leads: true })),
     ).toThrow("I4: leader 3 of term 2 lacks (1, 1)");
   });
 
-  it("I5: refuses another entry at an applied index, and a gap", () => {
+  it("rejects applying a different entry at an index, or skipping an index", () => {
     const other = entries(1, [2]);
     const checker = committed();
     checker.stepped(id(3), written(1, { append: other }), status({ id: 3, log: other }));
@@ -139,12 +139,12 @@ describe("ClusterChecker", () => {
     ).toThrow("I5: node 1 applies 3 after");
   });
 
-  /** The members that an entry of the log has made. */
+  /** A configuration created by the entry at `index`. */
   function members(index: number, ...voters: number[]): MembershipConfiguration {
     return { ...configurationOf({ voters }), logId: logId([1, index]) };
   }
 
-  it("I8: refuses a change by a leader that has committed nothing in its term", () => {
+  it("rejects a membership change by a leader that has committed nothing in its term", () => {
     const log = entries(1, [1, 1]);
     const checker = started(log, log, log);
     checker.stepped(id(1), effects({}), status({ id: 1, log, term: 2, leads: true }));
@@ -152,29 +152,31 @@ describe("ClusterChecker", () => {
     expect(() => checker.stepped(id(1), effects({}), changed)).toThrow("I8: leader 1 changes");
   });
 
-  it("I8: refuses a second change before the first is committed", () => {
+  it("rejects a second membership change before the first is committed", () => {
     const checker = committed();
     const fields = { id: 1, log: entries(1, [1]), commit: 1, leads: true };
     checker.stepped(id(1), effects({}), status({ ...fields, members: members(2, 1, 2) }));
     const again = status({ ...fields, members: members(3, 1) });
     expect(() => checker.stepped(id(1), effects({}), again)).toThrow(
-      "I8: leader 1 changes the members of 2, committed is 1",
+      "I8: leader 1 changes the configuration at index 2 while the commit index is 1",
     );
   });
 
-  it("I8: refuses quorums that may both act and share nobody", () => {
+  it("rejects active configurations whose quorums do not overlap", () => {
     const fields = { log: entries(1, [1]), commit: 1, leads: true };
     const apart = members(2, 3);
     const act = (checker: ClusterChecker, n: number, configuration: MembershipConfiguration) =>
       checker.stepped(id(n), effects({}), status({ id: n, ...fields, members: configuration }));
-    expect(() => act(committed(), 1, apart)).toThrow("I8: node 1 decides by the members of 2");
-    // Node 3 lacks what is committed: whatever it takes for the members, it can win nothing by it.
+    expect(() => act(committed(), 1, apart)).toThrow(
+      "I8: node 1 uses the configuration at index 2",
+    );
+    // Node 3 lacks committed entries, so it cannot win an election whatever its configuration.
     const behind = status({ id: 3, members: apart });
     committed().stepped(id(3), effects({}), behind);
     act(committed(), 1, members(2, 1, 2));
   });
 
-  it("I7: refuses a commit that no majority has on its disk", () => {
+  it("rejects a commit that is not durable on a majority", () => {
     const log = entries(1, [1]);
     const commitAfter = (synced: boolean) => {
       const checker = started(log, [], []);
@@ -186,7 +188,7 @@ describe("ClusterChecker", () => {
     commitAfter(true);
   });
 
-  it("I7: refuses a start that forgot a durable batch, or kept one without the one before", () => {
+  it("rejects a restart that lost a durable batch or recovered batches out of order", () => {
     const log = entries(1, [1, 1]);
     const after = (synced: number) => {
       const checker = started([]);
@@ -210,24 +212,24 @@ describe("ClusterChecker", () => {
   });
 
   it.each([
-    { name: "a vote of a term that is not durable", message: voteAnswer(5, true) },
+    { name: "a vote in a term that is not durable", message: voteAnswer(5, true) },
     {
-      name: "an append of a term that is not durable",
+      name: "an append in a term that is not durable",
       message: appendEntries({ term: 5, from: 1 }),
     },
-    { name: "a vote for another than the durable one", message: voteAnswer(4, true) },
-    { name: "a campaign without the own vote", message: requestVote(4, [1, 1]) },
-    { name: "a campaign with a log that is not durable", message: requestVote(3, [1, 2]) },
+    { name: "a vote that differs from the durable vote", message: voteAnswer(4, true) },
+    { name: "a vote request without a durable vote for itself", message: requestVote(4, [1, 1]) },
+    { name: "a vote request with a log that is not durable", message: requestVote(3, [1, 2]) },
     { name: "a pre-vote beyond the durable term", message: preVote(6, [1, 1]) },
     {
-      name: "an entry that is not durable",
+      name: "an acknowledgment of an entry that is not durable",
       message: appendAnswer({ term: 4, result: matched([1, 2]) }),
     },
     {
-      name: "a longer promise than the disk holds",
+      name: "a longer election timeout than is persisted",
       message: appendAnswer({ term: 4, result: matched([1, 1]), promiseMs: 1001 }),
     },
-  ])("I11: refuses to let go $name", ({ message }) => {
+  ])("rejects sending $name", ({ message }) => {
     const checker = new ClusterChecker();
     const log = entries(1, [1]);
     const found = { hardState: hardState(3, 1), base: origin, entries: log };
@@ -240,7 +242,7 @@ describe("ClusterChecker", () => {
     expect(() => checker.sent(id(1), { to: id(2), message })).toThrow(/I11|R3/);
   });
 
-  it("I11: lets go what was durable once, also after it was replaced", () => {
+  it("allows acknowledging an entry that was durable before it was replaced", () => {
     const log = entries(1, [1]);
     const checker = new ClusterChecker();
     const found = { hardState: hardState(1), base: origin, entries: log };
@@ -253,7 +255,7 @@ describe("ClusterChecker", () => {
     checker.sent(id(1), { to: id(2), message });
   });
 
-  /** Entries (1, 1) to (1, 3) are committed by nodes 1 and 2; node 3 has (1, 1) alone. */
+  /** Entries (1, 1) to (1, 3) are committed on nodes 1 and 2. Node 3 has only (1, 1). */
   function threeCommitted(): ClusterChecker {
     const log = entries(1, [1, 1, 1]);
     const checker = started(log, log, log.slice(0, 1));
@@ -261,14 +263,14 @@ describe("ClusterChecker", () => {
     return checker;
   }
 
-  /** What a step says that installs a snapshot up to `label`. */
+  /** The effects of a step that installs a snapshot ending at `label`. */
   function installing(label: Position, reset: boolean): Effects {
     const lastIncluded = logId(label);
     const replies = [{ kind: "installed" as const, requestId: 1 as RequestId, lastIncluded }];
     return reset ? written(1, { resetLog: lastIncluded, replies }) : effects({ replies });
   }
 
-  it("I5: refuses a snapshot of what nobody committed, or installed before it is durable", () => {
+  it("rejects a snapshot of uncommitted entries, or one installed before it is durable", () => {
     const checker = threeCommitted();
     expect(() => checker.snapshotSaved(id(1), logId([1, 4]))).toThrow("I5: node 1 has a snapshot");
     expect(() => checker.snapshotSaved(id(1), logId([2, 3]))).toThrow("I5: node 1 has a snapshot");
@@ -282,7 +284,7 @@ describe("ClusterChecker", () => {
     );
   });
 
-  it("I3, I5: follows a node over an install, and knows the term before an empty log", () => {
+  it("keeps checking log matching and apply order across a snapshot install", () => {
     const checker = threeCommitted();
     checker.snapshotSaved(id(3), logId([1, 3]));
     checker.stepped(id(3), installing([1, 3], true), status({ id: 3, base: [1, 3] }));
@@ -297,11 +299,11 @@ describe("ClusterChecker", () => {
     const wrongly = entries(1, [1, 1, 2, 2]).slice(2);
     const status2 = status({ id: 2, log: [...entries(1, [1, 1]), ...wrongly] });
     expect(() => checker.stepped(id(2), written(1, { append: wrongly }), status2)).toThrow(
-      "I3: (2, 4) stands behind term 2 on node 2, elsewhere behind term 1",
+      "I3: (2, 4) follows term 2 on node 2, but term 1 elsewhere",
     );
   });
 
-  it("I4: takes a leader with a snapshot for complete, not one that lacks what is behind", () => {
+  it("counts a leader's snapshot toward completeness, but still requires later committed entries", () => {
     const checker = threeCommitted();
     checker.snapshotSaved(id(3), logId([1, 2]));
     checker.stepped(id(3), installing([1, 2], true), status({ id: 3, base: [1, 2] }));
@@ -310,12 +312,12 @@ describe("ClusterChecker", () => {
     ).toThrow("I4: leader 3 of term 2 lacks (1, 3)");
   });
 
-  it("I9: refuses a log that begins behind its snapshot, and a state that is older than it", () => {
+  it("rejects a gap between snapshot and log, and an applied index behind the snapshot", () => {
     const log = entries(1, [1, 1, 1]);
     const purged = { id: 1, log: log.slice(2), base: [1, 2] as Position, commit: 3 };
     const noSnapshot = threeCommitted();
     expect(() => noSnapshot.stepped(id(1), effects({}), status(purged))).toThrow(
-      "I9: the log of node 1 begins behind 2, its snapshot ends at 0",
+      "I9: the log of node 1 starts after 2, but its snapshot ends at 0",
     );
     const checker = threeCommitted();
     checker.snapshotSaved(id(1), logId([1, 2]));
@@ -327,7 +329,7 @@ describe("ClusterChecker", () => {
     checker.started(id(1), { ...found, snapshot: logId([1, 2]) }, status(purged));
   });
 
-  it("I7: expects a start to find the snapshot laid over the log (R9)", () => {
+  it("expects recovery to reconcile the log with the snapshot", () => {
     const restart = (label: Position, found: { base: Position; log: readonly Entry[] }) => {
       const log = entries(1, [1, 1, 1]);
       const checker = started(log, log, entries(1, [1, 2]));
@@ -338,16 +340,17 @@ describe("ClusterChecker", () => {
       const after = status({ id: 3, base, log: entries3, commit: label[1], applied: label[1] });
       checker.started(id(3), { ...recovered, snapshot: logId(label) }, after);
     };
-    restart([1, 3], { base: [1, 3], log: [] }); // the log ends before the label
-    restart([1, 2], { base: [1, 2], log: [] }); // another entry stands at the label
-    restart([1, 1], { base: [1, 1], log: [entry([2, 2])] }); // its own: the tail stays
+    restart([1, 3], { base: [1, 3], log: [] }); // the log ends before the snapshot
+    restart([1, 2], { base: [1, 2], log: [] }); // the log conflicts with the snapshot's last entry
+    // the log matches the snapshot, so the tail is kept
+    restart([1, 1], { base: [1, 1], log: [entry([2, 2])] });
     restart([1, 1], { base: [0, 0], log: entries(1, [1, 2]) });
     const lost = "I7: node 3 starts";
     expect(() => restart([1, 2], { base: [0, 0], log: entries(1, [1, 2]) })).toThrow(lost);
     expect(() => restart([1, 1], { base: [1, 1], log: [] })).toThrow(lost);
   });
 
-  it("I7: knows a reset among the batches of a crash", () => {
+  it("accounts for a log reset among the batches before a crash", () => {
     const checker = threeCommitted();
     checker.snapshotSaved(id(3), logId([1, 3]));
     checker.stepped(id(3), installing([1, 3], true), status({ id: 3, base: [1, 3] }));
@@ -362,11 +365,11 @@ describe("ClusterChecker", () => {
     checker.started(id(3), { ...found, entries: next }, longer);
   });
 
-  it("I11: refuses to call installed, or to send, what is not durable", () => {
+  it("rejects sending a snapshot, or reporting it as installed, before it is durable", () => {
     const checker = threeCommitted();
     const say = (message: Message) => () => checker.sent(id(3), { to: id(1), message });
     const sending = installSnapshot({ term: 0, from: 3, label: [1, 2] });
-    expect(say(installed(0, [1, 2]))).toThrow("I11: node 3 says (1, 2) is installed");
+    expect(say(installed(0, [1, 2]))).toThrow("I11: node 3 reports (1, 2) as installed");
     expect(say(sending)).toThrow("I11: node 3 sends a snapshot of (1, 2)");
     say(installed(0, [1, 1]))();
     checker.snapshotSaved(id(3), logId([1, 2]));
@@ -374,7 +377,7 @@ describe("ClusterChecker", () => {
     say(sending)();
   });
 
-  it("tells how far anybody has committed (I10)", () => {
+  it("reports the highest index committed on any node", () => {
     const checker = committed();
     expect(checker.committedIndex).toBe(1);
     expect(checker.committedEntry(at(1))).toEqual(entry([1, 1]));

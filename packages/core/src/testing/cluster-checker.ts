@@ -15,27 +15,27 @@ import { quorumsMeet } from "./quorums-meet.js";
 interface Watched {
   readonly durable: DurableModel;
   previous: RaftStatus;
-  /** The term of each entry of the log in memory, by index. */
+  /** The term of each entry in the node's in-memory log, by index. */
   terms: Term[];
   appliedTo: LogIndex;
 }
 
 interface Committed {
   readonly entry: Entry;
-  /** The term of the node that committed it first. */
+  /** The current term of the first node to commit the entry. */
   readonly inTerm: Term;
 }
 
 /**
- * Watches every node of a simulated cluster and throws at the first step that breaks a property of
- * Raft, over crashes and restarts. It sees only what a driver sees: starts, effects, finished
- * writes and messages that leave. Costs time linear in what happens, not in what has happened.
+ * Observes every node of a simulated cluster, across crashes and restarts, and throws at the first
+ * step that violates a Raft safety property. It sees only what a driver sees: starts, effects,
+ * completed writes and sent messages. The cost of a check does not grow with the length of the run.
  *
- * Checked: I1 one leader a term; I2 leaders only append; I3 log matching; I4 leader completeness;
- * I5 one entry applied at an index, in order; I6 nothing goes back; I7 what is committed is
- * durable on a quorum and survives crashes; I8 one change of the members at a time, and quorums
- * that can act at the same time meet; I9 positions, those of snapshots too; I11 nothing sent
- * before it is durable.
+ * Each error message starts with the id of the violated invariant: election safety (`I1`), leader
+ * append-only (`I2`), log matching (`I3`), leader completeness (`I4`), state machine safety (`I5`),
+ * monotonic terms and indexes (`I6`), durability of commits (`I7`), one membership change at a time
+ * with overlapping quorums (`I8`), consistent log and snapshot positions (`I9`), or durability
+ * before sending (`I11`).
  *
  * @example
  * const checker = new ClusterChecker();
@@ -47,10 +47,10 @@ export class ClusterChecker {
   readonly #nodes = new Map<NodeId, Watched>();
   readonly #leaders = new Map<Term, NodeId>();
   readonly #registry = new EntryRegistry();
-  /** By index; the first element stands for the position before the log. */
+  /** Committed entries by index. Element 0 is a placeholder for the position before the log. */
   readonly #committed: (Committed | undefined)[] = [undefined];
 
-  /** The highest index that any node has committed: what a read that begins now must see (I10). */
+  /** The highest index committed on any node. A read that starts now must observe it. */
   get committedIndex(): LogIndex {
     return (this.#committed.length - 1) as LogIndex;
   }
@@ -59,12 +59,12 @@ export class ClusterChecker {
     return this.#committed[index]?.entry;
   }
 
-  /** Who led each term so far. */
+  /** The leader of each term so far. */
   get leaders(): ReadonlyMap<Term, NodeId> {
     return this.#leaders;
   }
 
-  /** A node was made from what its storage held: at first, or after a crash. */
+  /** Records that a node started from its stored state, initially or after a crash. */
   started(id: NodeId, found: RecoveredState, status: RaftStatus): void {
     const durable = this.#nodes.get(id)?.durable ?? new DurableModel();
     durable.recovered(id, found);
@@ -77,23 +77,23 @@ export class ClusterChecker {
     const snapshot = durable.snapshot?.index ?? 0;
     invariant(
       snapshot <= status.appliedIndex,
-      () => `I9: node ${id} starts at ${status.appliedIndex}, its snapshot ends at ${snapshot}`,
+      () => `I9: node ${id} starts at ${status.appliedIndex}, but its snapshot ends at ${snapshot}`,
     );
     checkBase(id, node, status);
     this.#checkQuorums(id, node, status);
   }
 
-  /** A snapshot, of this node's own state or received from another, is durable at it. */
+  /** Records that a snapshot, created locally or received, is durable on the node. */
   snapshotSaved(id: NodeId, { term, index }: LogId): void {
     const known = this.#committed[index];
     invariant(
       known !== undefined && known.entry.term === term,
-      () => `I5: node ${id} has a snapshot of (${term}, ${index}), which nobody has committed`,
+      () => `I5: node ${id} has a snapshot of (${term}, ${index}), which is not committed`,
     );
     this.#watched(id).durable.snapshotSaved({ term, index });
   }
 
-  /** A node took one step. */
+  /** Checks one step of a node. */
   stepped(id: NodeId, effects: Effects, status: RaftStatus): void {
     const node = this.#watched(id);
     checkInvariants(status, node.previous);
@@ -104,13 +104,13 @@ export class ClusterChecker {
     }
     node.durable.wrote(effects);
     for (const reply of effects.replies) {
-      if (reply.kind === "installed") this.#installs(id, node, reply.lastIncluded);
+      if (reply.kind === "installed") this.#checkInstall(id, node, reply.lastIncluded);
     }
-    if (effects.resetLog !== undefined) beginAnew(node, effects.resetLog);
+    if (effects.resetLog !== undefined) resetTerms(node, effects.resetLog);
     checkBase(id, node, status);
     this.#append(id, node, effects.append);
-    if (status.role === "leader") this.#leads(id, node, status);
-    for (const entry of effects.apply) this.#applies(id, node, entry, status);
+    if (status.role === "leader") this.#checkLeader(id, node, status);
+    for (const entry of effects.apply) this.#checkApply(id, node, entry, status);
     if (status.configuration !== node.previous.configuration) {
       if (status.role === "leader") checkChange(node, status);
       this.#checkQuorums(id, node, status);
@@ -118,12 +118,12 @@ export class ClusterChecker {
     node.previous = status;
   }
 
-  /** A batch of this node, and all before it, reached the disk. */
+  /** Records that a node's batch and all earlier ones are durable. */
   synced(id: NodeId, batch: BatchId): void {
     this.#watched(id).durable.synced(batch);
   }
 
-  /** A message left this node. */
+  /** Checks a message sent by a node. */
   sent(id: NodeId, envelope: Envelope): void {
     checkSent(id, envelope, this.#watched(id).durable);
   }
@@ -137,19 +137,19 @@ export class ClusterChecker {
     }
   }
 
-  #leads(id: NodeId, node: Watched, { term, base }: RaftStatus): void {
+  #checkLeader(id: NodeId, node: Watched, { term, base }: RaftStatus): void {
     const known = this.#leaders.get(term);
     invariant(
       known === undefined || known === id,
-      () => `I1: ${known} and ${id} lead term ${term}`,
+      () => `I1: nodes ${known} and ${id} both lead term ${term}`,
     );
     if (known !== undefined) return;
     this.#leaders.set(term, id);
     for (const committed of this.#committed) {
-      // A leader of an earlier term, elected late, need not hold what a later term committed.
+      // A leader elected late for an earlier term need not have entries committed in later terms.
       if (committed === undefined || committed.inTerm >= term) continue;
       const { index, term: expected } = committed.entry;
-      if (index < base.index) continue; // in a snapshot, which holds nothing that is not committed
+      if (index < base.index) continue; // covered by a snapshot, which has only committed entries
       invariant(
         node.terms[index] === expected,
         () => `I4: leader ${id} of term ${term} lacks (${expected}, ${index}), which is committed`,
@@ -157,8 +157,8 @@ export class ClusterChecker {
     }
   }
 
-  /** The state jumps to the label: the snapshot must be durable, and lie ahead. */
-  #installs(id: NodeId, node: Watched, { term, index }: LogId): void {
+  /** Checks a snapshot install: the snapshot must be durable and ahead of the applied index. */
+  #checkInstall(id: NodeId, node: Watched, { term, index }: LogId): void {
     const saved = node.durable.snapshot;
     invariant(
       saved !== undefined && saved.index >= index,
@@ -170,12 +170,12 @@ export class ClusterChecker {
     );
     invariant(
       this.#committed[index]?.entry.term === term,
-      () => `I5: node ${id} installs (${term}, ${index}), which nobody has committed`,
+      () => `I5: node ${id} installs (${term}, ${index}), which is not committed`,
     );
     node.appliedTo = index;
   }
 
-  #applies(id: NodeId, node: Watched, entry: Entry, status: RaftStatus): void {
+  #checkApply(id: NodeId, node: Watched, entry: Entry, status: RaftStatus): void {
     const { index, term } = entry;
     invariant(
       index === node.appliedTo + 1,
@@ -184,38 +184,39 @@ export class ClusterChecker {
     node.appliedTo = index;
     invariant(
       node.terms[index] === term,
-      () => `I5: node ${id} applies (${term}, ${index}), its log has term ${node.terms[index]}`,
+      () => `I5: node ${id} applies (${term}, ${index}), but its log has term ${node.terms[index]}`,
     );
     const known = this.#committed[index];
     if (known !== undefined) {
       invariant(
         known.entry.term === term,
-        () => `I5: node ${id} applies (${term}, ${index}), another (${known.entry.term}, ${index})`,
+        () =>
+          `I5: node ${id} applies (${term}, ${index}), but another node applied (${known.entry.term}, ${index})`,
       );
       return;
     }
     invariant(
       index === this.#committed.length,
-      () => `I5: node ${id} commits ${index} before anybody committed ${this.#committed.length}`,
+      () => `I5: node ${id} commits ${index} before any node committed ${this.#committed.length}`,
     );
-    // A leader commits before it changes the members in the same step.
+    // Within one step, a leader commits before it changes the configuration.
     const { configuration } = status.role === "leader" ? node.previous : status;
     this.#checkDurable(id, entry, configuration);
     this.#committed.push({ entry, inTerm: status.term });
   }
 
-  /** Committed means durable on a majority of each half, at this very moment (I7). */
+  /** An entry must be durable on a quorum at the moment it commits. */
   #checkDurable(by: NodeId, { index, term }: Entry, configuration: MembershipConfiguration): void {
     const holds = (id: NodeId) => (this.#nodes.get(id)?.durable.termAt(index) === term ? 1 : 0);
     invariant(
       quorumValue(voterSetsOf(configuration), holds) >= 1,
-      () => `I7: node ${by} commits (${term}, ${index}), which no majority has on disk`,
+      () => `I7: node ${by} commits (${term}, ${index}), which is not durable on a majority`,
     );
   }
 
   /**
-   * Whoever holds the last committed entry may win an election or commit more by the members that
-   * it knows; nobody else can do either (I8).
+   * Checks that quorums overlap among the nodes that have the last committed entry. Only those
+   * nodes can win an election or commit further entries.
    */
   #checkQuorums(id: NodeId, node: Watched, { configuration }: RaftStatus): void {
     if (!this.#mayAct(node)) return;
@@ -227,8 +228,8 @@ export class ClusterChecker {
       invariant(
         quorumsMeet(own, voterSetsOf(previous.configuration)),
         () =>
-          `I8: node ${id} decides by the members of ${configuration.logId.index}, ` +
-          `node ${other} without them by those of ${logId.index}`,
+          `I8: node ${id} uses the configuration at index ${configuration.logId.index} and node ` +
+          `${other} the one at index ${logId.index}, but their quorums do not overlap`,
       );
     }
   }
@@ -245,29 +246,34 @@ export class ClusterChecker {
   }
 }
 
-/** What left the log must be in a durable snapshot (I9). */
+/** Compacted entries must be covered by a durable snapshot. */
 function checkBase(id: NodeId, { durable }: Watched, { base }: RaftStatus): void {
   const covered = durable.snapshot?.index ?? 0;
   invariant(
     base.index <= covered,
-    () => `I9: the log of node ${id} begins behind ${base.index}, its snapshot ends at ${covered}`,
+    () =>
+      `I9: the log of node ${id} starts after ${base.index}, but its snapshot ends at ${covered}`,
   );
 }
 
-function beginAnew(node: Watched, base: LogId): void {
+function resetTerms(node: Watched, base: LogId): void {
   node.terms = [];
   node.terms[base.index] = base.term;
 }
-/** A leader changes the members when the change before and an entry of its term are committed. */
+/**
+ * A leader may change the configuration only after committing the previous change and an entry in
+ * its own term.
+ */
 function checkChange({ previous, terms }: Watched, status: RaftStatus): void {
   const { id, commitIndex, term } = status;
   const { index } = previous.configuration.logId;
   invariant(
     index <= commitIndex,
-    () => `I8: leader ${id} changes the members of ${index}, committed is ${commitIndex}`,
+    () =>
+      `I8: leader ${id} changes the configuration at index ${index} while the commit index is ${commitIndex}`,
   );
   invariant(
     terms[commitIndex] === term,
-    () => `I8: leader ${id} changes the members before it has committed anything in term ${term}`,
+    () => `I8: leader ${id} changes the configuration before committing anything in term ${term}`,
   );
 }

@@ -3,13 +3,13 @@ import type { Entry } from "../entry.js";
 import type { BatchId, LogId, LogIndex, NodeId, Term } from "../ids.js";
 import { invariant } from "../invariant.js";
 
-/** What a node found when it started. */
+/** The state that a node recovered at startup. */
 export interface RecoveredState {
   readonly hardState: HardState | undefined;
   readonly base: LogId;
-  /** Every retained entry, from `base.index + 1` on. */
+  /** Every retained entry, starting at `base.index + 1`. */
   readonly entries: readonly Entry[];
-  /** The newest durable snapshot, which is laid over the log already (rule R9). */
+  /** The newest durable snapshot. The log has already been reconciled with it. */
   readonly snapshot?: LogId | undefined;
 }
 
@@ -21,10 +21,10 @@ interface PendingBatch {
 }
 
 /**
- * What the disk of one node must hold, derived from the node's effects and the acknowledged
- * batches alone. Knows besides what was ever durable, because a message may leave that rests on
- * an entry which a later batch, durable by now, has replaced. A durable snapshot counts with the
- * log as if it were laid over it: that is what a start would find (rule R9).
+ * Models what a node's disk must contain, based only on its effects and acknowledged batches. It
+ * also remembers everything that was ever durable, because a message may depend on an entry that a
+ * later batch has since replaced. A durable snapshot is reconciled with the log, as recovery would
+ * do (rule: log-replay).
  */
 export class DurableModel {
   hardState: HardState | undefined;
@@ -35,25 +35,28 @@ export class DurableModel {
   readonly #everHeld = new Map<LogIndex, Set<Term>>();
   readonly #votes = new Map<Term, NodeId>();
 
-  /** The label of the newest durable snapshot. */
+  /** The last entry of the newest durable snapshot. */
   get snapshot(): LogId | undefined {
     return this.#snapshot;
   }
 
-  /** The term that a start would find at `index`; `undefined` when it is compacted or not there. */
+  /** The term that recovery would find at `index`, or `undefined` if it is compacted or absent. */
   termAt(index: LogIndex): Term | undefined {
     const label = this.#snapshot;
     if (label === undefined || this.#inLog(label.index) === label.term) return this.#inLog(index);
     return index === label.index ? label.term : undefined;
   }
 
-  /** Whether this position was durable at any time; what a base or a snapshot covers, it was. */
+  /**
+   * Whether this position was ever durable. Positions covered by the base or a snapshot always
+   * count.
+   */
   everHeld({ term, index }: LogId): boolean {
     if (index <= Math.max(this.#base!.index, this.#snapshot?.index ?? 0)) return true;
     return this.#everHeld.get(index)?.has(term) === true;
   }
 
-  /** For whom a durable vote was ever given in `term`. */
+  /** The candidate that received a durable vote in `term`, if any. */
   voteIn(term: Term): NodeId | undefined {
     return this.#votes.get(term);
   }
@@ -66,7 +69,7 @@ export class DurableModel {
     this.#pending.push({ batch, hardState, reset, append });
   }
 
-  /** A snapshot, own or received, is durable under its name. */
+  /** Records that a snapshot, created locally or received, is durable. */
   snapshotSaved(label: LogId): void {
     if (label.index > (this.#snapshot?.index ?? 0)) this.#snapshot = label;
   }
@@ -76,8 +79,8 @@ export class DurableModel {
   }
 
   /**
-   * Takes over what a start has found. A crash may keep batches that were never acknowledged, but
-   * only a prefix of them, and never loses one that was (I6, I7).
+   * Checks and adopts the recovered state. A crash may keep a prefix of the unacknowledged batches,
+   * but never loses an acknowledged one.
    */
   recovered(id: NodeId, found: RecoveredState): void {
     if (this.#base === undefined) {
@@ -89,8 +92,8 @@ export class DurableModel {
         this.#pending.length > 0,
         () =>
           `I7: node ${id} starts with term ${found.hardState?.term}, vote ` +
-          `${found.hardState?.votedFor} and ${found.entries.length} entries behind ` +
-          `${found.base.index}, which is not what its disk was given`,
+          `${found.hardState?.votedFor} and ${found.entries.length} entries after ` +
+          `${found.base.index}, which does not match what it wrote`,
       );
       this.#completeNext();
     }
@@ -133,7 +136,10 @@ export class DurableModel {
     const first = entries[0];
     if (first === undefined) return;
     const at = first.index - this.#base!.index - 1;
-    invariant(at >= 0 && at <= this.#terms.length, () => `a gap before durable ${first.index}`);
+    invariant(
+      at >= 0 && at <= this.#terms.length,
+      () => `gap in the durable log before index ${first.index}`,
+    );
     this.#terms.length = at;
     for (const { term, index } of entries) {
       this.#terms.push(term);
@@ -148,13 +154,13 @@ export class DurableModel {
     if (this.hardState?.votedFor !== hardState?.votedFor) return false;
     if (this.hardState?.minElectionTimeoutMs !== hardState?.minElectionTimeoutMs) return false;
     if ((snapshot?.index ?? 0) < (this.#snapshot?.index ?? 0)) return false;
-    // What a snapshot covers may have left the log at any time.
+    // Entries covered by a snapshot may have been purged at any time.
     const modelled = this.#lastIndex();
     if (base.index < this.#base!.index || base.index + entries.length !== modelled) return false;
     return [base, ...entries].every(({ term, index }) => this.termAt(index) === term);
   }
 
-  /** Of the log with the snapshot over it. */
+  /** The last index of the log after reconciling it with the snapshot. */
   #lastIndex(): number {
     const label = this.#snapshot;
     if (label !== undefined && this.#inLog(label.index) !== label.term) return label.index;

@@ -8,9 +8,9 @@ interface Noted {
 }
 
 /**
- * Log matching (I3) in constant time for each appended entry: if every entry of one index and term
- * has one payload and one predecessor wherever it stands, then two logs that agree at a position
- * agree, by induction, on everything before it.
+ * Checks log matching in constant time per appended entry. If every entry with a given index and
+ * term has the same payload and predecessor on all nodes, then by induction two logs that agree at
+ * one position agree on everything before it.
  */
 export class EntryRegistry {
   readonly #noted = new Map<LogIndex, Map<Term, Noted>>();
@@ -29,12 +29,12 @@ export class EntryRegistry {
     invariant(
       known.previousTerm === previousTerm,
       () =>
-        `I3: (${term}, ${index}) stands behind term ${previousTerm} on node ${id}, ` +
-        `elsewhere behind term ${known.previousTerm}`,
+        `I3: (${term}, ${index}) follows term ${previousTerm} on node ${id}, but term ` +
+        `${known.previousTerm} elsewhere`,
     );
     invariant(
       samePayload(known.payload, payload),
-      () => `I3: (${term}, ${index}) on node ${id} is not the entry that it is elsewhere`,
+      () => `I3: (${term}, ${index}) has a different payload on node ${id} than elsewhere`,
     );
   }
 }

@@ -2,8 +2,8 @@ import type { NodeId } from "../ids.js";
 import { allVoters, quorumVote, type VoterSets } from "../quorum/voter-sets.js";
 
 /**
- * Whether every set of nodes that can decide in `a` shares a node with every one that can in `b`
- * (I8). Tries all sets: for the few voters of a test.
+ * Whether every quorum of `a` shares a node with every quorum of `b`. Tries all subsets, so it
+ * suits only the few voters of a test.
  */
 export function quorumsMeet(a: VoterSets, b: VoterSets): boolean {
   const nodes = [...new Set([...allVoters(a), ...allVoters(b)])];

@@ -6,8 +6,11 @@ import { change } from "../support/messages.js";
 
 const electionTimeoutMs = 1000;
 
-/** One thing that is due: the oldest unfinished write, or the oldest message. */
-function turn(world: ScenarioWorld): boolean {
+/**
+ * Completes the oldest pending write, or else delivers the oldest message. Returns false if there
+ * is neither.
+ */
+function runOneEvent(world: ScenarioWorld): boolean {
   for (const [n, { running, disk }] of world.members) {
     if (!running || disk.pendingCount === 0) continue;
     world.persist(n);
@@ -22,7 +25,7 @@ function run(world: ScenarioWorld, durationMs: number, done = (): boolean => fal
   const endMs = world.nowMs + durationMs;
   for (; world.nowMs < endMs && !done(); world.nowMs += 100) {
     for (const [n, { running }] of world.members) if (running) world.input(n, { kind: "tick" });
-    while (turn(world));
+    while (runOneEvent(world));
     world.applyAll();
   }
 }
@@ -31,23 +34,23 @@ function leadersOf(world: ScenarioWorld): readonly RaftNode[] {
   return [...world.members.values()].map(({ node }) => node).filter(({ isLeader }) => isLeader);
 }
 
-/** Whether one node leads, and no change is under way. */
+/** Whether there is exactly one leader and no change is in progress. */
 function isSettled(world: ScenarioWorld): boolean {
   const [leader, ...others] = leadersOf(world);
   return others.length === 0 && leader?.status().changeOutstanding === false;
 }
 
-/** Five voters; 1 leads, and has proposed to remove two of them, or itself and another. */
+/** Five voters, led by node 1, which has proposed to remove the nodes in `removed`. */
 function changing(removed: readonly number[]): ScenarioWorld {
   const world = new ScenarioWorld({ voters: [1, 2, 3, 4, 5] }, {});
   world.quiet = true;
   for (const n of world.members.keys()) {
-    world.setChance(n, n / 10);
+    world.setRandom(n, n / 10);
     world.start(n);
   }
   world.nowMs += 2 * electionTimeoutMs;
   world.input(1, { kind: "tick" });
-  while (turn(world));
+  while (runOneEvent(world));
   const drop = change.remove(...removed);
   const kind = "changeMembership";
   world.request(1, (requestId) => ({ kind, requestId, change: drop, version: undefined }));
@@ -56,13 +59,13 @@ function changing(removed: readonly number[]): ScenarioWorld {
 
 function crashAfter(turns: number, crashed: readonly number[], removed: readonly number[]) {
   const world = changing(removed);
-  for (let done = 0; done < turns; done++) if (!turn(world)) return "over";
+  for (let done = 0; done < turns; done++) if (!runOneEvent(world)) return "over";
   for (const n of crashed) world.crash(n);
   run(world, 3 * electionTimeoutMs);
   for (const n of crashed) world.start(n);
   run(world, 8 * electionTimeoutMs, () => isSettled(world));
   const leaders = leadersOf(world);
-  expect(leaders, `crash of ${crashed.join()} after ${turns} turns`).toHaveLength(1);
+  expect(leaders, `crash of ${crashed.join()} after ${turns} steps`).toHaveLength(1);
   const status = leaders[0]!.status();
   expect(status.changeOutstanding).toBe(false);
   return status.configuration.members.map((member) => member.id).join();
@@ -72,13 +75,13 @@ const subsets = Array.from({ length: 31 }, (_, bits) =>
   [1, 2, 3, 4, 5].filter((n) => ((bits + 1) >> (n - 1)) & 1),
 ).filter((_, at) => at % (5 / repeats(5)) === 0);
 
-/** I8 and all else is watched by the checker after every step. */
-describe("a crash in each step of a joint change (scenario 26)", () => {
+/** The cluster checker verifies quorum overlap and all other invariants after every step. */
+describe("a crash at each step of a joint change", () => {
   it.each([
     { name: "of two followers", removed: [4, 5], after: "1,2,3" },
-    { name: "of the leader and another", removed: [1, 5], after: "2,3,4" },
+    { name: "of the leader and a follower", removed: [1, 5], after: "2,3,4" },
   ])(
-    "finishes or undoes the removal $name (L5)",
+    "completes or rolls back the removal $name",
     ({ removed, after }) => {
       const outcomes = new Set<string>();
       for (const crashed of subsets) {
@@ -89,7 +92,7 @@ describe("a crash in each step of a joint change (scenario 26)", () => {
           outcomes.add(outcome);
         }
       }
-      expect(outcomes.size, "both come about").toBe(2);
+      expect(outcomes.size, "both outcomes occur").toBe(2);
     },
     60_000,
   );

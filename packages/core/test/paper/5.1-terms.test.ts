@@ -14,16 +14,16 @@ describe("§5.1 terms", () => {
   it.each([
     { name: "a vote request", message: requestVote(7, [0, 0]) },
     { name: "an append", message: appendEntries({ term: 7, from: 2 }) },
-    { name: "a vote answer", message: voteAnswer(7, false) },
+    { name: "a vote response", message: voteAnswer(7, false) },
     {
-      name: "an append answer",
+      name: "an append response",
       message: appendAnswer({ term: 7, result: { kind: "higherTerm" } }),
     },
     {
-      name: "a pre-vote answer",
+      name: "a pre-vote response",
       message: preVoteAnswer({ term: 7, campaignTerm: 6, granted: false }),
     },
-  ])("a term larger than its own, seen in $name, becomes its own and durable", ({ message }) => {
+  ])("adopts and persists a higher term seen in $name", ({ message }) => {
     const node = new DrivenNode({ voters: [1, 2, 3], term: 5, votedFor: 3 });
     node.nowMs = 1000;
     expect(node.receive(2, message).hardState).toMatchObject({ term: 7 });
@@ -33,14 +33,14 @@ describe("§5.1 terms", () => {
   it.each([
     { role: "leader", arrange: arrangeLeader },
     { role: "candidate", arrange: arrangeCandidate },
-  ])("a $role whose term is out of date reverts to follower at once", ({ role, arrange }) => {
+  ])("reverts a $role with a stale term to follower immediately", ({ role, arrange }) => {
     const node = arrange({ voters: [1, 2, 3] });
     expect(node.status.role).toBe(role);
     node.receive(2, voteAnswer(9, false));
     expect(node.status).toMatchObject({ role: "follower", term: 9, votedFor: undefined });
   });
 
-  it("a request with a stale term is rejected, and changes nothing", () => {
+  it("rejects a request with a stale term without changing state", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], log: [5], term: 5 });
     const before = node.status;
     const refusal = appendAnswer({ term: 5, result: { kind: "higherTerm" } });
@@ -53,7 +53,7 @@ describe("§5.1 terms", () => {
     expect(node.status).toEqual(before);
   });
 
-  it("an answer of a stale term is ignored", () => {
+  it("ignores a response with a stale term", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], term: 4 });
     const before = leader.status;
     const stale = appendAnswer({ term: 4, result: { kind: "success", lastMatch: before.last } });

@@ -38,7 +38,7 @@ describe("§5.2 leader election", () => {
     );
   });
 
-  it("to begin an election it increments its term, votes for itself and asks every other", () => {
+  it("a candidate increments its term, votes for itself and requests votes from all others", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], log: [1, 2], term: 2 });
     node.tick(1000);
     const won = preVoteAnswer({ term: 2, campaignTerm: 3, granted: true });
@@ -52,13 +52,13 @@ describe("§5.2 leader election", () => {
           term: inTerm(3),
           leaderId: undefined,
           code: "preVoteWon",
-          reason: "a majority would vote for it",
+          reason: "won the pre-vote",
         },
       }),
     );
   });
 
-  it("a candidate wins with the votes of a majority of the full cluster, its own included", () => {
+  it("a candidate wins with votes from a majority of the cluster, including its own", () => {
     const candidate = arrangeCandidate({ voters: [1, 2, 3, 4, 5] });
     candidate.receive(2, voteAnswer(1, true));
     expect(candidate.status.role).toBe("candidate");
@@ -75,7 +75,7 @@ describe("§5.2 leader election", () => {
     ]);
   });
 
-  it("once elected it sends heartbeats to all others at once, with its noop (§8)", () => {
+  it("a new leader immediately sends its noop to all other servers (§8)", () => {
     const candidate = arrangeCandidate({ voters: [1, 2, 3] });
     const step = candidate.receive(2, voteAnswer(1, true));
     const message = appendEntries({ term: 1, from: 1, entries: [noop([1, 1])] });
@@ -98,7 +98,7 @@ describe("§5.2 leader election", () => {
     );
   });
 
-  it("a candidate that hears a leader of its term, or a later one, returns to follower", () => {
+  it("a candidate becomes a follower on hearing from a leader in its term or a later one", () => {
     for (const term of [1, 2]) {
       const candidate = arrangeCandidate({ voters: [1, 2, 3] });
       candidate.receive(2, appendEntries({ term, from: 2 }));
@@ -106,7 +106,7 @@ describe("§5.2 leader election", () => {
     }
   });
 
-  it("a candidate that hears a leader of an earlier term remains a candidate", () => {
+  it("a candidate ignores a leader from an earlier term", () => {
     const candidate = arrangeCandidate({ voters: [1, 2, 3], term: 4 });
     candidate.receive(2, appendEntries({ term: 4, from: 2 }));
     expect(candidate.status).toMatchObject({ role: "candidate", term: 5 });
@@ -129,7 +129,7 @@ describe("§5.2 leader election", () => {
     }
   });
 
-  it("votes are not split for long, even if timeouts are equal: one gives way (scenario 5)", () => {
+  it("a split vote resolves quickly even with equal timeouts, because one candidate yields", () => {
     const rounds = 100;
     expect(splitVotes(rounds, () => 0)).toBe(1);
     for (let seed = 1; seed <= 100; seed++) {
@@ -140,11 +140,11 @@ describe("§5.2 leader election", () => {
 });
 
 /**
- * Two of three nodes, the third is gone, campaign whenever their timers say so, and hear each
- * other 20 ms later. How many terms pass without a leader.
+ * Counts the terms needed to elect a leader when two of three nodes are up, with a message delay of
+ * 20 ms.
  */
-function splitVotes(roundsMax: number, chance: () => number): number {
-  const random = { next: chance };
+function splitVotes(roundsMax: number, nextRandom: () => number): number {
+  const random = { next: nextRandom };
   const nodes = [1, 2].map((n) => new DrivenNode({ id: n, voters: [1, 2, 3], random }));
   let inFlight: { at: number; run: () => void }[] = [];
   const post = (from: DrivenNode, step: ReturnType<DrivenNode["tick"]>, nowMs: number): void => {

@@ -31,7 +31,7 @@ describe("§5.3 log replication", () => {
     ]);
   });
 
-  it("an entry is committed once the leader has it on a majority, and is then applied", () => {
+  it("a leader commits and applies an entry once it is on a majority", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3, 4, 5] });
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
     expect(leader.status.commitIndex).toBe(0);
@@ -40,7 +40,7 @@ describe("§5.3 log replication", () => {
     ]);
   });
 
-  it("committing commits all preceding entries too, those of previous leaders included", () => {
+  it("committing an entry also commits all earlier ones, including those from previous leaders", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], log: [1, 2] });
     expect(leader.receive(2, appendAnswer({ term: 3, result: matched([3, 3]) })).apply).toEqual([
       ...entries(1, [1, 2]),
@@ -48,20 +48,20 @@ describe("§5.3 log replication", () => {
     ]);
   });
 
-  it("the leader tells of its highest committed index in later requests", () => {
+  it("a leader includes its commit index in later requests", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
     expect(leader.tick(100).send[0]).toMatchObject({ message: { leaderCommit: 1 } });
   });
 
-  it("a follower applies an entry once it learns that it is committed, in log order", () => {
+  it("a follower applies entries in log order once it learns that they are committed", () => {
     const follower = new DrivenNode({ voters: [1, 2, 3], log: [1, 1, 1], term: 1 });
     const learn = appendEntries({ term: 1, from: 2, prev: [1, 3], commit: 2 });
     expect(follower.receive(2, learn).apply).toEqual(entries(1, [1, 1]));
     expect(follower.receive(2, learn).apply).toEqual([]);
   });
 
-  it("a follower that lacks the preceding entry refuses the new ones", () => {
+  it("a follower rejects entries if it lacks the preceding one", () => {
     const follower = new DrivenNode({ voters: [1, 2, 3], log: [1], term: 2 });
     const request = appendEntries({ term: 2, from: 2, prev: [1, 2], entries: [entry([2, 3])] });
     expect(follower.receive(2, request)).toMatchObject({
@@ -73,11 +73,23 @@ describe("§5.3 log replication", () => {
 
   it.each<{ name: string; log: number[]; prev: Position; sent: number[]; append: number[] }>([
     { name: "extends its log", log: [1, 1], prev: [1, 2], sent: [3], append: [3] },
-    { name: "replaces what conflicts", log: [1, 2, 2], prev: [1, 1], sent: [3, 3], append: [3, 3] },
-    { name: "keeps what it has", log: [1, 1, 3], prev: [1, 1], sent: [1, 3], append: [] },
-    { name: "skips what it has", log: [1, 1], prev: [0, 0], sent: [1, 1, 3], append: [3] },
+    {
+      name: "replaces conflicting entries",
+      log: [1, 2, 2],
+      prev: [1, 1],
+      sent: [3, 3],
+      append: [3, 3],
+    },
+    { name: "keeps identical entries", log: [1, 1, 3], prev: [1, 1], sent: [1, 3], append: [] },
+    {
+      name: "appends only the new entries",
+      log: [1, 1],
+      prev: [0, 0],
+      sent: [1, 1, 3],
+      append: [3],
+    },
     { name: "starts an empty log", log: [], prev: [0, 0], sent: [1, 3], append: [1, 3] },
-  ])("a follower that has it $name", ({ log, prev, sent, append }) => {
+  ])("a follower that has the preceding entry $name", ({ log, prev, sent, append }) => {
     const follower = new DrivenNode({ voters: [1, 2, 3], log, term: 3 });
     const added = entries(prev[1] + 1, sent);
     const step = follower.receive(2, appendEntries({ term: 3, from: 2, prev, entries: added }));
@@ -89,7 +101,7 @@ describe("§5.3 log replication", () => {
     expect(sendings).toEqual([{ to: id(2), message: answer }]);
   });
 
-  it("deletes nothing that merely follows the entries of a request", () => {
+  it("a follower keeps entries beyond the end of a request if there is no conflict", () => {
     const follower = new DrivenNode({ voters: [1, 2, 3], log: [1, 1, 1, 1], term: 1 });
     const old = appendEntries({ term: 1, from: 2, prev: [1, 1], entries: entries(2, [1]) });
     expect(follower.receive(2, old)).toEqual(
@@ -100,14 +112,14 @@ describe("§5.3 log replication", () => {
           term: old.term,
           leaderId: id(2),
           code: "leaderHeard",
-          reason: "heard node 2, the leader of term 1",
+          reason: "heard from node 2, the leader of term 1",
         },
       }),
     );
     expect(follower.status.last.index).toBe(4);
   });
 
-  it("the leader retries below a refusal until the logs match", () => {
+  it("a leader retries at an earlier index after a rejection until the logs match", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], log: [1, 1, 2, 2] });
     const refused = leader.receive(2, appendAnswer({ term: 3, result: conflict(3, 1) }));
     expect(refused.send).toMatchObject([{ message: { prev: { term: 1, index: 2 } } }]);
@@ -115,7 +127,7 @@ describe("§5.3 log replication", () => {
     expect(leader.status.peers[0]).toMatchObject({ state: "replicate", matchIndex: 5 });
   });
 
-  it("the leader retries for ever, also after it has answered the client", () => {
+  it("a leader retries indefinitely, even after responding to the client", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
     for (let round = 2; round < 50; round++) {
@@ -135,13 +147,13 @@ describe("§5.3 log replication", () => {
     { name: "d", log: [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 7, 7] },
     { name: "e", log: [1, 1, 1, 4, 4, 4, 4] },
     { name: "f", log: [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3] },
-    { name: "500 entries in each of two other terms", log: runs([1, 3], [2, 500], [3, 500]) },
-    { name: "500 entries too many", log: runs([1, 3], [4, 2], [4, 500]) },
-  ])("figure 7 ($name): the logs converge in O(terms) round trips (scenario 2)", ({ log }) => {
+    { name: "500 entries in each of two conflicting terms", log: runs([1, 3], [2, 500], [3, 500]) },
+    { name: "500 extra entries", log: runs([1, 3], [4, 2], [4, 500]) },
+  ])("Figure 7 ($name): logs converge in O(terms) round trips", ({ log }) => {
     expect(roundTrips(ours, log)).toBeLessThanOrEqual(new Set([...ours, ...log]).size + 1);
   });
 
-  it("1000 missing entries cost two round trips, not 1000 (scenario 2)", () => {
+  it("a follower missing 1000 entries catches up in two round trips", () => {
     expect(roundTrips(runs([1, 1], [4, 1000]), [1])).toBeLessThanOrEqual(2);
   });
 });
@@ -150,11 +162,11 @@ function runs(...counts: readonly (readonly [term: number, count: number])[]): n
   return counts.flatMap(([term, count]) => new Array<number>(count).fill(term));
 }
 
-/** How many answers of the follower it takes until its log is the leader's. */
+/** Counts the round trips until the follower's log matches the leader's. */
 function roundTrips(ours: number[], theirs: number[]): number {
   const leader = arrangeLeader({ voters: [1, 2, 3], log: ours, term: 7 });
   const follower = new DrivenNode({ id: 2, voters: [1, 2, 3], log: theirs, term: 8 });
-  // What opened the leadership is lost; the first heartbeat begins the search.
+  // The leader's first request is lost, so its first heartbeat starts the search.
   let message = leader.tick(100).send.find((envelope) => envelope.to === 2)?.message;
   for (let trips = 1; message !== undefined; trips++) {
     const step = follower.receive(1, message);

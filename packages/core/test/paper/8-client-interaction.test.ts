@@ -3,7 +3,7 @@ import { arrangeLeader, DrivenNode } from "../support/driven-node.js";
 import { appendAnswer, appendEntries, matched, noop } from "../support/messages.js";
 
 describe("§8 client interaction", () => {
-  it("a server that does not lead refuses, and names the most recent leader it has heard", () => {
+  it("a follower refuses proposals and names the most recent leader it has heard from", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], term: 1 });
     node.receive(3, appendEntries({ term: 1, from: 3 }));
     expect(node.propose("x").replies).toMatchObject([
@@ -18,7 +18,7 @@ describe("§8 client interaction", () => {
     ).toEqual(noop([2, 2]));
   });
 
-  it("a leader must not answer a read before that: it does not know what is committed", () => {
+  it("a leader serves no reads until its no-op commits, since it does not know the commit index", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], log: [1] });
     leader.read();
     const behind = appendAnswer({ term: 2, round: 1, result: matched([1, 1]) });
@@ -26,7 +26,7 @@ describe("§8 client interaction", () => {
     expect(leader.node.leaseHolds(leader.nowMs)).toBe(false);
   });
 
-  it("a leader exchanges heartbeats with a majority before it answers a read", () => {
+  it("a leader exchanges heartbeats with a majority before serving a read", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3, 4, 5] });
     for (const peer of [2, 3]) {
       leader.receive(peer, appendAnswer({ term: 1, result: matched([1, 1]) }));

@@ -17,13 +17,13 @@ function transfer(leader: DrivenNode, target: number) {
 }
 
 describe("thesis §3.10 leadership transfer", () => {
-  it("1: the prior leader stops accepting new client requests", () => {
+  it("step 1: the leader stops accepting new client requests", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     transfer(leader, 2);
     expect(leader.propose("x").replies).toMatchObject([{ refusal: { code: "LEADER_CHANGED" } }]);
   });
 
-  it("2: it brings the target's log up to its own by normal replication", () => {
+  it("step 2: the leader brings the target up to date by normal replication", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     leader.propose("x");
     expect(transfer(leader, 2).send).toEqual([]);
@@ -31,7 +31,7 @@ describe("thesis §3.10 leadership transfer", () => {
     expect(step.send).toMatchObject([{ message: { entries: [entry([1, 2], "x")] } }]);
   });
 
-  it("3: then it sends TimeoutNow, once", () => {
+  it("step 3: the leader sends TimeoutNow exactly once", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     transfer(leader, 2);
     const caughtUp = appendAnswer({ term: 1, result: matched([1, 1]) });
@@ -41,7 +41,7 @@ describe("thesis §3.10 leadership transfer", () => {
     expect(leader.receive(2, caughtUp).send).toEqual([]);
   });
 
-  it("TimeoutNow makes the target start an election at once: new term, its own vote", () => {
+  it("TimeoutNow makes the target start an election immediately", () => {
     const target = new DrivenNode({ id: 2, voters: [1, 2, 3], term: 1 });
     target.receive(1, appendEntries({ term: 1, from: 1 }));
     const step = target.receive(1, { kind: "timeoutNow", term: inTerm(1) });
@@ -58,7 +58,7 @@ describe("thesis §3.10 leadership transfer", () => {
           term: inTerm(2),
           leaderId: undefined,
           code: "transfer",
-          reason: "node 1 asked it to take over",
+          reason: "node 1 transferred leadership to this node",
         },
       }),
     );

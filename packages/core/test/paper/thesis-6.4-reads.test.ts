@@ -5,7 +5,7 @@ import { appendAnswer, appendEntries, at, inTerm, matched } from "../support/mes
 const answer = (round: number, index: number, promiseMs = 1000) =>
   appendAnswer({ term: 1, round, promiseMs, result: matched([1, index]) });
 
-/** Leader of term 1; its noop is committed and applied. */
+/** A term 1 leader whose noop is committed and applied. */
 function readyLeader(options = {}): DrivenNode {
   const leader = arrangeLeader({ voters: [1, 2, 3], options });
   leader.receive(2, answer(1, 1));
@@ -14,14 +14,14 @@ function readyLeader(options = {}): DrivenNode {
 }
 
 describe("thesis §6.4 read-only queries", () => {
-  it("1: a leader that has not committed an entry of its term waits until it has", () => {
+  it("step 1: the leader waits until it has committed an entry in its term", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     leader.read();
     leader.receive(2, answer(1, 1));
     expect(leader.receive(2, answer(2, 1)).replies).toMatchObject([{ index: 1 }]);
   });
 
-  it("2: it saves its commit index as the read index", () => {
+  it("step 2: the leader saves its commit index as the read index", () => {
     const leader = readyLeader();
     leader.read();
     leader.propose("later");
@@ -31,7 +31,7 @@ describe("thesis §6.4 read-only queries", () => {
     expect(leader.receive(2, answer(2, 2)).replies).toMatchObject([{ index: 1 }]);
   });
 
-  it("3: it issues a new round of heartbeats and waits for a majority", () => {
+  it("step 3: the leader sends a new round of heartbeats and waits for a majority", () => {
     const leader = readyLeader();
     expect(leader.read().send).toMatchObject([
       { to: 2, message: { entries: [], round: 2 } },
@@ -61,8 +61,8 @@ describe("thesis §6.4 read-only queries", () => {
   });
 });
 
-describe("thesis §6.4.1 clocks instead of messages", () => {
-  it("a lease counts from the send time of the round, not from its answers", () => {
+describe("thesis §6.4.1 lease reads", () => {
+  it("a lease counts from when the round was sent, not when responses arrive", () => {
     const leader = readyLeader();
     leader.tick(100);
     const sentMs = leader.nowMs;
@@ -72,7 +72,7 @@ describe("thesis §6.4.1 clocks instead of messages", () => {
     expect(leader.node.leaseHolds(sentMs + 800)).toBe(false);
   });
 
-  it("it lasts no longer than the shortest promise of the majority, less the drift (R3)", () => {
+  it("a lease is limited by the majority's shortest promise, minus clock drift", () => {
     const leader = readyLeader({ clockDriftMax: 0.1, leaseDurationMs: 800 });
     leader.tick(100);
     leader.receive(2, answer(2, 1, 500));
@@ -80,7 +80,7 @@ describe("thesis §6.4.1 clocks instead of messages", () => {
     expect(leader.node.leaseHolds(leader.nowMs + 450)).toBe(false);
   });
 
-  it("it holds only when all that is committed is applied", () => {
+  it("a lease holds only when all committed entries are applied", () => {
     const leader = readyLeader();
     leader.propose("x");
     leader.persist();
@@ -90,7 +90,7 @@ describe("thesis §6.4.1 clocks instead of messages", () => {
     expect(leader.node.leaseHolds(leader.nowMs)).toBe(true);
   });
 
-  it("a new leader has none before its noop is committed, whoever has answered its rounds", () => {
+  it("a new leader has no lease until its noop commits, even with acknowledged rounds", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     leader.tick(100);
     leader.receive(2, appendAnswer({ term: 1, round: 2, result: matched([0, 0]) }));
@@ -100,13 +100,13 @@ describe("thesis §6.4.1 clocks instead of messages", () => {
     expect(leader.node.leaseHolds(leader.nowMs)).toBe(true);
   });
 
-  it("it ends with the leadership", () => {
+  it("a lease ends when the leader steps down", () => {
     const leader = readyLeader();
     leader.receive(3, appendEntries({ term: 2, from: 3 }));
     expect(leader.node.leaseHolds(leader.nowMs)).toBe(false);
   });
 
-  it("it is given up before leadership is transferred (R2)", () => {
+  it("a leader gives up its lease before transferring leadership", () => {
     const leader = readyLeader();
     const requestId = leader.nextRequest();
     const step = leader.step({ kind: "transfer", requestId, target: 2 as never });
@@ -114,7 +114,7 @@ describe("thesis §6.4.1 clocks instead of messages", () => {
     expect(leader.node.leaseHolds(leader.nowMs)).toBe(false);
   });
 
-  it("a clock jump voids it until a later round is answered", () => {
+  it("a clock jump invalidates the lease until a later round is acknowledged", () => {
     const leader = readyLeader();
     leader.tick(100); // round 2
     leader.step({ kind: "clockJump" });
@@ -125,7 +125,7 @@ describe("thesis §6.4.1 clocks instead of messages", () => {
     expect(leader.node.leaseHolds(leader.nowMs)).toBe(true);
   });
 
-  it("a lone voter needs nobody's leave", () => {
+  it("a single voter holds a lease without any responses", () => {
     const leader = arrangeLeader({ voters: [1] });
     expect(leader.node.leaseHolds(1e9)).toBe(false); // its noop is not applied yet
     leader.step({ kind: "applied", upTo: at(1) });

@@ -22,13 +22,13 @@ describe("thesis §9.6 pre-vote", () => {
           term: inTerm(2),
           leaderId: undefined,
           code: "electionTimeout",
-          reason: "no leader heard for 1000 ms",
+          reason: "no contact with a leader for 1000 ms",
         },
       }),
     );
   });
 
-  it("it campaigns only when a majority would vote for it", () => {
+  it("a server campaigns only if a majority would vote for it", () => {
     const node = new DrivenNode({ voters: [1, 2, 3, 4, 5], term: 2 });
     node.tick(1000);
     node.receive(2, preVoteAnswer({ term: 2, campaignTerm: 3, granted: true }));
@@ -37,13 +37,13 @@ describe("thesis §9.6 pre-vote", () => {
     expect(node.status).toMatchObject({ role: "candidate", term: 3 });
   });
 
-  it("a server without a majority never increments its term (scenario 6)", () => {
+  it("a server without a majority never increments its term", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], term: 2 });
     for (let wait = 0; wait < 100; wait++) node.tick(1000);
     expect(node.status).toMatchObject({ role: "preCandidate", term: 2, votedFor: undefined });
   });
 
-  it("a pre-vote is granted to an up-to-date log by whoever has heard no leader of late", () => {
+  it("a server grants a pre-vote to an up-to-date log unless it recently heard from a leader", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], log: [1], term: 1 });
     node.nowMs = 1000;
     expect(node.receive(2, preVote(2, [1, 1])).send).toMatchObject([
@@ -55,7 +55,7 @@ describe("thesis §9.6 pre-vote", () => {
     ]);
   });
 
-  it("granting one is no vote: the real one is free", () => {
+  it("granting a pre-vote does not use up the real vote", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], term: 1 });
     node.nowMs = 1000;
     node.receive(2, preVote(2, [0, 0]));
@@ -64,7 +64,7 @@ describe("thesis §9.6 pre-vote", () => {
     ]);
   });
 
-  it("a pre-candidate that hears a leader follows it in its unchanged term", () => {
+  it("a pre-candidate that hears from a leader follows it without changing its term", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], term: 1 });
     node.tick(1000);
     node.receive(2, appendEntries({ term: 1, from: 2 }));

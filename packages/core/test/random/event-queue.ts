@@ -4,7 +4,7 @@ interface Scheduled {
   readonly run: () => void;
 }
 
-/** Events in order of time, and of scheduling within one time: a binary heap. */
+/** A binary heap of events, ordered by time and then by insertion. */
 export class EventQueue {
   nowMs = 0;
   #heap: Scheduled[] = [];
@@ -15,7 +15,7 @@ export class EventQueue {
     this.#up(this.#heap.length - 1);
   }
 
-  /** Runs the next event; `false` when none is left at or before `untilMs`. */
+  /** Runs the next event. Returns `false` if none is due at or before `untilMs`. */
   runNext(untilMs: number): boolean {
     const first = this.#heap[0];
     if (first === undefined || first.atMs > untilMs) return false;

@@ -4,7 +4,7 @@ import { changeMembers } from "./membership.js";
 import type { RandomWorld } from "./random-world.js";
 import type { SimulatedProcess } from "./simulated-process.js";
 
-/** Lets clients ask and everything go wrong from time to time, until the world heals. */
+/** Schedules random client requests and faults until the world is healed. */
 export function scheduleFaults(world: RandomWorld): void {
   const { everyMs } = world.profile;
   const actions: Record<keyof typeof everyMs, () => void> = {
@@ -12,12 +12,12 @@ export function scheduleFaults(world: RandomWorld): void {
     partition: () => partition(world),
     pause: () => pause(world),
     transfer: () => transfer(world),
-    propose: () => atSome(world, (process) => propose(world, process)),
-    read: () => atSome(world, (process) => read(world, process)),
-    unreachable: () => inputAtSome(world, { kind: "unreachable", peer: anyId(world) }),
-    clockJump: () => inputAtSome(world, { kind: "clockJump" }),
-    snapshot: () => atSome(world, (process) => world.courierOf(process).takeSnapshot()),
-    membership: () => atSome(world, (process) => changeMembers(world, process)),
+    propose: () => atRandomNode(world, (process) => propose(world, process)),
+    read: () => atRandomNode(world, (process) => read(world, process)),
+    unreachable: () => inputAtRandomNode(world, { kind: "unreachable", peer: anyId(world) }),
+    clockJump: () => inputAtRandomNode(world, { kind: "clockJump" }),
+    snapshot: () => atRandomNode(world, (process) => world.courierOf(process).takeSnapshot()),
+    membership: () => atRandomNode(world, (process) => changeMembers(world, process)),
   };
   for (const [name, action] of Object.entries(actions)) {
     repeat(world, everyMs[name as keyof typeof everyMs], action);
@@ -38,7 +38,7 @@ function read(world: RandomWorld, process: SimulatedProcess): void {
 
 function transfer(world: RandomWorld): void {
   const target = anyId(world);
-  atSome(world, (process) => {
+  atRandomNode(world, (process) => {
     process.step({ kind: "transfer", requestId: world.request(process), target });
   });
 }
@@ -60,7 +60,10 @@ function pause(world: RandomWorld): void {
   world.prng.pick(world.processes).pausedUntilMs = world.queue.nowMs + durationMs;
 }
 
-/** Links that fail together: a group, the leader alone, one pair (a bridge stays), one-way links. */
+/**
+ * Picks links to cut together: around a group, around the leader, between one pair, or in one
+ * direction.
+ */
 function linksToCut(world: RandomWorld): readonly string[] {
   const { prng } = world;
   const ids = world.processes.map((process) => process.member.id);
@@ -99,8 +102,8 @@ function repeat(world: RandomWorld, everyMs: number, action: () => void): void {
   });
 }
 
-/** At a leader more often than not: what is asked of others is soon refused. */
-function atSome(world: RandomWorld, action: (process: SimulatedProcess) => void): void {
+/** Runs an action on a random node, preferring leaders because other nodes refuse most requests. */
+function atRandomNode(world: RandomWorld, action: (process: SimulatedProcess) => void): void {
   const running = world.processes.filter((process) => process.running);
   if (running.length === 0) return;
   const leaders = running.filter((process) => process.isLeader);
@@ -109,8 +112,8 @@ function atSome(world: RandomWorld, action: (process: SimulatedProcess) => void)
   process.whenAwake(process.run, () => action(process));
 }
 
-function inputAtSome(world: RandomWorld, event: InputEvent): void {
-  atSome(world, (process) => process.step(event));
+function inputAtRandomNode(world: RandomWorld, event: InputEvent): void {
+  atRandomNode(world, (process) => process.step(event));
 }
 
 function anyId(world: RandomWorld): NodeId {

@@ -4,7 +4,7 @@ import type { Prng } from "./prng.js";
 import type { RandomWorld } from "./random-world.js";
 import type { SimulatedProcess } from "./simulated-process.js";
 
-/** Asks one node for a change of the members: mostly one that makes sense, often not. */
+/** Proposes a random membership change to one node. Most are valid, but many are not. */
 export function changeMembers(world: RandomWorld, process: SimulatedProcess): void {
   const { configuration } = process.member.node.status();
   const ids = world.processes.map((other) => other.member.id);

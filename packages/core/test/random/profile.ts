@@ -2,10 +2,10 @@ import { type RaftOptions, resolveRaftOptions } from "@d-engine/core";
 import type { Arranged } from "../support/driven-node.js";
 import type { Prng } from "./prng.js";
 
-/** What one seed's world is like. Whole classes of faults are off in some seeds. */
+/** The cluster and fault settings for one seed. Some seeds disable whole classes of faults. */
 export interface Profile {
   readonly cluster: Arranged;
-  /** Every node, members and those that may become one. */
+  /** All nodes, including those that may join later. */
   readonly nodeIds: readonly number[];
   /** Election timeouts that a node may be started with. */
   readonly electionTimeoutsMs: readonly number[];
@@ -15,12 +15,12 @@ export interface Profile {
   readonly delayMs: readonly [min: number, max: number];
   readonly lossChance: number;
   readonly duplicateChance: number;
-  /** Share of messages that are held up for up to some election timeouts. */
+  /** The fraction of messages that are delayed by up to several election timeouts. */
   readonly lateChance: number;
   readonly syncMs: readonly [min: number, max: number];
   readonly slowSyncChance: number;
   readonly readFailureChance: number;
-  /** Mean pauses between what happens in the cluster; Infinity for never. */
+  /** The mean interval between events of each kind; Infinity disables them. */
   readonly everyMs: {
     readonly crash: number;
     readonly partition: number;

@@ -2,16 +2,16 @@ import { describe, expect, it } from "vitest";
 import { repeats } from "../../../../tools/thorough.js";
 import { RandomWorld } from "./random-world.js";
 
-/** `RAFT_SEED=123` runs that seed alone, `RAFT_SEEDS=5000` so many of them. */
+/** `RAFT_SEED=123` runs only that seed; `RAFT_SEEDS=5000` sets the number of seeds. */
 const { RAFT_SEED, RAFT_SEEDS } = process.env;
 const firstSeed = Number(RAFT_SEED ?? 1);
 const seeds = Number(RAFT_SEEDS ?? (RAFT_SEED === undefined ? repeats(200) : 1));
 const stepsPerSeed = 3500;
-/** Counters of what needs several misfortunes at once. */
+/** Counters for events that need several faults at once. */
 const rare = new Set(["membersRolledBack", "truncations"]);
 const timeoutMs = 60_000 + 100 * seeds;
 
-/** Safety while everything goes wrong; then liveness once it stopped (L1 to L3). */
+/** Checks safety under faults, then liveness after they stop. */
 function runSeed(seed: number): RandomWorld {
   const world = new RandomWorld(seed);
   try {
@@ -29,7 +29,7 @@ function runSeed(seed: number): RandomWorld {
 
 function checkRecovery(world: RandomWorld): void {
   const leads = () => world.nodes.filter((member) => member.node.isLeader).length === 1;
-  expect(world.runUntil(leads, 20), "L1: one leader after healing").toBe(true);
+  expect(world.runUntil(leads, 20), "one leader is elected after healing").toBe(true);
   const settled = () => {
     const index = world.checker.committedIndex;
     const { members } = world;
@@ -37,7 +37,7 @@ function checkRecovery(world: RandomWorld): void {
       members.length > 0 &&
       members.every((member) => {
         const { last, commitIndex, appliedIndex, changeOutstanding } = member.node.status();
-        if (changeOutstanding) return false; // L5
+        if (changeOutstanding) return false; // membership changes must finish too
         return [last.index, commitIndex, appliedIndex].every((value) => value === index);
       })
     );
@@ -45,22 +45,22 @@ function checkRecovery(world: RandomWorld): void {
   const before = world.checker.committedIndex;
   const more = () => world.checker.committedIndex > before;
   let tries = 0;
-  // A late TimeoutNow may still move the lead, and take an entry with it.
+  // A delayed TimeoutNow may still move leadership and lose an entry.
   while (!more() && tries++ < 100) {
     world.proposeAtLeader();
     world.runUntil(more, 1);
   }
-  expect(more(), "L2: a proposal is committed").toBe(true);
-  expect(world.runUntil(settled, 100), "L3, L5: all members agree").toBe(true);
+  expect(more(), "a proposal is committed after healing").toBe(true);
+  expect(world.runUntil(settled, 100), "all members converge after healing").toBe(true);
   expect(
     world.runUntil(() => world.unanswered === 0, 5),
-    "L2: every request ends",
+    "every request gets a reply",
   ).toBe(true);
 }
 
 describe("a cluster under random faults", () => {
   it(
-    `keeps its promises and recovers, ${seeds} seeds from ${firstSeed} on`,
+    `stays safe and recovers for ${seeds} seeds starting at ${firstSeed}`,
     () => {
       const seen = new Map<string, number>();
       for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
@@ -69,7 +69,7 @@ describe("a cluster under random faults", () => {
         }
       }
       if (RAFT_SEEDS !== undefined) console.log(Object.fromEntries(seen));
-      // A run in which something rare never happened proves nothing about it.
+      // Check that rare events did occur, or the run proves nothing about them.
       if (seeds >= 100) {
         for (const [name, count] of seen) {
           expect(count, name).toBeGreaterThan(seeds / (rare.has(name) ? 50 : 4));
@@ -79,7 +79,7 @@ describe("a cluster under random faults", () => {
     timeoutMs,
   );
 
-  it("gives the same run for the same seed", () => {
+  it("produces the same run for the same seed", () => {
     expect(runSeed(firstSeed).counters).toEqual(runSeed(firstSeed).counters);
   });
 });

@@ -16,13 +16,13 @@ import { EventQueue } from "./event-queue.js";
 import { propose, scheduleFaults } from "./faults.js";
 import { Prng } from "./prng.js";
 import { drawProfile, optionsOf, type Profile } from "./profile.js";
-import { RequestBook } from "./request-book.js";
+import { RequestTracker } from "./request-book.js";
 import { SimulatedProcess } from "./simulated-process.js";
 import { SnapshotCourier } from "./snapshot-courier.js";
 
 /**
- * A cluster of Raft nodes alone, in virtual time, with everything that may go wrong drawn from one
- * seed. Every step is checked; reads must not miss what was committed when they began.
+ * A cluster of bare Raft nodes in virtual time, with all faults drawn from one seed. Every step is
+ * checked, and reads must observe everything committed before they began.
  */
 export class RandomWorld implements MemberHost {
   readonly checker = new ClusterChecker();
@@ -30,9 +30,9 @@ export class RandomWorld implements MemberHost {
   readonly prng: Prng;
   readonly profile: Profile;
   readonly processes: readonly SimulatedProcess[];
-  /** Links `from>to` over which nothing passes. */
+  /** The links, written `from>to`, that drop all messages. */
   readonly cut = new Set<string>();
-  /** What a run has seen, so that a quiet run can be told from a good one. */
+  /** Event counts, which show whether a run actually exercised the faults. */
   readonly counters = {
     steps: 0,
     elections: 0,
@@ -55,7 +55,7 @@ export class RandomWorld implements MemberHost {
     autoPromoted: 0,
   };
   healed = false;
-  readonly #requests = new RequestBook();
+  readonly #requests = new RequestTracker();
   readonly #byId: ReadonlyMap<NodeId, SimulatedProcess>;
   readonly #couriers: ReadonlyMap<SimulatedProcess, SnapshotCourier>;
 
@@ -78,26 +78,29 @@ export class RandomWorld implements MemberHost {
     return this.processes.map((process) => process.member);
   }
 
-  /** Who belongs to the cluster by what its leader knows; nobody without a leader. */
+  /** The members according to the current leader, or none if there is no leader. */
   get members(): readonly Member[] {
     const leader = this.processes.find((process) => process.isLeader);
     const known = leader?.member.node.status().configuration.members ?? [];
     return known.map(({ id }) => this.#processOf(id).member);
   }
 
-  /** Requests without an answer, of nodes that did not crash since. */
+  /** The number of requests without a reply, excluding those lost in a crash. */
   get unanswered(): number {
     return this.#requests.unanswered((owner) => this.#processOf(owner).run);
   }
 
-  /** Runs with faults until so many steps are taken. */
+  /** Runs with faults until `steps` steps have been taken. */
   runFaults(steps: number): void {
     while (this.counters.steps < steps && this.queue.runNext(Number.POSITIVE_INFINITY)) {
       this.#checkLeases();
     }
   }
 
-  /** Ends all faults: network and disks are whole and quick, nobody crashes or pauses. */
+  /**
+   * Stops all faults: the network and disks become fast and reliable, and no node crashes or
+   * pauses.
+   */
   heal(): void {
     this.healed = true;
     this.cut.clear();
@@ -107,7 +110,10 @@ export class RandomWorld implements MemberHost {
     }
   }
 
-  /** Runs until `done`, at most so many election timeouts; says whether it came about. */
+  /**
+   * Runs until `done` returns true or `electionTimeoutsMax` election timeouts pass. Returns whether
+   * it succeeded.
+   */
   runUntil(done: () => boolean, electionTimeoutsMax: number): boolean {
     const untilMs = this.queue.nowMs + electionTimeoutsMax * this.electionTimeoutMs;
     while (!done()) {
@@ -126,7 +132,7 @@ export class RandomWorld implements MemberHost {
     return this.#requests.add(process.member.id, process.run, this.checker.committedIndex);
   }
 
-  /** The configuration that a snapshot of this index holds. */
+  /** The configuration that a snapshot at this index contains. */
   configurationAt(index: LogIndex): MembershipConfiguration {
     return committedConfiguration(this.checker, configurationOf(this.profile.cluster), index);
   }
@@ -188,7 +194,7 @@ export class RandomWorld implements MemberHost {
     });
   }
 
-  /** A write finishes, perhaps along with others: each finish takes some of what waits. */
+  /** Schedules a disk sync, which completes a random number of pending writes. */
   #sync(process: SimulatedProcess): void {
     const slow = !this.healed && this.prng.chance(this.profile.slowSyncChance);
     const usual = this.#between(this.healed ? [0, 1] : this.profile.syncMs);
@@ -243,7 +249,7 @@ export class RandomWorld implements MemberHost {
     }
   }
 
-  /** Whoever claims a lease must have applied all that anybody has committed (I10). */
+  /** A node that claims a lease must have applied everything committed on any node. */
   #checkLeases(): void {
     const { committedIndex } = this.checker;
     for (const { member, isLeader, nowMs, appliedIndex } of this.processes) {
@@ -251,7 +257,7 @@ export class RandomWorld implements MemberHost {
       this.counters.leaseReads++;
       if (appliedIndex < committedIndex) {
         throw new Error(
-          `I10: node ${member.id} holds a lease at ${appliedIndex}, committed is ${committedIndex}`,
+          `I10: node ${member.id} holds a lease at applied index ${appliedIndex}, but ${committedIndex} is committed`,
         );
       }
     }

@@ -2,14 +2,14 @@ import type { LogIndex, NodeId, Reply, RequestId } from "@d-engine/core";
 
 interface OpenRequest {
   readonly owner: NodeId;
-  /** The run of the owner's process; a crash takes its requests with it. */
+  /** The run of the owner's process. A crash discards that run's requests. */
   readonly run: number;
-  /** What anybody had committed when a read began: what it must see (I10). */
+  /** The cluster's commit index when the request began, which a read must observe. */
   readonly floor: LogIndex;
 }
 
-/** Every request of a run and its answer: exactly one, and a read misses nothing committed. */
-export class RequestBook {
+/** Checks that every request gets exactly one reply and that no read misses a committed entry. */
+export class RequestTracker {
   readonly #open = new Map<RequestId, OpenRequest>();
   #count = 0;
 
@@ -19,23 +19,30 @@ export class RequestBook {
     return requestId;
   }
 
-  /** @throws Error for a second answer, a foreign one, and a read that may miss a write (I10) */
+  /**
+   * @throws Error for a duplicate reply, a reply from the wrong node, or a read that may miss a
+   *   write
+   */
   answered(owner: NodeId, reply: Reply, committedIndex: LogIndex): void {
     const request = this.#open.get(reply.requestId);
     if (request?.owner !== owner) {
-      throw new Error(`request ${reply.requestId} is answered twice, or by another node`);
+      throw new Error(
+        `request ${reply.requestId} got a second reply, or a reply from the wrong node`,
+      );
     }
     this.#open.delete(reply.requestId);
     if (reply.kind !== "readIndex") return;
     if (reply.index < request.floor) {
-      throw new Error(`I10: a read is served at ${reply.index}, began at ${request.floor}`);
+      throw new Error(
+        `I10: a read is served at index ${reply.index}, but ${request.floor} was committed when it began`,
+      );
     }
     if (reply.index > committedIndex) {
       throw new Error(`I10: a read waits for ${reply.index}, which is not committed`);
     }
   }
 
-  /** How many requests have no answer, of those whose process still is in the run that asked. */
+  /** Counts requests without a reply whose process has not restarted since. */
   unanswered(runOf: (owner: NodeId) => number): number {
     return [...this.#open.values()].filter((request) => runOf(request.owner) === request.run)
       .length;

@@ -5,16 +5,16 @@ import type { EventQueue } from "./event-queue.js";
 import type { Prng } from "./prng.js";
 import type { Profile } from "./profile.js";
 
-/** One node in a process of its own: a clock that drifts, pauses, and a state machine. */
+/** A node in its own simulated process, with a drifting clock, pauses and a state machine. */
 export class SimulatedProcess {
   readonly member: Member;
-  /** Grows with each start and crash; what was scheduled for an earlier run is void. */
+  /** Incremented on each start and crash, which invalidates events scheduled for earlier runs. */
   run = 0;
   pausedUntilMs = 0;
   appliedIndex: LogIndex = at(0);
   #installedIndex: LogIndex = at(0);
   readonly #queue: EventQueue;
-  /** Own milliseconds for one of the world. */
+  /** Local milliseconds per millisecond of world time. */
   readonly #clockRate: number;
   readonly #clockOffsetMs: number;
 
@@ -41,7 +41,7 @@ export class SimulatedProcess {
     return this.#clockOffsetMs + this.#queue.nowMs * this.#clockRate;
   }
 
-  /** `keepsState`: the state machine has a disk of its own and begins where it was. */
+  /** If `keepsState` is true, the state machine has its own disk and resumes where it stopped. */
   start(options: Omit<StartOptions, "nowMs" | "appliedIndex">, keepsState: boolean): void {
     this.run++;
     const { commitIndex, snapshot } = this.member.disk;
@@ -60,7 +60,10 @@ export class SimulatedProcess {
     return this.member.step(event, this.nowMs);
   }
 
-  /** What an install has overtaken is said all the same: it was in the mailbox already. */
+  /**
+   * Reports applied entries even if a snapshot install has passed them, as a queued notification
+   * would.
+   */
   apply(upTo: LogIndex): void {
     if (upTo <= this.appliedIndex && upTo > this.#installedIndex) return;
     this.appliedIndex = at(Math.max(upTo, this.appliedIndex));
@@ -72,7 +75,7 @@ export class SimulatedProcess {
     this.#installedIndex = upTo;
   }
 
-  /** Runs later in this run of the process, and not while it is paused. */
+  /** Runs an action later, unless the process has restarted. Waits while the process is paused. */
   later(delayMs: number, action: () => void): void {
     const { run } = this;
     this.#queue.after(delayMs, () => this.whenAwake(run, action));

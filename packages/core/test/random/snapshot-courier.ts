@@ -7,7 +7,7 @@ import {
   type SnapshotLabel,
   type SnapshotWork,
 } from "@d-engine/core";
-import { ChunkGatherer, snapshotLabel, snapshotMessage } from "../support/chunk-gatherer.js";
+import { ChunkAssembler, snapshotLabel, snapshotMessage } from "../support/chunk-gatherer.js";
 import { at } from "../support/messages.js";
 import type { RandomWorld } from "./random-world.js";
 import type { SimulatedProcess } from "./simulated-process.js";
@@ -17,32 +17,31 @@ interface Transfer {
   readonly label: SnapshotLabel;
   readonly totalChunks: number;
   nextChunk: number;
-  /** Requests without an answer. */
+  /** Consecutive requests without a response. */
   silent: number;
 }
 
 const silentMax = 4;
 
 /**
- * The driver's part of snapshots of one process: takes them, purges the log behind them, and moves
- * them between nodes over the network that everything else uses. A crash may come between any two
- * of its steps.
+ * Plays the driver's role for one process's snapshots: creates them, purges the log, and transfers
+ * them over the shared network. The process may crash between any two steps.
  */
 export class SnapshotCourier {
   readonly #process: SimulatedProcess;
   readonly #world: RandomWorld;
   readonly #sending = new Map<NodeId, Transfer>();
-  readonly #gatherer = new ChunkGatherer();
+  readonly #assembler = new ChunkAssembler();
 
   constructor(process: SimulatedProcess, world: RandomWorld) {
     this.#process = process;
     this.#world = world;
   }
 
-  /** A start: what was sent is forgotten, what was half received may still be there. */
+  /** Handles a restart: outgoing transfers are forgotten, but a partial download may survive. */
   started(keepsPartial: boolean): void {
     this.#sending.clear();
-    if (!keepsPartial || this.#gatherer.complete) this.#gatherer.forget();
+    if (!keepsPartial || this.#assembler.complete) this.#assembler.forget();
   }
 
   handle(work: SnapshotWork): void {
@@ -58,7 +57,7 @@ export class SnapshotCourier {
     }
   }
 
-  /** Takes a snapshot of what is applied now; the log behind it goes when it is durable. */
+  /** Takes a snapshot of the applied state, and purges the log once it is durable. */
   takeSnapshot(): void {
     const process = this.#process;
     const index = process.appliedIndex;
@@ -67,7 +66,7 @@ export class SnapshotCourier {
     this.#soon(() => {
       this.#world.counters.snapshots++;
       process.member.saveSnapshot({ term, index });
-      if (this.#world.prng.chance(0.2)) this.#sendUnasked();
+      if (this.#world.prng.chance(0.2)) this.#sendUnrequested();
       this.#soon(() => this.#compact(index));
     });
   }
@@ -84,8 +83,8 @@ export class SnapshotCourier {
     member.compact(index, nowMs);
   }
 
-  /** A transfer that outlived its need: mostly older than what the peer has (scenario 44). */
-  #sendUnasked(): void {
+  /** Starts an unnecessary transfer, usually of a snapshot older than the peer's state. */
+  #sendUnrequested(): void {
     const { member, isLeader } = this.#process;
     const peers = this.#world.members.filter((other) => other !== member);
     if (isLeader && peers.length > 0) this.#begin(this.#world.prng.pick(peers).id);
@@ -106,7 +105,7 @@ export class SnapshotCourier {
     this.#transmit(peer, transfer);
   }
 
-  /** Repeated until an answer comes; chunks beyond what the peer wants are sent as well. */
+  /** Resends until a response arrives. Also sends chunks beyond the one that the peer asked for. */
   #transmit(peer: NodeId, transfer: Transfer): void {
     const { member, isLeader } = this.#process;
     if (this.#sending.get(peer) !== transfer) return;
@@ -149,14 +148,14 @@ export class SnapshotCourier {
 
   #gather(from: NodeId, message: InstallSnapshot): void {
     const { lastIncluded } = message.label;
-    if (this.#gatherer.take(message)) this.#install(lastIncluded);
-    const { nextChunk } = this.#gatherer;
+    if (this.#assembler.take(message)) this.#install(lastIncluded);
+    const { nextChunk } = this.#assembler;
     this.#soon(() => {
       this.#process.step({ kind: "snapshotProgress", to: from, lastIncluded, nextChunk });
     });
   }
 
-  /** First the file is durable, later the state that it makes is ready to be swapped in. */
+  /** Makes the file durable, then installs it in a later step. */
   #install(lastIncluded: LogId): void {
     const process = this.#process;
     this.#soon(() => {
@@ -165,19 +164,19 @@ export class SnapshotCourier {
         const requestId = this.#world.request(process);
         const configuration = this.#world.configurationAt(lastIncluded.index);
         process.step({ kind: "snapshotReceived", requestId, lastIncluded, configuration });
-        if (this.#gatherer.label?.index === lastIncluded.index) this.#gatherer.forget();
+        if (this.#assembler.label?.index === lastIncluded.index) this.#assembler.forget();
       });
     });
   }
 
-  /** In another step of this run of the process, after as long as a sync may take. */
+  /** Runs an action in a later step of the same run, after a delay typical of a sync. */
   #soon(action: () => void): void {
     const { prng, healed, electionTimeoutMs } = this.#world;
     this.#process.later(healed ? 0 : (prng.next() * electionTimeoutMs) / 4, action);
   }
 }
 
-/** One chunk arrives with other bytes than were sent (scenario 46). */
+/** Corrupts the first chunk of the message. */
 function damaged(message: InstallSnapshot): InstallSnapshot {
   const [first, ...rest] = message.chunks;
   if (first === undefined) return message;

@@ -13,7 +13,7 @@ import {
 } from "@d-engine/core";
 import { textOf } from "../support/messages.js";
 
-/** A position is written `term.index`, an entry with its content behind it unless it is the same. */
+/** Formats a log position as `term.index`. */
 export function position({ term, index }: LogId): string {
   return `${term}.${index}`;
 }
@@ -48,7 +48,9 @@ function changeText(change: MembershipChange): string {
   }
 }
 
-/** The voters of both halves, the learners, and the entry that made them. */
+/**
+ * Formats a configuration: the voters of both halves, the learners, and the entry that created it.
+ */
 export function membersText({ logId, members, outgoingVoters }: MembershipConfiguration): string {
   const voters = members.filter((member) => member.status === "active").map(({ id }) => id);
   const learners = members
@@ -59,7 +61,7 @@ export function membersText({ logId, members, outgoingVoters }: MembershipConfig
   return `voters ${voters.join(" ")}${from}${also} of ${position(logId)}`;
 }
 
-/** Long lists show their ends: 2,000 proposals need not fill 2,000 lines. */
+/** Formats entries, abbreviating long lists to their first and last items. */
 export function list(entries: readonly Entry[]): string {
   const shown = entries.map(entryText);
   if (shown.length > 8) shown.splice(3, shown.length - 5, `… ${shown.length - 5} more …`);
@@ -119,10 +121,10 @@ function hardState({ term, votedFor, minElectionTimeoutMs }: HardState): string 
 }
 
 function reply(reply: Reply): string {
-  const head = `answers ${reply.requestId}:`;
+  const head = `replies to ${reply.requestId}:`;
   switch (reply.kind) {
     case "proposed":
-      return `${head} proposed in term ${reply.term} from ${reply.first} on`;
+      return `${head} proposed in term ${reply.term} at index ${reply.first}`;
     case "readIndex":
       return `${head} read at ${reply.index}`;
     case "transferred":
@@ -136,18 +138,20 @@ function reply(reply: Reply): string {
   }
 }
 
-/** What a step does, a line for each effect; messages are shown where they leave. */
+/**
+ * Formats a step's effects, one per line. Messages are shown separately when they are delivered.
+ */
 export function effectLines(id: number, effects: Effects): string[] {
   const lines: string[] = [];
   const { roleChange: change, append } = effects;
   if (change !== undefined) {
-    const follows = change.role === "follower" ? ` of ${change.leaderId ?? "nobody"}` : "";
+    const follows = change.role === "follower" ? ` of ${change.leaderId ?? "no leader"}` : "";
     lines.push(`${id} is ${change.role}${follows} in term ${change.term}: ${change.reason}`);
   }
   const { resetLog } = effects;
   if (effects.hardState !== undefined || append.length > 0 || resetLog !== undefined) {
     const parts = effects.hardState === undefined ? [] : [hardState(effects.hardState)];
-    if (resetLog !== undefined) parts.push(`log anew behind ${position(resetLog)}`);
+    if (resetLog !== undefined) parts.push(`log reset to ${position(resetLog)}`);
     if (append.length > 0) parts.push(list(append));
     lines.push(`${id} writes #${effects.batch}: ${parts.join(" ")}`);
   }

@@ -4,24 +4,27 @@ import { list, membersText, message, statusLines } from "./render.js";
 import { ScenarioWorld } from "./scenario-world.js";
 
 /**
- * Runs a scenario and gives it back with its output. Commands stand at the start of a line, output
- * is indented and replaced; comments (`#`) and empty lines stay. Positions are `term.index`.
+ * Runs a scenario and returns it with its output. Commands start at the beginning of a line.
+ * Indented lines are output and get regenerated; comments (`#`) and blank lines are kept. Positions
+ * are written `term.index`.
  *
  * - `cluster 1 2 3 learners=4 outgoing=1,5 electionTimeoutMs=1000 …` comes first
- * - `disk N log=1,1,2 term=3 vote=2 commit=1 promise=500`, before `start`: what the disk holds
+ * - `disk N log=1,1,2 term=3 vote=2 commit=1 promise=500` presets a disk before `start`
  * - `start [N …] [option=value …]`, `crash N …`
- * - `wait MS` moves the clock; `tick N …` lets nodes look at it; `run MS [quiet]` does both in
- *   steps of half a heartbeat, and lets everything arrive that is not cut off
- * - `campaign N` waits until nobody is bound to a leader any more, then ticks N; `elect N` lets it
- *   win and commit its noop besides, and shows only what came of it
+ * - `wait MS` advances the clock; `tick N …` ticks nodes; `run MS [quiet]` does both in steps of
+ *   half a heartbeat and delivers every message that is not cut off
+ * - `campaign N` waits until leader stickiness has expired, then ticks N; `elect N` also lets it
+ *   win and commit its noop, and shows only the outcome
  * - `deliver A B [first|last|keep|drop]`, `inflight`, `cut A>B …`, `heal`, `unreachable N PEER`
  * - `persist N [COUNT]`, `hang N`, `unhang N`, `readback N [fail]`, `stabilize [N …]`
  * - `propose N TEXT …`, `read N`, `transfer N TARGET`, `jump N`, `lease N`, `hold N`, `apply N`
- * - `snapshot N` of what N has applied, `compact N [INDEX]` up to there or to its end
- * - `transmit N PEER FROM COUNT of=TOTAL` chunks of N's newest snapshot, `install N` what was received
- *   whole, `sent N PEER [fail]` ends a transfer
- * - `member N add 4 [readOnly]`, `member N remove 4,5`, `member N promote 4,5 [version=I]`; who is
- *   to join later stands in `cluster … spare=4,5`; `members [N …]` shows what nodes know
+ * - `snapshot N` saves N's applied state; `compact N [INDEX]` purges its log up to INDEX or the end
+ *   of the snapshot
+ * - `transmit N PEER FROM COUNT of=TOTAL` sends chunks of N's newest snapshot; `install N` installs
+ *   a fully received one; `sent N PEER [fail]` ends a transfer
+ * - `member N add 4 [readOnly]`, `member N remove 4,5`, `member N promote 4,5 [version=I]`; nodes
+ *   that join later are listed in `cluster … spare=4,5`; `members [N …]` shows each node's
+ *   configuration
  * - `chance N VALUE`, `status [N …]`, `log [N …]`
  */
 export function runScenario(text: string): string {
@@ -69,7 +72,7 @@ class Scenario {
       return [];
     }
     const world = this.#world;
-    if (world === undefined) throw new Error("a scenario begins with `cluster`");
+    if (world === undefined) throw new Error("a scenario must begin with `cluster`");
     world.lines.length = 0;
     try {
       this.#perform(world, command, words);
@@ -181,7 +184,8 @@ class Scenario {
       case "members":
         for (const node of nodes) {
           const { configuration, committedConfiguration } = world.member(node).node.status();
-          const open = configuration === committedConfiguration ? "" : ", not known as committed";
+          const open =
+            configuration === committedConfiguration ? "" : ", not known to be committed";
           world.show(`${node} ${membersText(configuration)}${open}`);
         }
         return;
@@ -189,10 +193,10 @@ class Scenario {
         return world.input(n, { kind: "clockJump" });
       case "lease": {
         const holds = world.member(n).node.leaseHolds(world.nowMs);
-        return world.show(`${n} ${holds ? "may" : "may not"} answer lease reads at ${world.nowMs}`);
+        return world.show(`${n} ${holds ? "may" : "may not"} serve lease reads at ${world.nowMs}`);
       }
       case "chance":
-        return world.setChance(n, Number(plain[1]));
+        return world.setRandom(n, Number(plain[1]));
       case "hang":
       case "unhang":
         return world.hang(n, command === "hang");
@@ -260,7 +264,7 @@ function changeOf([what, who, status]: readonly string[]): MembershipChange {
   if (what === "add") return change.add(ids[0]!, (status ?? "promotable") as NodeStatus);
   if (what === "promote") return change.promote(...ids);
   if (what === "remove") return change.remove(...ids);
-  throw new Error(`no change of the members is called ${what}`);
+  throw new Error(`unknown membership change ${what}`);
 }
 
 function linkOf(text: string): [number, number] {
@@ -268,7 +272,7 @@ function linkOf(text: string): [number, number] {
   return [from!, to!];
 }
 
-/** `x*2000` stands for 2,000 commands. */
+/** Expands repeated commands: `x*2000` stands for 2,000 commands. */
 function textsOf(words: readonly string[]): string[] {
   return words.flatMap((word) => {
     const [text, times] = word.split("*");
@@ -279,7 +283,7 @@ function textsOf(words: readonly string[]): string[] {
 
 function deliver(world: ScenarioWorld, from: number, to: number, how: string | undefined): void {
   const waiting = world.inFlight(from, to);
-  if (waiting.length === 0) world.show(`nothing is on its way from ${from} to ${to}`);
+  if (waiting.length === 0) world.show(`no message is in flight from ${from} to ${to}`);
   if (how === "drop") {
     for (const sent of waiting) world.drop(sent);
     return;

@@ -15,14 +15,14 @@ import { type Arranged, configurationOf } from "../support/driven-node.js";
 import { Member, type MemberHost } from "../support/member.js";
 import { at, entries, id, inTerm } from "../support/messages.js";
 import { effectLines, message as messageText } from "./render.js";
-import { SnapshotDesk } from "./snapshot-desk.js";
+import { ScenarioSnapshots } from "./snapshot-desk.js";
 
 interface InFlight {
   readonly from: NodeId;
   readonly envelope: Envelope;
 }
 
-/** What a node's disk holds before its first start. */
+/** The contents of a node's disk before its first start. */
 export interface Preset {
   readonly log: readonly number[];
   readonly term: number;
@@ -32,25 +32,25 @@ export interface Preset {
 }
 
 /**
- * A cluster in which nothing happens by itself: the scenario says when time passes, which message
- * arrives and which write finishes. Every step is checked, and shown as lines of text.
+ * A fully scripted cluster: the scenario decides when time passes, messages arrive and writes
+ * finish. Every step is checked and rendered as text.
  */
 export class ScenarioWorld implements MemberHost {
   readonly checker = new ClusterChecker();
   readonly members = new Map<number, Member>();
-  readonly snapshots = new SnapshotDesk(this);
-  /** What the present command has shown. */
+  readonly snapshots = new ScenarioSnapshots(this);
+  /** The output of the current command. */
   readonly lines: string[] = [];
   nowMs = 0;
   quiet = false;
   readonly #cluster: Arranged;
   readonly #options: RaftOptionsInput;
-  readonly #chance = new Map<number, number>();
+  readonly #random = new Map<number, number>();
   readonly #held = new Set<number>();
   readonly #hanging = new Set<number>();
   readonly #cut = new Set<string>();
   readonly #floors = new Map<RequestId, LogIndex>();
-  /** How far each node's state machine could be. */
+  /** The last index passed to each node's state machine. */
   readonly #handedOut = new Map<NodeId, LogIndex>();
   readonly #logReads: { readonly member: Member; readonly request: Effects["readLog"][number] }[] =
     [];
@@ -58,7 +58,7 @@ export class ScenarioWorld implements MemberHost {
   #requests = 0;
   #starts = 0;
 
-  /** `spare` nodes are no members before they are added; they start with the same members. */
+  /** `spare` nodes are not members until they are added, but start with the same configuration. */
   constructor(cluster: Arranged, options: RaftOptionsInput, spare: readonly number[] = []) {
     this.#cluster = cluster;
     this.#options = options;
@@ -80,7 +80,7 @@ export class ScenarioWorld implements MemberHost {
   }
 
   start(n: number, options: RaftOptionsInput = {}): void {
-    const chance = () => this.#chance.get(n) ?? 0;
+    const chance = () => this.#random.get(n) ?? 0;
     this.#handedOut.delete(id(n));
     this.member(n).start({
       nowMs: this.nowMs,
@@ -91,7 +91,7 @@ export class ScenarioWorld implements MemberHost {
     });
   }
 
-  /** The configuration that a snapshot of this index holds. */
+  /** The configuration that a snapshot at this index contains. */
   configurationAt(index: LogIndex): MembershipConfiguration {
     return committedConfiguration(this.checker, configurationOf(this.#cluster), index);
   }
@@ -100,18 +100,18 @@ export class ScenarioWorld implements MemberHost {
     this.member(n).crash();
   }
 
-  /** What this node draws from now on, in [0, 1); 0 unless said. */
-  setChance(n: number, value: number): void {
-    this.#chance.set(n, value);
+  /** Fixes the node's random number, in [0, 1). The default is 0. */
+  setRandom(n: number, value: number): void {
+    this.#random.set(n, value);
   }
 
-  /** Its writes do not finish by themselves any more. */
+  /** Stops or resumes the automatic completion of the node's writes. */
   hang(n: number, hangs: boolean): void {
     if (hangs) this.#hanging.add(n);
     else this.#hanging.delete(n);
   }
 
-  /** Its state machine waits. */
+  /** Pauses or resumes the node's state machine. */
   hold(n: number, holds: boolean): void {
     if (holds) this.#held.add(n);
     else this.#held.delete(n);
@@ -142,7 +142,7 @@ export class ScenarioWorld implements MemberHost {
     this.member(n).persist(Math.min(count, disk.pendingCount), this.nowMs);
   }
 
-  /** Messages on their way, oldest first; between two nodes when both are named. */
+  /** Messages in flight, oldest first, optionally filtered by sender and recipient. */
   inFlight(from?: number, to?: number): InFlight[] {
     return this.#inFlight.filter(
       (sent) =>
@@ -167,13 +167,13 @@ export class ScenarioWorld implements MemberHost {
   answerLogRead(n: number, succeeds: boolean): void {
     const found = this.#logReads.findIndex((read) => read.member.id === n);
     const read = this.#logReads.splice(found, 1)[0];
-    if (found < 0 || read === undefined) throw new Error(`node ${n} reads nothing back`);
+    if (found < 0 || read === undefined) throw new Error(`node ${n} has no pending log read`);
     const { peer, from, to } = read.request;
     const entries = succeeds ? read.member.disk.read(from, to) : undefined;
     this.input(n, { kind: "logRead", peer, from, entries });
   }
 
-  /** Lets everything finish and arrive among these nodes, until nothing is left to do. */
+  /** Completes all writes and delivers all messages among these nodes until they are idle. */
   stabilize(among: readonly number[]): void {
     for (let turns = 0; turns < 1000; turns++) {
       const sent = this.#inFlight.find(
@@ -188,7 +188,7 @@ export class ScenarioWorld implements MemberHost {
       else if (sent !== undefined) this.deliver(sent);
       else return;
     }
-    throw new Error("1000 deliveries and no end: a storm");
+    throw new Error("message storm: still not idle after 1000 deliveries");
   }
 
   show(line: string): void {
@@ -210,7 +210,9 @@ export class ScenarioWorld implements MemberHost {
     for (const reply of effects.replies) {
       const floor = this.#floors.get(reply.requestId);
       if (reply.kind === "readIndex" && reply.index < floor!) {
-        throw new Error(`I10: read ${reply.requestId} at ${reply.index}, began at ${floor}`);
+        throw new Error(
+          `I10: read ${reply.requestId} is served at index ${reply.index}, but ${floor} was committed when it began`,
+        );
       }
     }
   }
@@ -220,7 +222,7 @@ export class ScenarioWorld implements MemberHost {
     if (!lost) this.#inFlight.push({ from: member.id, envelope });
   }
 
-  /** Tells the node that its state machine has caught up, and senders how far receivers are. */
+  /** Reports applied entries to each node, and snapshot progress to each sender. */
   applyAll(): void {
     this.snapshots.report();
     for (const member of this.members.values()) {

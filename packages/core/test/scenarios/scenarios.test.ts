@@ -6,9 +6,9 @@ import { runScenario } from "./run-scenario.js";
 const folder = fileURLToPath(new URL(".", import.meta.url));
 const files = readdirSync(folder).filter((name) => name.endsWith(".txt"));
 
-/** `npm run scenarios -- --update` writes what the nodes do now; the diff is to be read. */
+/** `npm run scenarios -- --update` regenerates the expected output. Review the diff. */
 describe("scenarios", () => {
-  it.each(files)("%s goes as it is written", async (name) => {
+  it.each(files)("%s produces the recorded output", async (name) => {
     const written = readFileSync(`${folder}/${name}`, "utf8");
     await expect(runScenario(written)).toMatchFileSnapshot(`${folder}/${name}`);
   });

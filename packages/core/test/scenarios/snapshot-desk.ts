@@ -1,17 +1,17 @@
 import type { InstallSnapshot, LogId, NodeId, SnapshotLabel, SnapshotWork } from "@d-engine/core";
-import { ChunkGatherer, snapshotLabel, snapshotMessage } from "../support/chunk-gatherer.js";
+import { ChunkAssembler, snapshotLabel, snapshotMessage } from "../support/chunk-gatherer.js";
 import type { Member } from "../support/member.js";
 import { at, id } from "../support/messages.js";
 import { position } from "./render.js";
 import type { ScenarioWorld } from "./scenario-world.js";
 
 /**
- * The driver's part of snapshots in a scenario: what a driver does by itself, receipts and their
- * acknowledgement, happens here; when anything is sent, installed or ended, the scenario says.
+ * Plays the driver's role for snapshots in a scenario. Chunks are received and acknowledged
+ * automatically, while the scenario decides when transfers are sent, installed or ended.
  */
-export class SnapshotDesk {
+export class ScenarioSnapshots {
   readonly #world: ScenarioWorld;
-  readonly #gatherers = new Map<NodeId, ChunkGatherer>();
+  readonly #assemblers = new Map<NodeId, ChunkAssembler>();
   readonly #sent = new Map<string, SnapshotLabel>();
   #progress: { readonly member: Member; readonly to: NodeId }[] = [];
 
@@ -19,7 +19,7 @@ export class SnapshotDesk {
     this.#world = world;
   }
 
-  /** What is applied becomes a durable snapshot. */
+  /** Saves the node's applied state as a durable snapshot. */
   save(n: number): void {
     const { node } = this.#world.member(n);
     const { appliedIndex: index } = node.status();
@@ -29,7 +29,7 @@ export class SnapshotDesk {
   compact(n: number, upTo: number | undefined): void {
     const member = this.#world.member(n);
     member.compact(at(upTo ?? member.disk.snapshot!.index), this.#world.nowMs);
-    this.#world.show(`${n} has its log from ${member.disk.base.index + 1} on`);
+    this.#world.show(`${n} has its log from ${member.disk.base.index + 1} onward`);
   }
 
   /** Sends chunks of the newest snapshot. */
@@ -47,7 +47,7 @@ export class SnapshotDesk {
     this.#world.input(n, { kind: "snapshotSent", peer: id(peer), lastIncluded });
   }
 
-  /** The state that a received snapshot makes is ready. */
+  /** Asks the node to install the snapshot that it has received. */
   install(n: number): void {
     const member = this.#world.member(n);
     const lastIncluded = member.disk.snapshot!;
@@ -59,24 +59,24 @@ export class SnapshotDesk {
 
   handle(member: Member, work: SnapshotWork): void {
     if (work.kind === "send") this.#world.show(`${member.id} owes ${work.peer} a snapshot`);
-    if (work.kind === "chunks") this.#gather(member, work.from, work.message);
+    if (work.kind === "chunks") this.#receiveChunks(member, work.from, work.message);
   }
 
-  /** Tells senders what is wanted next; true when anybody was told. */
+  /** Reports the next needed chunk to each sender. Returns whether there was anything to report. */
   report(): boolean {
     const reports = this.#progress;
     this.#progress = [];
     for (const { member, to } of reports) {
       if (!member.running) continue;
-      const { label, nextChunk } = this.#gathererOf(member.id);
+      const { label, nextChunk } = this.#assemblerOf(member.id);
       const progress = { to, lastIncluded: label!, nextChunk };
       this.#world.input(member.id, { kind: "snapshotProgress", ...progress });
     }
     return reports.length > 0;
   }
 
-  #gather(member: Member, from: NodeId, message: InstallSnapshot): void {
-    const gatherer = this.#gathererOf(member.id);
+  #receiveChunks(member: Member, from: NodeId, message: InstallSnapshot): void {
+    const gatherer = this.#assemblerOf(member.id);
     const completed = gatherer.take(message);
     const { nextChunk } = gatherer;
     this.#world.show(`${member.id} has ${nextChunk} of ${message.totalChunks} chunks`);
@@ -89,9 +89,9 @@ export class SnapshotDesk {
     this.#world.show(`${n} saves a snapshot up to ${position(label)}`);
   }
 
-  #gathererOf(memberId: NodeId): ChunkGatherer {
-    const known = this.#gatherers.get(memberId) ?? new ChunkGatherer();
-    this.#gatherers.set(memberId, known);
+  #assemblerOf(memberId: NodeId): ChunkAssembler {
+    const known = this.#assemblers.get(memberId) ?? new ChunkAssembler();
+    this.#assemblers.set(memberId, known);
     return known;
   }
 }

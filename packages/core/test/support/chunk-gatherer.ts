@@ -1,6 +1,6 @@
 import type { InstallSnapshot, LogId, SnapshotLabel } from "@d-engine/core";
 
-/** A snapshot in chunks of one byte each, whose checksum names who made it. */
+/** Builds a snapshot message whose chunks are one byte each. */
 export function snapshotMessage(fields: {
   readonly term: InstallSnapshot["term"];
   readonly leaderId: InstallSnapshot["leaderId"];
@@ -24,10 +24,10 @@ export function snapshotLabel(lastIncluded: LogId, madeBy: number): SnapshotLabe
 }
 
 /**
- * The receiving half of a driver, as slim as it can be: chunks of one file are taken in order, a
- * file of another label, of other bytes or in other pieces begins anew (scenario 45).
+ * A minimal snapshot receiver. It accepts chunks in order, and starts over if the label, checksum
+ * or chunking changes.
  */
-export class ChunkGatherer {
+export class ChunkAssembler {
   #file: InstallSnapshot | undefined;
   #next = 0;
 
@@ -39,12 +39,12 @@ export class ChunkGatherer {
     return this.#next;
   }
 
-  /** Nothing is missing any more. */
+  /** Whether all chunks have been received. */
   get complete(): boolean {
     return this.#file !== undefined && this.#next === this.#file.totalChunks;
   }
 
-  /** Takes what fits; true when that completed the file. */
+  /** Accepts the chunks that come next in order. Returns true if they complete the file. */
   take(message: InstallSnapshot): boolean {
     if (this.#file === undefined || !sameFile(this.#file, message)) {
       this.#file = message;

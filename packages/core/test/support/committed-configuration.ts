@@ -2,7 +2,7 @@ import type { LogIndex, MembershipConfiguration } from "@d-engine/core";
 import type { ClusterChecker } from "@d-engine/core/testing";
 import { ConfigurationLog } from "../../src/membership/configuration-log.js";
 
-/** What a state machine that has applied everything up to `index` knows as the configuration. */
+/** The configuration that results from applying all committed entries up to `index`. */
 export function committedConfiguration(
   checker: ClusterChecker,
   bootstrap: MembershipConfiguration,

@@ -24,30 +24,30 @@ import {
   voteAnswer,
 } from "./messages.js";
 
-/** What a test says of a node before its first step; everything else has a plain default. */
+/** A node's state before its first step. Omitted fields get simple defaults. */
 export interface Arranged {
   readonly id?: number;
-  /** Voters; the new half of a joint configuration. */
+  /** The voters, or the incoming half of a joint configuration. */
   readonly voters?: readonly number[];
   readonly outgoing?: readonly number[];
   readonly learners?: readonly number[];
-  /** The position before the log; (0, 0) unless its beginning is purged. */
+  /** The position before the first entry; (0, 0) unless the log has been compacted. */
   readonly base?: Position;
-  /** The term of each entry of the log, from the first behind `base` on. */
+  /** The term of each log entry after `base`. */
   readonly log?: readonly number[];
   readonly term?: number;
   readonly votedFor?: number;
-  /** The election timeout that the disk promises; the configured one unless given. */
+  /** The persisted election timeout. Defaults to the configured one. */
   readonly promiseMs?: number;
   readonly commit?: number;
   readonly applied?: number;
   readonly options?: RaftOptionsInput;
   readonly nowMs?: number;
-  /** By id. */
+  /** Each member's zone, by id. */
   readonly zones?: Readonly<Record<number, string>>;
-  /** By id, where members are that were added elsewhere. */
+  /** The current addresses of members that have moved, by id. */
   readonly moved?: Readonly<Record<number, string>>;
-  /** What chance always gives, or its source. 0 makes every wait exactly the minimum. */
+  /** A fixed random number or a random source. 0 makes every timeout exactly the minimum. */
   readonly random?: number | Random;
 }
 
@@ -61,7 +61,7 @@ export function configurationOf(arranged: Arranged): MembershipConfiguration {
   return { logId: logId([0, 0]), members, outgoingVoters: arranged.outgoing?.map(id) };
 }
 
-/** The first position of each term in a log written as a list of terms. */
+/** Converts a log written as a list of terms into the first position of each term. */
 export function termRunsOf(terms: readonly number[], first = 1): Position[] {
   return terms.flatMap((term, offset) =>
     term === terms[offset - 1] ? [] : [[term, first + offset] as const],
@@ -101,7 +101,7 @@ export function setupOf(arranged: Arranged): RaftNodeSetup {
   };
 }
 
-/** One node with a clock that tests set; keeps the batch numbers that a driver would. */
+/** A single node with a manual clock. Tracks batch numbers as a driver would. */
 export class DrivenNode {
   readonly node: RaftNode;
   nowMs: number;
@@ -138,7 +138,7 @@ export class DrivenNode {
     return this.step({ kind: "persisted", batch: this.#batch });
   }
 
-  /** One entry for each text, or for each byte array. */
+  /** Proposes one entry for each string or byte array. */
   propose(...commands: readonly (string | Uint8Array)[]): Effects {
     const bytes = commands.map((c) =>
       typeof c === "string" ? Uint8Array.from(c, (l) => l.charCodeAt(0)) : c,
@@ -146,7 +146,7 @@ export class DrivenNode {
     return this.step({ kind: "propose", requestId: this.nextRequest(), commands: bytes });
   }
 
-  /** Asks for a change of the members. */
+  /** Proposes a membership change. */
   change(change: MembershipChange, version?: number): Effects {
     const seen = version === undefined ? undefined : at(version);
     const requestId = this.nextRequest();
@@ -162,7 +162,7 @@ export class DrivenNode {
   }
 }
 
-/** Lets a node campaign until it asks for votes, in its next term; pre-votes are all granted. */
+/** Returns a candidate in the next term, by granting all of its pre-votes. */
 export function arrangeCandidate(arranged: Arranged = {}): DrivenNode {
   const driven = new DrivenNode(arranged);
   driven.tick(2 * resolveRaftOptions(arranged.options).electionTimeoutMs);
@@ -175,7 +175,7 @@ export function arrangeCandidate(arranged: Arranged = {}): DrivenNode {
   return driven;
 }
 
-/** Lets a node win an election: leader of the term after `arranged.term`, its noop on the disk. */
+/** Returns the leader of the term after `arranged.term`, with its noop durable. */
 export function arrangeLeader(arranged: Arranged = {}): DrivenNode {
   const driven = arrangeCandidate(arranged);
   for (const peer of votersBut(driven)) {

@@ -16,29 +16,29 @@ import { termRunsOf } from "./driven-node.js";
 import { MemoryDisk } from "./memory-disk.js";
 import { at, logId } from "./messages.js";
 
-/** What a member tells the world around it. */
+/** The callbacks through which a member reports to its test harness. */
 export interface MemberHost {
   readonly checker: ClusterChecker;
-  /** Called after every step, before anything of it leaves. */
+  /** Called after every step, before its messages are sent. */
   stepped(member: Member, effects: Effects): void;
-  /** A message leaves this member. */
+  /** Called for every message that the member sends. */
   sent(member: Member, envelope: Envelope): void;
 }
 
 export interface StartOptions {
   readonly nowMs: number;
   readonly options: RaftOptions;
-  /** Before the first entry of the log. */
+  /** The configuration before the first log entry. */
   readonly configuration: MembershipConfiguration;
   readonly random: Random;
   readonly nonce: number;
-  /** What the state machine kept over the restart; at most the durable commit index. */
+  /** The applied index that survived the restart; at most the durable commit index. */
   readonly appliedIndex?: LogIndex;
 }
 
 /**
- * One Raft node with its disk, as a driver runs it: writes are numbered and finish later, messages
- * wait for the batch that they rest on, and every step and message is checked.
+ * A Raft node with a disk, run as a driver would: writes are numbered and finish later, messages
+ * wait for the batch they depend on, and every step and message is checked.
  */
 export class Member {
   readonly disk = new MemoryDisk();
@@ -54,7 +54,7 @@ export class Member {
   }
 
   get node(): RaftNode {
-    if (this.#node === undefined) throw new Error(`node ${this.id} does not run`);
+    if (this.#node === undefined) throw new Error(`node ${this.id} is not running`);
     return this.#node;
   }
 
@@ -92,7 +92,9 @@ export class Member {
     return effects;
   }
 
-  /** Finishes the oldest writes; what waited for them leaves, and the node is told. */
+  /**
+   * Completes the oldest writes, sends the messages that waited for them, and notifies the node.
+   */
   persist(count: number, nowMs: number): void {
     const done = this.disk.complete(count);
     if (done === undefined) return;
@@ -101,28 +103,28 @@ export class Member {
     this.step({ kind: "persisted", batch: done.batch }, nowMs);
   }
 
-  /** Stops at once. Of the unfinished writes, the disk keeps the first `kept`. */
+  /** Stops the node immediately. The first `kept` unfinished writes survive on disk. */
   crash(kept = 0): void {
     this.#node = undefined;
     this.disk.crash(kept);
   }
 
-  /** A snapshot, own or received, is on the disk as a whole. */
+  /** Records that a complete snapshot, created locally or received, is on disk. */
   saveSnapshot(label: LogId): void {
     if (label.index <= (this.disk.snapshot?.index ?? 0)) return;
     this.disk.snapshot = label;
     this.host.checker.snapshotSaved(this.id, label);
   }
 
-  /** Purges the log up to `index`, which the snapshot covers and the disk's log has. */
+  /** Purges the log up to `index`, which must be on disk and covered by the snapshot. */
   compact(index: LogIndex, nowMs: number): void {
     const term = this.disk.termAt(index);
-    if (term === undefined) throw new Error(`node ${this.id} has no ${index} on its disk`);
+    if (term === undefined) throw new Error(`node ${this.id} has no entry ${index} on disk`);
     this.step({ kind: "compact", base: { term, index } }, nowMs);
     this.disk.purge({ term, index });
   }
 
-  /** A message of the driver's own, as those that carry chunks are. */
+  /** Sends a message that originates in the driver, such as snapshot chunks. */
   send(envelope: Envelope): void {
     this.#send(envelope);
   }

@@ -17,25 +17,25 @@ interface Write {
   readonly reset: LogId | undefined;
   readonly append: readonly Entry[];
   readonly commitIndex: LogIndex;
-  /** Messages that rest on this batch. */
+  /** Messages waiting for this batch to be durable. */
   readonly waiting: Envelope[];
 }
 
-/** What finished when writes reached the disk. */
+/** The last batch that became durable, and the messages it released. */
 export interface Completed {
   readonly batch: BatchId;
   readonly released: readonly Envelope[];
 }
 
 /**
- * One node's disk: numbered batches become durable in order, when the test says so. The label of
- * its newest snapshot stands for the whole file.
+ * A node's disk, on which numbered batches become durable in order when the test says so. A
+ * snapshot is represented only by its last entry.
  */
 export class MemoryDisk {
   hardState: HardState | undefined;
-  /** The position right before the first entry. */
+  /** The position just before the first entry. */
   base: LogId = LOG_ORIGIN;
-  /** Durable entries, from `base.index + 1` on. */
+  /** The durable entries, starting at `base.index + 1`. */
   entries: Entry[] = [];
   commitIndex = at(0);
   snapshot: LogId | undefined;
@@ -55,13 +55,16 @@ export class MemoryDisk {
     return this.entries[index - this.base.index - 1]?.term;
   }
 
-  /** Durable entries `[from, to)`; `undefined` when they are not all there. */
+  /** Reads durable entries in `[from, to)`, or returns `undefined` if `from` has been purged. */
   read(from: LogIndex, to: LogIndex): readonly Entry[] | undefined {
     if (from <= this.base.index) return undefined;
     return this.entries.slice(from - this.base.index - 1, to - this.base.index - 1);
   }
 
-  /** Takes what a step wants written, and keeps back what must wait for it. */
+  /**
+   * Queues a step's writes and holds back the messages that must wait for them. Returns those that
+   * need not wait.
+   */
   take(effects: Effects, commitIndex: LogIndex): readonly Envelope[] {
     const { hardState, append, resetLog: reset, sendAfterPersist } = effects;
     if (hardState !== undefined || append.length > 0 || reset !== undefined) {
@@ -74,7 +77,7 @@ export class MemoryDisk {
     return [];
   }
 
-  /** Makes the oldest writes durable; `undefined` when there are none. */
+  /** Makes the oldest writes durable. Returns `undefined` if none is pending. */
   complete(count: number): Completed | undefined {
     const done = this.#pending.splice(0, count);
     for (const write of done) this.#keep(write);
@@ -84,21 +87,23 @@ export class MemoryDisk {
     return { batch: last.batch, released: done.flatMap((write) => write.waiting) };
   }
 
-  /** Power is lost: of the unfinished writes, the first `kept` made it, unknown to anybody. */
+  /**
+   * Simulates power loss. The first `kept` unfinished writes survive without being acknowledged.
+   */
   crash(kept: number): void {
     for (const write of this.#pending.splice(0, kept)) this.#keep(write);
     this.#pending = [];
     this.#durable = batch(0);
   }
 
-  /** Gives up entries at or below `base`, which is in the log. */
+  /** Deletes entries at or below `base`, which must be in the log. */
   purge(base: LogId): void {
     if (base.index <= this.base.index) return;
     this.entries.splice(0, base.index - this.base.index);
     this.base = base;
   }
 
-  /** Lays the snapshot over the log, as a start does (rule R9). */
+  /** Reconciles the log with the snapshot, as recovery does (rule: log-replay). */
   recover(): void {
     const label = this.snapshot;
     if (label === undefined) return;

@@ -20,7 +20,7 @@ import {
   type Term,
 } from "@d-engine/core";
 
-/** A position written as tests read it best: `[term, index]`. */
+/** Test shorthand for a log position: `[term, index]`. */
 export type Position = readonly [term: number, index: number];
 
 export const id = (value: number): NodeId => value as NodeId;
@@ -32,7 +32,7 @@ export function logId([term, index]: Position): LogId {
   return { term: inTerm(term), index: at(index) };
 }
 
-/** A command entry whose bytes name its position, so that two entries differ when they should. */
+/** A command entry whose payload encodes its position, so entries at different positions differ. */
 export function entry([term, index]: Position, text = `${term}.${index}`): Entry {
   return { ...logId([term, index]), payload: { kind: "command", command: bytesOf(text) } };
 }
@@ -41,12 +41,12 @@ export function noop([term, index]: Position): Entry {
   return { ...logId([term, index]), payload: NOOP };
 }
 
-/** An entry that changes the members. */
+/** A membership change entry. */
 export function changeEntry([term, index]: Position, change: MembershipChange): Entry {
   return { ...logId([term, index]), payload: { kind: "config", change } };
 }
 
-/** Changes as tests read them best; several ids make a batch. */
+/** Test shorthand for membership changes. Several ids produce a batch change. */
 export const change = {
   add: (n: number, status: NodeStatus | "unspecified" = "promotable"): MembershipChange => {
     return { kind: "addNode", nodeId: id(n), address: `n${n}`, status };
@@ -62,12 +62,12 @@ export const change = {
   leave: { kind: "leaveJoint" } as MembershipChange,
 };
 
-/** Consecutive command entries from `first` on, one for each term. */
+/** Consecutive command entries starting at `first`, one for each item in `terms`. */
 export function entries(first: number, terms: readonly number[]): Entry[] {
   return terms.map((term, offset) => entry([term, first + offset]));
 }
 
-/** ASCII only: tests need no more, and the core has no `TextEncoder`. */
+/** Encodes ASCII only, which is enough for tests. The core has no `TextEncoder`. */
 export function bytesOf(text: string): Uint8Array {
   return Uint8Array.from(text, (letter) => letter.charCodeAt(0));
 }
@@ -148,7 +148,7 @@ export function preVoteAnswer(fields: {
   };
 }
 
-/** `leader` and `from` are the same unless a test wants a lie. */
+/** `leader` defaults to `from`. Set it to simulate a forged leader id. */
 export function installSnapshot(fields: {
   readonly term: number;
   readonly from: number;
@@ -156,7 +156,7 @@ export function installSnapshot(fields: {
   readonly label: Position;
   readonly totalChunks?: number;
   readonly chunkBytes?: number;
-  /** Their sequence numbers. */
+  /** The sequence numbers of the chunks. */
   readonly chunks?: readonly number[];
 }): InstallSnapshot {
   const { label, totalChunks = 6, chunkBytes = 1, chunks = [0] } = fields;
@@ -182,7 +182,7 @@ export function installed(term: number, label: Position): InstallSnapshotRespons
   return { ...wantsChunk(term, label, 0), installed: true };
 }
 
-/** Effects that do nothing but what is given. */
+/** Empty effects, overridden by `given`. */
 export function effects(given: Partial<Effects>): Effects {
   return {
     batch: batch(0),
