@@ -1,4 +1,4 @@
-import { sessionNumberOf, WIRE_ERRORS } from "@d-engine/client";
+import { sessionNumberOf, WIRE_ERRORS } from "@d-engine/client/internal";
 import { ENGINE_ERRORS, type EngineErrorCode } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { readText } from "./tidy/checkout.js";

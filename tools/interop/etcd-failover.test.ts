@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import { nodeChannel } from "@d-engine/client";
+import { nodeChannel } from "@d-engine/client/internal";
 import { KV, Watch } from "@d-engine/proto/etcd";
 import { expect, it } from "vitest";
 import { EtcdChannel } from "../../packages/etcd/test/etcd-channel.js";

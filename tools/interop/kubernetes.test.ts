@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { nodeChannel } from "@d-engine/client";
+import { nodeChannel } from "@d-engine/client/internal";
 import { KV } from "@d-engine/proto/etcd";
 import { expect, it } from "vitest";
 import { EtcdChannel } from "../../packages/etcd/test/etcd-channel.js";

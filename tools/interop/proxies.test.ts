@@ -2,18 +2,16 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { connectOver, NodeConnections, resolveConnectOptions } from "@d-engine/client/internal";
 import { isEngineError } from "@d-engine/core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { grpcPorts, nodeChannel } from "../../packages/client/src/calls/grpc-ports.js";
-import { withinCluster } from "../../packages/client/src/calls/known-cluster.js";
-import { throughReached } from "../../packages/client/src/calls/reached-nodes.js";
+import { grpcPorts, nodeChannel } from "../../packages/client/src/connections/grpc-ports.js";
+import { withinCluster } from "../../packages/client/src/connections/known-cluster.js";
+import { throughReached } from "../../packages/client/src/connections/reached-nodes.js";
 import {
   type ConnectOptions,
   connectLazily,
-  connectOver,
-  NodeConnections,
   type RemoteClient,
-  resolveConnectOptions,
 } from "../../packages/client/src/index.js";
 import { freePort } from "../../packages/server/test/free-port.js";
 import { tellSkipped } from "./foreign-client.js";
@@ -49,18 +47,15 @@ for (const program of ["nginx", "haproxy"] satisfies ProxyProgram[]) {
       rmSync(folder, { recursive: true, force: true });
     });
 
-    it.each(["own", "library"] as const)(
-      "applies 5 MB of pipelined writes once and in order (%s framing)",
-      async (grpcFraming) => {
-        await using client = await connectThrough(proxy, { grpcFraming });
-        const first = await client.put("ordered", "");
-        const puts = Array.from({ length: 200 }, (_, at) =>
-          client.put("ordered", "x".repeat(at % 50 === 7 ? 700_000 : 10_000)),
-        );
-        const revisions = (await Promise.all(puts)).map(({ revision }) => revision);
-        expect(revisions).toEqual(puts.map((_, at) => first.revision + at + 1));
-      },
-    );
+    it("applies 5 MB of pipelined writes once and in order", async () => {
+      await using client = await connectThrough(proxy);
+      const first = await client.put("ordered", "");
+      const puts = Array.from({ length: 200 }, (_, at) =>
+        client.put("ordered", "x".repeat(at % 50 === 7 ? 700_000 : 10_000)),
+      );
+      const revisions = (await Promise.all(puts)).map(({ revision }) => revision);
+      expect(revisions).toEqual(puts.map((_, at) => first.revision + at + 1));
+    });
 
     it("serves watches whose creations exceed 1 MiB together", async () => {
       await using client = await connectThrough(proxy);

@@ -10,7 +10,7 @@ export const coordinationMutations: readonly Mutation[] = [
   {
     name: "watch-resumes-with-a-gap",
     breaks: "W3, W5",
-    file: `${client}/src/watch/remote-watch.ts`,
+    file: `${client}/src/remote/watch/remote-watch.ts`,
     find: "this.#received + 1,",
     replace: "this.#received + 2,",
     tests: [`${client}/test/watch.test.ts`],

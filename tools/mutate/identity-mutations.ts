@@ -20,10 +20,10 @@ const clusters: readonly Mutation[] = [
   {
     name: "client-means-no-cluster",
     breaks: "a client stays with the cluster that it first reached",
-    file: `${client}/calls/known-cluster.ts`,
+    file: `${client}/connections/known-cluster.ts`,
     find: "return this.id === undefined ? own : { ...own, [FOR_CLUSTER_HEADER]: this.id };",
     replace: "return own;",
-    tests: [scenes, `${client}/calls/known-cluster.test.ts`],
+    tests: [scenes, `${client}/connections/known-cluster.test.ts`],
   },
 ];
 
@@ -200,10 +200,10 @@ const addresses: readonly Mutation[] = [
   {
     name: "client-forgets-former-addresses",
     breaks: "a new address that a client cannot reach leaves it the one that it can",
-    file: `${client}/leader-cache.ts`,
+    file: `${client}/routing/leader-cache.ts`,
     find: "for (const { address } of this.#former) known.add(address);",
     replace: "",
-    tests: [`${client}/leader-cache.test.ts`],
+    tests: [`${client}/routing/leader-cache.test.ts`],
   },
   {
     name: "unrecorded-member-not-followed",
@@ -232,7 +232,7 @@ const addresses: readonly Mutation[] = [
   {
     name: "client-stays-with-cut-off-node",
     breaks: "a client behind a load balancer leaves a node that cannot serve",
-    file: `${client}/dead-end.ts`,
+    file: `${client}/connections/dead-end.ts`,
     find: "const patienceMs = 10_000;",
     replace: "const patienceMs = 1e9;",
     tests: [moves],

@@ -2,7 +2,6 @@ import type { Mutation } from "./mutation.js";
 
 const wire = "packages/server/src/wire";
 const http2 = `${wire}/http2`;
-const framing = "packages/client/src/http2";
 const watch = "packages/node/src/streams/watch";
 const limits = [`${wire}/limits.test.ts`];
 const watchStream = ["packages/server/test/services/watch-stream.test.ts"];
@@ -34,30 +33,6 @@ export const limitMutations: readonly Mutation[] = [
     tests: limits,
   },
   {
-    name: "handshake-ends-with-half-of-it",
-    breaks: "who takes no note of the node's bounds is let in",
-    file: `${wire}/guarded-connection.ts`,
-    find: "#settingsMissing = 2;",
-    replace: "#settingsMissing = 1;",
-    tests: limits,
-  },
-  {
-    name: "slow-request-kept",
-    breaks: "slowRequestMs",
-    file: `${wire}/guarded-connection.ts`,
-    find: "return stream.state.remoteClose === 0;",
-    replace: "return false;",
-    tests: limits,
-  },
-  {
-    name: "slow-reader-kept",
-    breaks: "slowReaderMs",
-    file: `${wire}/guarded-connection.ts`,
-    find: "return connectionStoodMs >= slowReaderMs || stoodMs >= patience * slowReaderMs;",
-    replace: "return stoodMs >= patience * 1_000 * slowReaderMs && connectionStoodMs > 0;",
-    tests: limits,
-  },
-  {
     name: "unread-answers-not-counted",
     breaks: "unsentBytesMax",
     file: `${wire}/answer-room.ts`,
@@ -68,29 +43,29 @@ export const limitMutations: readonly Mutation[] = [
   {
     name: "pings-for-free",
     breaks: "idlePingsMax",
-    file: `${wire}/guarded-connection.ts`,
-    find: "return this.#idlePings > idlePingsMax;",
-    replace: "return this.#idlePings > 1_000_000 * idlePingsMax;",
+    file: "packages/rpc/src/server/upkeep.ts",
+    find: "nowMs) > idlePingsMax) {",
+    replace: "nowMs) > 1_000_000 * idlePingsMax) {",
     tests: limits,
   },
   {
     name: "pings-counted-while-answered",
     breaks: "who measures a line by pings loses it",
-    file: `${wire}/guarded-connection.ts`,
-    find: "if (answered === this.#answeredAtLook) this",
-    replace: "this",
+    file: "packages/rpc/src/server/upkeep.ts",
+    find: "if (connection.answered === seen.answered) seen",
+    replace: "seen",
     tests: limits,
   },
   {
     name: "headers-without-bound",
     breaks: "headerBytesMax",
-    file: `${wire}/guarded-server.ts`,
-    find: "maxHeaderListSize: headerBytesMax,",
-    replace: "maxHeaderListSize: 64 * headerBytesMax,",
+    file: "packages/rpc/src/server/server-connection.ts",
+    find: "headerBytesMax: options.headerBytesMax,",
+    replace: "headerBytesMax: 64 * options.headerBytesMax,",
     tests: limits,
   },
   {
-    name: "own-framing-waits-for-silent-connections",
+    name: "port-waits-for-silent-connections",
     breaks: "closing waits for who says nothing",
     file: `${http2}/http2-port.ts`,
     find: "else connection.destroy();",
@@ -98,15 +73,15 @@ export const limitMutations: readonly Mutation[] = [
     tests: ["packages/d-engine/src/port-limits.test.ts"],
   },
   {
-    name: "own-framing-lets-half-a-handshake-in",
+    name: "port-lets-half-a-handshake-in",
     breaks: "who takes no note of the node's bounds is let in",
-    file: `${framing}/http2-connection.ts`,
+    file: "packages/rpc/src/http2/http2-connection.ts",
     find: "return this.#hasTheirSettings && this.#hasAcknowledged;",
     replace: "return this.#hasTheirSettings;",
     tests: limits,
   },
   {
-    name: "own-framing-keeps-slow-requests",
+    name: "port-keeps-slow-requests",
     breaks: "slowRequestMs",
     file: `${http2}/upkeep.ts`,
     find: "nowMs - stream.openedMs >= slowRequestMs",
@@ -114,7 +89,7 @@ export const limitMutations: readonly Mutation[] = [
     tests: limits,
   },
   {
-    name: "own-framing-keeps-slow-readers",
+    name: "port-keeps-slow-readers",
     breaks: "slowReaderMs",
     file: `${http2}/upkeep.ts`,
     find: "if (stream.unsentBytes === 0) return false;",
@@ -122,17 +97,17 @@ export const limitMutations: readonly Mutation[] = [
     tests: limits,
   },
   {
-    name: "own-framing-sends-beyond-the-window",
+    name: "port-sends-beyond-the-window",
     breaks: "flow control of a stream",
-    file: `${framing}/sending.ts`,
+    file: "packages/rpc/src/http2/sending.ts",
     find: "Math.min(FRAME_PAYLOAD_BYTES, this.#window, stream.sendWindow)",
     replace: "Math.min(FRAME_PAYLOAD_BYTES, this.#window)",
     tests: [`${http2}/server-connection.test.ts`],
   },
   {
-    name: "own-framing-forgets-headers-too-late",
+    name: "port-forgets-headers-too-late",
     breaks: "the table of HPACK, and with it every header after that",
-    file: `${framing}/hpack-decoder.ts`,
+    file: "packages/rpc/src/http2/hpack-decoder.ts",
     find: "while (this.#tableBytes > this.#tableLimit)",
     replace: "while (this.#tableBytes > 2 * this.#tableLimit)",
     tests: [`${http2}/hpack.test.ts`],
@@ -172,10 +147,10 @@ export const limitMutations: readonly Mutation[] = [
   {
     name: "exhausted-means-refused",
     breaks: "a write that was done is told as one that was not",
-    file: "packages/client/src/call-failure.ts",
+    file: "packages/client/src/protocol/call-failure.ts",
     find: "if (requestBytes !== undefined && Number(found[1]) !== requestBytes) return undefined;",
     replace: "",
-    tests: ["packages/client/src/call-failure.test.ts"],
+    tests: ["packages/client/src/protocol/call-failure.test.ts"],
   },
   {
     name: "any-term-believed",

@@ -194,15 +194,15 @@ const clients: readonly Mutation[] = [
   {
     name: "unknown-write-tried-again",
     breaks: "C2, scenario 62",
-    file: "packages/client/src/retry.ts",
+    file: "packages/client/src/api/retry.ts",
     find: '(class_ === "readsOnly" || error.outcome === "unknown")',
     replace: 'class_ === "never"',
-    tests: ["packages/client/src/retry.test.ts"],
+    tests: ["packages/client/src/api/retry.test.ts"],
   },
   {
     name: "lost-answer-says-rejected",
     breaks: "C2, C3, scenario 62",
-    file: "packages/client/src/retrying-caller.ts",
+    file: "packages/client/src/routing/retrying-caller.ts",
     find: 'if (operation === "read") return new EngineError("CLUSTER_UNAVAILABLE", message);',
     replace: 'if (operation !== undefined) return new EngineError("CLUSTER_UNAVAILABLE", message);',
     tests: ["packages/client/test/remote-client.test.ts"],

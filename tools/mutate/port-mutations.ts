@@ -2,7 +2,6 @@ import type { Mutation } from "./mutation.js";
 
 const server = "packages/server/src";
 const wire = "packages/server/src/wire";
-const framing = "packages/client/src/http2";
 const node = "packages/node/src";
 const transportLimits = "packages/d-engine/test/transport-limits.test.ts";
 const badConnections = "packages/d-engine/test/bad-connections.test.ts";
@@ -12,7 +11,7 @@ export const portMutations: readonly Mutation[] = [
   {
     name: "exception-reaches-the-process",
     breaks: "a bad connection ends only itself",
-    file: `${framing}/http2-connection.ts`,
+    file: "packages/rpc/src/http2/http2-connection.ts",
     find: "this.#onError(error);",
     replace: "throw error;",
     tests: [`${wire}/connection-errors.test.ts`],
@@ -28,18 +27,18 @@ export const portMutations: readonly Mutation[] = [
   {
     name: "encoding-found-on-the-prototype",
     breaks: "names from a peer are not looked up in objects",
-    file: `${framing}/message-reader.ts`,
+    file: "packages/rpc/src/http2/message-reader.ts",
     find: "!DECOMPRESSORS.has(this.#encoding)",
     replace: "!(this.#encoding in { gzip: 1, deflate: 1 })",
-    tests: [`${framing}/message-reader.test.ts`],
+    tests: ["packages/rpc/src/http2/message-reader.test.ts"],
   },
   {
     name: "backlog-in-one-iteration",
     breaks: "a backlog does not block the event loop",
-    file: `${framing}/message-reader.ts`,
+    file: "packages/rpc/src/http2/message-reader.ts",
     find: "this.#sliceCount++ === sliceMessages",
     replace: "false",
-    tests: [`${framing}/message-reader.test.ts`],
+    tests: ["packages/rpc/src/http2/message-reader.test.ts"],
   },
   {
     name: "unary-bomb-decompressed-early",
@@ -60,7 +59,7 @@ export const portMutations: readonly Mutation[] = [
   {
     name: "every-reset-is-rapid",
     breaks: "honest clients are not a flood",
-    file: `${wire}/http2/server-connection.ts`,
+    file: "packages/rpc/src/server/server-connection.ts",
     find: "if (stream.id > this.#newestOfEarlierReads) this",
     replace: "if (stream.id > 0) this",
     tests: [badConnections],
@@ -68,7 +67,7 @@ export const portMutations: readonly Mutation[] = [
   {
     name: "provoked-resets-are-free",
     breaks: "the protection against rapid resets",
-    file: `${wire}/http2/server-connection.ts`,
+    file: "packages/rpc/src/server/server-connection.ts",
     find: "stream.reset(code);\n    this.#countRapidReset();",
     replace: "stream.reset(code);",
     tests: [badConnections],
@@ -76,7 +75,7 @@ export const portMutations: readonly Mutation[] = [
   {
     name: "grpc-web-gets-200",
     breaks: "no 200 for a request that was not served",
-    file: `${wire}/http2/request-headers.ts`,
+    file: "packages/rpc/src/server/request-headers.ts",
     find: "grpc[+;]/",
     replace: "grpc[-+;]/",
     tests: [badConnections],
@@ -108,7 +107,7 @@ export const portMutations: readonly Mutation[] = [
   {
     name: "guests-share-the-clients-limit",
     breaks: "clients on the network cannot lock out local processes",
-    file: `${wire}/local-port.ts`,
+    file: "packages/server/src/local/local-port.ts",
     find: "ports: { ...ports, clients: ports.guests },",
     replace: "",
     tests: [transportLimits],
@@ -164,7 +163,7 @@ export const portMutations: readonly Mutation[] = [
   {
     name: "writes-overtake-at-rotation",
     breaks: "writes keep their order across streams",
-    file: "packages/client/src/session/write-order.ts",
+    file: "packages/client/src/connections/operations/write-order.ts",
     find: "this.#inFlight === 0 || (request === this.#request && !this.#queue.hasHeld)",
     replace: "true",
     tests: ["packages/client/test/session-rotation.test.ts"],
@@ -172,7 +171,7 @@ export const portMutations: readonly Mutation[] = [
   {
     name: "stream-outgrows-the-proxy",
     breaks: "a request through a proxy stays below 1 MiB",
-    file: "packages/client/src/session/request-stream.ts",
+    file: "packages/client/src/connections/operations/request-stream.ts",
     find: "if (isProxied(headers)) this.#bytesMax = limits.bytesMax;",
     replace: "",
     tests: ["packages/client/test/session-rotation.test.ts"],
@@ -180,7 +179,7 @@ export const portMutations: readonly Mutation[] = [
   {
     name: "stream-never-ages",
     breaks: "streams are replaced before a proxy's timeout",
-    file: "packages/client/src/session/session-stream.ts",
+    file: "packages/client/src/connections/operations/session-stream.ts",
     find: "onLook: () => this.#streams.sweep(),",
     replace: "",
     tests: ["packages/client/test/session-rotation.test.ts"],
@@ -188,10 +187,10 @@ export const portMutations: readonly Mutation[] = [
   {
     name: "proxy-error-refuses-a-stream",
     breaks: "unknown is never reported as refused",
-    file: "packages/client/src/call-failure.ts",
+    file: "packages/client/src/protocol/call-failure.ts",
     find: "if (requestBytes === undefined) return undefined;",
     replace: "",
-    tests: ["packages/client/src/call-failure.test.ts"],
+    tests: ["packages/client/src/protocol/call-failure.test.ts"],
   },
   {
     name: "young-generation-of-node-20",

@@ -113,7 +113,7 @@ describe("findBareTimers", () => {
   });
 
   it.each([
-    { name: "the clock", path: "packages/client/src/internal/system-clock.ts" },
+    { name: "the clock", path: "packages/client/src/api/system-clock.ts" },
     { name: "tests", path: "packages/client/src/a.test.ts" },
     { name: "tools", path: "tools/a.ts" },
   ])("leaves $name alone", ({ path }) => {

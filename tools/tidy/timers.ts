@@ -2,8 +2,8 @@ import { matches, type SourceFile, type Violation } from "./source.js";
 
 /** Where a timer of the platform is started, and why that is sound. */
 const places: Readonly<Record<string, string>> = {
-  "packages/client/src/internal/quiet-timer.ts": "waits for any time, in parts",
-  "packages/client/src/internal/system-clock.ts": "the clock of clients, which waits for any time",
+  "packages/rpc/src/http2/timers.ts": "waits for any time, in parts",
+  "packages/client/src/api/system-clock.ts": "the clock of clients, which waits for any time",
   "packages/storage/src/node/node-clock.ts": "the clock of nodes, which does so too",
   "packages/server/src/peers/snapshot-learner.ts": "a constant of seconds, begun anew by messages",
   "packages/server/src/peers/snapshot-pull.ts": "a constant of seconds, begun anew by messages",

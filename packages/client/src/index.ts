@@ -5,9 +5,8 @@
 
 export type { EngineErrorCode, LeaderHint, NodeId, Outcome } from "@d-engine/core";
 export { EngineError, isEngineError } from "@d-engine/core";
-export { ADMIN_CALLS } from "./admin/admin-calls.js";
-export { additionOf, checkedId, promotionOf, removalOf } from "./admin/admin-messages.js";
-export { sealedBackup } from "./admin/backup.js";
+export { type ClientTls, type TlsVersion, tlsSourceOf } from "@d-engine/rpc/http2";
+export type { AuthAdmin, AuthDescription, AuthRole, AuthUser } from "./api/admin/auth-admin.js";
 export type {
   ChangeOptions,
   ClusterAdmin,
@@ -19,86 +18,10 @@ export type {
   ReplaceOptions,
   SnapshotInfo,
   SnapshotOptions,
-} from "./admin/cluster-admin.js";
-export { NO_CLUSTER_SECRET_WARNING } from "./admin/cluster-secret-warning.js";
-export { connectAdmin } from "./admin/remote-admin.js";
-export { replaceMember } from "./admin/replace-member.js";
-export { keyArgument } from "./argument-bytes.js";
-export type { ArgumentCheck, FieldChecks } from "./arguments/checks.js";
-export {
-  checkOf,
-  isAnything,
-  isArray,
-  isBoolean,
-  isBytes,
-  isFunction,
-  isInteger,
-  isNumber,
-  isObject,
-  isOneOf,
-  isOptions,
-  isSecret,
-  isSignal,
-  isText,
-  optional,
-} from "./arguments/checks.js";
-export { declareCall, declareOptions } from "./arguments/declare-call.js";
-export { nearest } from "./arguments/nearest.js";
-export { shownArgument } from "./arguments/shown-argument.js";
-export type {
-  AuthAdmin,
-  AuthDescription,
-  AuthPort,
-  AuthRequest,
-  AuthRole,
-  AuthUser,
-} from "./auth/auth-admin.js";
-export { PortAuthAdmin } from "./auth/auth-admin.js";
-export type { CredentialOptions } from "./auth/credentials.js";
-export { connectAuth, connectAuthPort } from "./auth/remote-auth.js";
-export { failureOfStatus } from "./call-failure.js";
-export { CALL_STATUS, type CallStatus, callStatusName } from "./calls/call-status.js";
-export type {
-  CallChannel,
-  CallEnd,
-  CallHeaders,
-  CallListener,
-  CallStart,
-  NodeChannel,
-  OpenCall,
-  ReceivedHeaders,
-} from "./calls/call-types.js";
-export type { ConnectionPorts } from "./calls/connection-ports.js";
-export { GrpcCalls } from "./calls/grpc-calls.js";
-export { nodeChannel, socketPorts } from "./calls/grpc-ports.js";
-export { CLUSTER_HEADER, FOR_CLUSTER_HEADER, withinCluster } from "./calls/known-cluster.js";
-export { pathOf } from "./calls/method-path.js";
-export { FOR_MEMBER_HEADER } from "./calls/reached-nodes.js";
-export { socketPlace } from "./calls/socket-place.js";
-export { WINDOW_BYTES } from "./calls/windows.js";
-export type {
-  ClientTransport,
-  TransportAnswer,
-  TransportCallOptions,
-  TransportFailure,
-  TransportMethod,
-  TransportRequest,
-  TransportRequestOf,
-  TransportResults,
-  TransportStream,
-  TransportStreamEvent,
-  TransportStreamInputs,
-  TransportStreamKind,
-  TransportStreamMessages,
-  TransportStreamOptions,
-  TransportStreamRequest,
-  TransportStreamRequestOf,
-  WriteAnswer,
-} from "./client-transport.js";
+} from "./api/admin/cluster-admin.js";
 export type {
   Bytes,
   CallOptions,
-  ClusterView,
   Consistency,
   KeyValue,
   LeaderInfo,
@@ -108,96 +31,222 @@ export type {
   ReadOptions,
   ScanResult,
   WatchMembershipOptions,
-} from "./client-types.js";
-export { CALL_CHECKS, READ_CHECKS } from "./client-types.js";
-export { connect, connectLazily, connectLazilyOver, connectOver } from "./connect.js";
-export type { ConnectOptions } from "./connect-options.js";
-export { CONNECT_DEFAULTS, resolveConnectOptions } from "./connect-options.js";
-export type { ConnectionOptions } from "./connection.js";
-export type { HostPort, ParseHostPortOptions } from "./endpoints.js";
-export { endpointsMax, isSocket, parseEndpoints, parseHostPort } from "./endpoints.js";
-export type { EngineClient, PutOptions } from "./engine-client.js";
-export { ClientSession } from "./exactly-once/client-session.js";
-export { endsWhileAnswered } from "./exactly-once/ends-while-answered.js";
-export { openSession } from "./exactly-once/open-session.js";
-export type { SessionOptions } from "./exactly-once/session-options.js";
-export { SESSION_DEFAULTS } from "./exactly-once/session-options.js";
-export { ByteQueue } from "./http2/byte-queue.js";
-export { outgoingConnectionErrors } from "./http2/connection-errors.js";
-export { ConnectionFault } from "./http2/connection-fault.js";
-export { ACCEPTED_ENCODINGS } from "./http2/decompression.js";
-export { FrameReader } from "./http2/frame-reader.js";
-export { FRAME, H2_CODE, type H2Code, SETTING } from "./http2/frame-types.js";
-export { HeaderEncoder, type HeaderFields } from "./http2/header-encoder.js";
-export { HeaderList } from "./http2/header-list.js";
-export { HpackDecoder } from "./http2/hpack-decoder.js";
-export { Http2Calls, type Http2CallsOptions } from "./http2/http2-calls.js";
-export { Http2Connection } from "./http2/http2-connection.js";
-export { Http2Stream, type StreamListener } from "./http2/http2-stream.js";
-export { type BadMessage, type MessageListener, MessageReader } from "./http2/message-reader.js";
-export type { HeaderField } from "./http2/static-table.js";
-export { systemClock } from "./internal/system-clock.js";
-export type { KeySelection } from "./key-selection.js";
-export { spanOf } from "./key-selection.js";
-export { AbstractKvClient } from "./kv/abstract-kv-client.js";
-export { CLIENT_CALLS } from "./kv/client-calls.js";
-export { checkPut, EncodingClient } from "./kv/encoding-client.js";
-export type { KvOperations } from "./kv/kv-operations.js";
-export type { KvOutcome, KvPort, KvWriteOutcome } from "./kv/kv-port.js";
-export type { GrantOptions, LeaseStatus, TimeToLiveOptions } from "./kv/lease.js";
-export { Lease } from "./kv/lease.js";
-export { LeaseTime } from "./kv/lease-time.js";
-export type { KeyRange, RangeOptions, RangeShape } from "./kv/range.js";
-export { RELEASE_TIMEOUT_MS } from "./kv/release.js";
-export { checkTtl } from "./kv/ttl.js";
-export type { TxnResult } from "./kv/txn.js";
-export { Txn } from "./kv/txn.js";
-export type {
-  Test,
-  TxnBranch,
-  TxnCondition,
-  TxnParts,
-  TxnStep,
-  TxnStepResult,
-} from "./kv/txn-steps.js";
-export { NodeConnections } from "./node-connections.js";
-export type { ProbeResult } from "./probe.js";
-export { probeEndpoints } from "./probe.js";
-export type { ClientPorts } from "./remote-client.js";
-export { RemoteClient } from "./remote-client.js";
-export type { ChangeSource, ChangesOptions } from "./streams/changes.js";
-export { Changes } from "./streams/changes.js";
-export { InboundStream } from "./streams/inbound-stream.js";
-export { strangeCharacter, userPem, userSecret, userText } from "./text/user-text.js";
+} from "./api/client-types.js";
+export type { EngineClient, PutOptions } from "./api/engine-client.js";
+export type { KeySelection } from "./api/key-selection.js";
+export type { KvOperations } from "./api/kv/kv-operations.js";
 export {
-  type ChannelSecurity,
-  type ClientTls,
-  channelSecurity,
-  type TlsContext,
-  type TlsVersion,
-  tlsContextOf,
-  tlsSourceOf,
-} from "./tls/client-tls.js";
-export { connectFailure } from "./tls/tls-failure.js";
-export { toBytes, toText } from "./to-bytes.js";
-export type { WatchInput, WatchOutput } from "./watch/watch-messages.js";
-export { leftOut } from "./watch/watch-messages.js";
-export type {
-  KeyRecord,
-  Watch,
-  WatchBatch,
-  WatchEvent,
-  WatchOptions,
-} from "./watch/watch-types.js";
-export type { WireStatus } from "./wire-errors.js";
+  type GrantOptions,
+  Lease,
+  type LeaseStatus,
+  type TimeToLiveOptions,
+} from "./api/kv/lease.js";
+export type { KeyRange, RangeOptions } from "./api/kv/range.js";
+export { Txn, type TxnResult } from "./api/kv/txn.js";
+export type { Test, TxnBranch, TxnCondition, TxnStep, TxnStepResult } from "./api/kv/txn-steps.js";
+export { ClientSession } from "./api/sessions/client-session.js";
+export { SESSION_DEFAULTS, type SessionOptions } from "./api/sessions/session-options.js";
+export type { KeyRecord, Watch, WatchBatch, WatchEvent, WatchOptions } from "./api/watch-types.js";
+export { CONNECT_DEFAULTS, type ConnectOptions } from "./connections/connect-options.js";
+export type { CredentialOptions } from "./connections/credentials.js";
+export { connectAdmin } from "./remote/admin/remote-admin.js";
+export { connectAuth } from "./remote/admin/remote-auth.js";
+export { connect, connectLazily } from "./remote/connect.js";
+export { type ProbeResult, probeEndpoints } from "./remote/probe.js";
+export { RemoteClient } from "./remote/remote-client.js";
+
+// Released versions exported these internals, so they stay. Do not add to this list: our own
+// packages import from `./internal.js` or `@d-engine/rpc`.
+
 export {
-  CODE_TRAILER,
-  engineCodeOfNumber,
-  engineCodeOfSessionNumber,
-  formatLeaderTrailer,
-  LEADER_TRAILER,
-  parseLeaderTrailer,
-  RETRY_AFTER_TRAILER,
-  sessionNumberOf,
-  WIRE_ERRORS,
-} from "./wire-errors.js";
+  /** @deprecated */ CALL_STATUS,
+  /** @deprecated */ type CallChannel,
+  /** @deprecated */ type CallEnd,
+  /** @deprecated */ type CallHeaders,
+  /** @deprecated */ type CallListener,
+  /** @deprecated */ type CallStart,
+  /** @deprecated */ type CallStatus,
+  /** @deprecated */ callStatusName,
+  /** @deprecated */ endpointsMax,
+  /** @deprecated */ type HostPort,
+  /** @deprecated */ isSocket,
+  /** @deprecated */ type NodeChannel,
+  /** @deprecated */ type OpenCall,
+  /** @deprecated */ type ParseHostPortOptions,
+  /** @deprecated */ parseEndpoints,
+  /** @deprecated */ parseHostPort,
+  /** @deprecated */ pathOf,
+  /** @deprecated */ type ReceivedHeaders,
+} from "@d-engine/rpc";
+export {
+  /** @deprecated */ ACCEPTED_ENCODINGS,
+  /** @deprecated */ type BadMessage,
+  /** @deprecated */ ByteQueue,
+  /** @deprecated */ ConnectionFault,
+  /** @deprecated */ connectFailure,
+  /** @deprecated */ FRAME,
+  /** @deprecated */ FrameReader,
+  /** @deprecated */ H2_CODE,
+  /** @deprecated */ type H2Code,
+  /** @deprecated */ HeaderEncoder,
+  /** @deprecated */ type HeaderField,
+  /** @deprecated */ type HeaderFields,
+  /** @deprecated */ HeaderList,
+  /** @deprecated */ HpackDecoder,
+  /** @deprecated */ Http2Calls,
+  /** @deprecated */ type Http2CallsOptions,
+  /** @deprecated */ Http2Connection,
+  /** @deprecated */ Http2Stream,
+  /** @deprecated */ type MessageListener,
+  /** @deprecated */ MessageReader,
+  /** @deprecated */ outgoingConnectionErrors,
+  /** @deprecated */ SETTING,
+  /** @deprecated */ type StreamListener,
+  /** @deprecated */ socketPlace,
+  /** @deprecated */ type TlsContext,
+  /** @deprecated */ tlsContextOf,
+  /** @deprecated */ WINDOW_BYTES,
+} from "@d-engine/rpc/http2";
+export { /** @deprecated */ ADMIN_CALLS } from "./api/admin/admin-calls.js";
+export {
+  /** @deprecated */ type AuthPort,
+  /** @deprecated */ type AuthRequest,
+  /** @deprecated */ PortAuthAdmin,
+} from "./api/admin/auth-admin.js";
+export {
+  /** @deprecated */ NO_CLUSTER_SECRET_WARNING,
+} from "./api/admin/cluster-secret-warning.js";
+export { /** @deprecated */ keyArgument } from "./api/argument-bytes.js";
+export {
+  /** @deprecated */ type ArgumentCheck,
+  /** @deprecated */ checkOf,
+  /** @deprecated */ type FieldChecks,
+  /** @deprecated */ isAnything,
+  /** @deprecated */ isArray,
+  /** @deprecated */ isBoolean,
+  /** @deprecated */ isBytes,
+  /** @deprecated */ isFunction,
+  /** @deprecated */ isInteger,
+  /** @deprecated */ isNumber,
+  /** @deprecated */ isObject,
+  /** @deprecated */ isOneOf,
+  /** @deprecated */ isOptions,
+  /** @deprecated */ isSecret,
+  /** @deprecated */ isSignal,
+  /** @deprecated */ isText,
+  /** @deprecated */ optional,
+} from "./api/arguments/checks.js";
+export {
+  /** @deprecated */ declareCall,
+  /** @deprecated */ declareOptions,
+} from "./api/arguments/declare-call.js";
+export { /** @deprecated */ nearest } from "./api/arguments/nearest.js";
+export { /** @deprecated */ shownArgument } from "./api/arguments/shown-argument.js";
+export {
+  /** @deprecated */ type ChangeSource,
+  /** @deprecated */ Changes,
+  /** @deprecated */ type ChangesOptions,
+} from "./api/changes.js";
+export {
+  /** @deprecated */ CALL_CHECKS,
+  /** @deprecated */ type ClusterView,
+  /** @deprecated */ READ_CHECKS,
+} from "./api/client-types.js";
+export { /** @deprecated */ spanOf } from "./api/key-selection.js";
+export { /** @deprecated */ AbstractKvClient } from "./api/kv/abstract-kv-client.js";
+export { /** @deprecated */ CLIENT_CALLS } from "./api/kv/client-calls.js";
+export {
+  /** @deprecated */ checkPut,
+  /** @deprecated */ EncodingClient,
+} from "./api/kv/encoding-client.js";
+export type {
+  /** @deprecated */ KvOutcome,
+  /** @deprecated */ KvPort,
+  /** @deprecated */ KvWriteOutcome,
+} from "./api/kv/kv-port.js";
+export { /** @deprecated */ LeaseTime } from "./api/kv/lease-time.js";
+export type { /** @deprecated */ RangeShape } from "./api/kv/range.js";
+export { /** @deprecated */ RELEASE_TIMEOUT_MS } from "./api/kv/release.js";
+export { /** @deprecated */ checkTtl } from "./api/kv/ttl.js";
+export type { /** @deprecated */ TxnParts } from "./api/kv/txn-steps.js";
+export { /** @deprecated */ endsWhileAnswered } from "./api/sessions/ends-while-answered.js";
+export { /** @deprecated */ openSession } from "./api/sessions/open-session.js";
+export { /** @deprecated */ systemClock } from "./api/system-clock.js";
+export { /** @deprecated */ toBytes, /** @deprecated */ toText } from "./api/to-bytes.js";
+export {
+  /** @deprecated */ strangeCharacter,
+  /** @deprecated */ userPem,
+  /** @deprecated */ userSecret,
+  /** @deprecated */ userText,
+} from "./api/user-text.js";
+export { /** @deprecated */ resolveConnectOptions } from "./connections/connect-options.js";
+export type { /** @deprecated */ ConnectionOptions } from "./connections/connection.js";
+export type { /** @deprecated */ ConnectionPorts } from "./connections/connection-ports.js";
+export {
+  /** @deprecated */ nodeChannel,
+  /** @deprecated */ socketPorts,
+} from "./connections/grpc-ports.js";
+export { /** @deprecated */ InboundStream } from "./connections/inbound-stream.js";
+export {
+  /** @deprecated */ CLUSTER_HEADER,
+  /** @deprecated */ FOR_CLUSTER_HEADER,
+  /** @deprecated */ withinCluster,
+} from "./connections/known-cluster.js";
+export { /** @deprecated */ NodeConnections } from "./connections/node-connections.js";
+export { /** @deprecated */ FOR_MEMBER_HEADER } from "./connections/reached-nodes.js";
+export {
+  /** @deprecated */ type ChannelSecurity,
+  /** @deprecated */ channelSecurity,
+} from "./legacy/channel-security.js";
+export { /** @deprecated */ GrpcCalls } from "./legacy/grpc-calls.js";
+export { /** @deprecated */ failureOfStatus } from "./protocol/call-failure.js";
+export type {
+  /** @deprecated */ ClientTransport,
+  /** @deprecated */ TransportAnswer,
+  /** @deprecated */ TransportCallOptions,
+  /** @deprecated */ TransportFailure,
+  /** @deprecated */ TransportMethod,
+  /** @deprecated */ TransportRequest,
+  /** @deprecated */ TransportRequestOf,
+  /** @deprecated */ TransportResults,
+  /** @deprecated */ TransportStream,
+  /** @deprecated */ TransportStreamEvent,
+  /** @deprecated */ TransportStreamInputs,
+  /** @deprecated */ TransportStreamKind,
+  /** @deprecated */ TransportStreamMessages,
+  /** @deprecated */ TransportStreamOptions,
+  /** @deprecated */ TransportStreamRequest,
+  /** @deprecated */ TransportStreamRequestOf,
+  /** @deprecated */ WriteAnswer,
+} from "./protocol/client-transport.js";
+export {
+  /** @deprecated */ leftOut,
+  /** @deprecated */ type WatchInput,
+  /** @deprecated */ type WatchOutput,
+} from "./protocol/watch-messages.js";
+export {
+  /** @deprecated */ CODE_TRAILER,
+  /** @deprecated */ engineCodeOfNumber,
+  /** @deprecated */ engineCodeOfSessionNumber,
+  /** @deprecated */ formatLeaderTrailer,
+  /** @deprecated */ LEADER_TRAILER,
+  /** @deprecated */ parseLeaderTrailer,
+  /** @deprecated */ RETRY_AFTER_TRAILER,
+  /** @deprecated */ sessionNumberOf,
+  /** @deprecated */ WIRE_ERRORS,
+  /** @deprecated */ type WireStatus,
+} from "./protocol/wire-errors.js";
+export {
+  /** @deprecated */ additionOf,
+  /** @deprecated */ checkedId,
+  /** @deprecated */ promotionOf,
+  /** @deprecated */ removalOf,
+} from "./remote/admin/admin-messages.js";
+export { /** @deprecated */ sealedBackup } from "./remote/admin/backup.js";
+export { /** @deprecated */ connectAuthPort } from "./remote/admin/remote-auth.js";
+export { /** @deprecated */ replaceMember } from "./remote/admin/replace-member.js";
+export {
+  /** @deprecated */ connectLazilyOver,
+  /** @deprecated */ connectOver,
+} from "./remote/connect.js";
+export type { /** @deprecated */ ClientPorts } from "./remote/remote-client.js";

@@ -3,13 +3,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { type ClientTls, Http2Channel, tlsSourceOf } from "@d-engine/rpc/http2";
 import { Server, ServerCredentials } from "@grpc/grpc-js";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { Authority, hasOpenssl } from "../../server/test/certificates.js";
 import { startTestServer } from "../../server/test/test-server.js";
-import { GrpcChannel } from "../src/calls/grpc-channel.js";
-import { Http2Channel } from "../src/calls/http2-channel.js";
-import { type ClientTls, tlsSourceOf } from "../src/tls/client-tls.js";
 
 const answerBytesMax = 1024;
 
@@ -25,219 +23,216 @@ async function listening(
   return { server, address: `127.0.0.1:${port}` };
 }
 
-describe.each([{ Channel: Http2Channel }, { Channel: GrpcChannel }])(
-  "$Channel.name",
-  ({ Channel }) => {
-    describe.skipIf(!hasOpenssl)("a channel over TLS", () => {
-      let directory: string;
-      let authority: Authority;
-      let other: Authority;
-      let secure: Awaited<ReturnType<typeof listening>>;
-      beforeAll(async () => {
-        directory = mkdtempSync(join(tmpdir(), "channel-"));
-        authority = new Authority(directory);
-        other = new Authority(directory, "other-ca");
-        const { cert, key } = authority.issue("node", "IP:127.0.0.1");
-        const pair = { cert_chain: cert, private_key: key };
-        secure = await listening(ServerCredentials.createSsl(null, [pair], false));
-      });
-      afterAll(() => {
-        secure.server.forceShutdown();
-        rmSync(directory, { recursive: true });
-      });
-
-      it("connects with what it is given by then, and keeps what cannot be replaced", async () => {
-        let given: ClientTls = { ca: other.ca };
-        const tls = tlsSourceOf(() => given);
-        const channel = new Channel(secure.address, { answerBytesMax, tls });
-        try {
-          expect(await channel.becomesUp(2_000)).toBe(false);
-          expect(await channel.noConnection()).toContain("(--ca)");
-          given = { ca: "no certificate", cert: "neither" };
-          expect(await channel.becomesUp(2_000)).toBe(false);
-          expect(await channel.noConnection()).toContain(
-            "the new TLS settings cannot be used either: tls.cert and tls.key",
-          );
-          given = { ca: authority.ca };
-          expect(await channel.becomesUp(2_000)).toBe(true);
-          given = { ca: other.ca };
-          expect(await channel.becomesUp(2_000)).toBe(true); // what is open goes on
-        } finally {
-          channel.close();
-        }
-      });
-
-      it("says what a plaintext node is, and nothing breaks once it is closed", async () => {
-        const plain = await listening(ServerCredentials.createInsecure());
-        const tls = tlsSourceOf({ ca: authority.ca });
-        const channel = new Channel(plain.address, { answerBytesMax, tls });
-        try {
-          expect(await channel.becomesUp(2_000)).toBe(false);
-          expect(await channel.noConnection()).toMatch(
-            /over TLS: wrong version number; does the node use TLS\?$/,
-          );
-          channel.close();
-          expect(await channel.noConnection()).toContain("no connection: the client is closed");
-          channel.renew();
-          expect(channel.isUp).toBe(false);
-        } finally {
-          channel.close();
-          plain.server.forceShutdown();
-        }
-      });
+describe("Http2Channel", () => {
+  describe.skipIf(!hasOpenssl)("a channel over TLS", () => {
+    let directory: string;
+    let authority: Authority;
+    let other: Authority;
+    let secure: Awaited<ReturnType<typeof listening>>;
+    beforeAll(async () => {
+      directory = mkdtempSync(join(tmpdir(), "channel-"));
+      authority = new Authority(directory);
+      other = new Authority(directory, "other-ca");
+      const { cert, key } = authority.issue("node", "IP:127.0.0.1");
+      const pair = { cert_chain: cert, private_key: key };
+      secure = await listening(ServerCredentials.createSsl(null, [pair], false));
+    });
+    afterAll(() => {
+      secure.server.forceShutdown();
+      rmSync(directory, { recursive: true });
     });
 
-    describe("tlsSourceOf", () => {
-      it.each([
-        { tls: { cert: "a" }, told: "tls.cert and tls.key belong together" },
-        { tls: { minVersion: "1.1" as "1.2" }, told: 'must be "1.2" or "1.3"' },
-        { tls: { ca: "x", rootCerts: "x" } as ClientTls, told: "tls.rootCerts is not an option" },
-        { tls: { cert: "a", key: "b" }, told: "PEM is expected" },
-        { tls: "yes" as unknown as boolean, told: "must be true, false" },
-      ])("refuses what cannot be: $told", ({ tls, told }) => {
-        expect(() => tlsSourceOf(tls)).toThrow(told);
-        if (typeof tls === "object") expect(() => tlsSourceOf(() => tls)).toThrow(told);
-      });
-
-      it("refuses what a function throws or promises, without its words", () => {
-        const secret = "-----BEGIN PRIVATE KEY-----";
-        const broken = (): ClientTls => JSON.parse(secret);
-        const late = (async () => Promise.reject(new Error(secret))) as unknown as () => ClientTls;
-        for (const tls of [broken, late, (() => secret) as unknown as () => ClientTls]) {
-          const refused = expect.objectContaining({
-            code: "INVALID_REQUEST",
-            message: expect.not.stringContaining("BEGIN"),
-          });
-          expect(() => tlsSourceOf(tls)).toThrow(refused);
-        }
-      });
-
-      it("is nothing for plaintext, and always the same where nothing changes", () => {
-        expect(tlsSourceOf(undefined)).toBeUndefined();
-        expect(tlsSourceOf(false)).toBeUndefined();
-        const source = tlsSourceOf(true);
-        expect(source?.current()).toBe(source?.current());
-      });
+    it("connects with what it is given by then, and keeps what cannot be replaced", async () => {
+      let given: ClientTls = { ca: other.ca };
+      const tls = tlsSourceOf(() => given);
+      const channel = new Http2Channel(secure.address, { answerBytesMax, tls });
+      try {
+        expect(await channel.becomesUp(2_000)).toBe(false);
+        expect(await channel.noConnection()).toContain("(--ca)");
+        given = { ca: "no certificate", cert: "neither" };
+        expect(await channel.becomesUp(2_000)).toBe(false);
+        expect(await channel.noConnection()).toContain(
+          "the new TLS settings cannot be used either: tls.cert and tls.key",
+        );
+        given = { ca: authority.ca };
+        expect(await channel.becomesUp(2_000)).toBe(true);
+        given = { ca: other.ca };
+        expect(await channel.becomesUp(2_000)).toBe(true); // what is open goes on
+      } finally {
+        channel.close();
+      }
     });
 
-    describe("the largest message that a channel reads", () => {
-      const path = "/d_engine.client.RaftClientService/HandleClientRead";
-      const readK = Buffer.from("12016b", "hex");
+    it("says what a plaintext node is, and nothing breaks once it is closed", async () => {
+      const plain = await listening(ServerCredentials.createInsecure());
+      const tls = tlsSourceOf({ ca: authority.ca });
+      const channel = new Http2Channel(plain.address, { answerBytesMax, tls });
+      try {
+        expect(await channel.becomesUp(2_000)).toBe(false);
+        expect(await channel.noConnection()).toMatch(
+          /over TLS: wrong version number; does the node use TLS\?$/,
+        );
+        channel.close();
+        expect(await channel.noConnection()).toContain("no connection: the client is closed");
+        channel.renew();
+        expect(channel.isUp).toBe(false);
+      } finally {
+        channel.close();
+        plain.server.forceShutdown();
+      }
+    });
+  });
 
-      it("bounds answers, and not the events of a revision, which come as one message", async () => {
-        await using test = await startTestServer();
-        test.shared.data.set("k", Buffer.alloc(200_000));
-        const channel = new Channel(test.server.address, { answerBytesMax: 100_000 });
-        try {
-          const answer = await new Promise((resolve) => channel.ask({ path }, readK, resolve));
-          expect(answer).toMatchObject({ code: 8, details: expect.stringMatching(/vs 100000\)$/) });
-          const message = await new Promise<Uint8Array>((received) => {
-            const call = channel.open({ path }, { received, ended: () => undefined });
-            call.send(readK);
-            call.end();
-          });
-          expect(message.length).toBeGreaterThan(200_000);
-        } finally {
-          channel.close();
-        }
-      });
+  describe("tlsSourceOf", () => {
+    it.each([
+      { tls: { cert: "a" }, told: "tls.cert and tls.key belong together" },
+      { tls: { minVersion: "1.1" as "1.2" }, told: 'must be "1.2" or "1.3"' },
+      { tls: { ca: "x", rootCerts: "x" } as ClientTls, told: "tls.rootCerts is not an option" },
+      { tls: { cert: "a", key: "b" }, told: "PEM is expected" },
+      { tls: "yes" as unknown as boolean, told: "must be true, false" },
+    ])("refuses what cannot be: $told", ({ tls, told }) => {
+      expect(() => tlsSourceOf(tls)).toThrow(told);
+      if (typeof tls === "object") expect(() => tlsSourceOf(() => tls)).toThrow(told);
     });
 
-    describe("a channel to a node that has moved", () => {
-      it("looks its name up again at once when the old address refuses", async () => {
-        const { server, address } = await listening(ServerCredentials.createInsecure());
-        const found = [{ address: "::1", family: 6 }];
-        vi.spyOn(dns.promises, "lookup").mockImplementation((async () => [...found]) as never);
-        const channel = new Channel(address.replace("127.0.0.1", "node-1.test"), {
-          answerBytesMax,
+    it("refuses what a function throws or promises, without its words", () => {
+      const secret = "-----BEGIN PRIVATE KEY-----";
+      const broken = (): ClientTls => JSON.parse(secret);
+      const late = (async () => Promise.reject(new Error(secret))) as unknown as () => ClientTls;
+      for (const tls of [broken, late, (() => secret) as unknown as () => ClientTls]) {
+        const refused = expect.objectContaining({
+          code: "INVALID_REQUEST",
+          message: expect.not.stringContaining("BEGIN"),
         });
-        try {
-          expect(await channel.becomesUp(2_000)).toBe(false);
-          found[0] = { address: "127.0.0.1", family: 4 };
-          await expect.poll(() => channel.becomesUp(500), { timeout: 5_000 }).toBe(true);
-        } finally {
-          vi.restoreAllMocks();
-          channel.close();
-          server.forceShutdown();
-        }
-      });
-
-      it("connects anew while an attempt hangs, as to an address that leads nowhere", async () => {
-        const { server, address } = await listening(ServerCredentials.createInsecure());
-        let attempts = 0;
-        const way = createServer((near) => {
-          near.on("error", () => undefined);
-          attempts += 1;
-          if (attempts === 1) return;
-          const far = connect(Number(address.split(":")[1]), "127.0.0.1");
-          far.on("error", () => undefined);
-          near.pipe(far).pipe(near);
-        });
-        await new Promise<void>((resolve) => way.listen(0, "127.0.0.1", resolve));
-        const channel = new Channel(`127.0.0.1:${(way.address() as AddressInfo).port}`, {
-          answerBytesMax,
-        });
-        try {
-          expect(await channel.becomesUp(10_000)).toBe(true);
-          expect(attempts).toBe(2);
-        } finally {
-          channel.close();
-          way.close();
-          server.forceShutdown();
-        }
-      });
+        expect(() => tlsSourceOf(tls)).toThrow(refused);
+      }
     });
 
-    describe("a channel without a connection", () => {
-      it.each([
-        { name: "nobody listens", listens: false, says: /refused, so nothing listens there$/ },
-        {
-          name: "a node has as many as it takes",
-          listens: true,
-          taken: (socket: Socket) => socket.destroy(),
-          says: /accepted and closed at once; .*connectionsMax/,
-        },
-        {
-          name: "a node is busy",
-          listens: true,
-          says: /nothing was answered in time; the node is busy$/,
-        },
-      ])("says so when $name", async ({ listens, taken, says }) => {
-        const server = createServer((socket) => {
-          socket.on("error", () => undefined);
-          taken?.(socket);
-        });
-        await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-        const bound = server.address();
-        const port = typeof bound === "object" ? bound?.port : undefined;
-        if (!listens) await new Promise((resolve) => server.close(resolve));
-        const channel = new Channel(`127.0.0.1:${port}`, { answerBytesMax });
-        try {
-          expect(await channel.becomesUp(300)).toBe(false);
-          expect(await channel.noConnection()).toMatch(says);
-        } finally {
-          channel.close();
-          server.close();
-        }
-      });
-
-      it("counts the bytes that come from the node, and not what is sent to it", async () => {
-        const { server, address } = await listening(ServerCredentials.createInsecure());
-        const channel = new Channel(address, { answerBytesMax });
-        try {
-          expect(channel.bytesReceived).toBeUndefined();
-          expect(await channel.becomesUp(2_000)).toBe(true);
-          const before = channel.bytesReceived ?? 0;
-          expect(before).toBeGreaterThan(0);
-          await new Promise((resolve) => channel.ask({ path: "/a/b" }, new Uint8Array(9), resolve));
-          const answered = channel.bytesReceived ?? 0;
-          expect(answered).toBeGreaterThan(before);
-          expect(answered).toBeLessThan(before + 1_000);
-        } finally {
-          channel.close();
-          server.forceShutdown();
-        }
-      });
+    it("is nothing for plaintext, and always the same where nothing changes", () => {
+      expect(tlsSourceOf(undefined)).toBeUndefined();
+      expect(tlsSourceOf(false)).toBeUndefined();
+      const source = tlsSourceOf(true);
+      expect(source?.current()).toBe(source?.current());
     });
-  },
-);
+  });
+
+  describe("the largest message that a channel reads", () => {
+    const path = "/d_engine.client.RaftClientService/HandleClientRead";
+    const readK = Buffer.from("12016b", "hex");
+
+    it("bounds answers, and not the events of a revision, which come as one message", async () => {
+      await using test = await startTestServer();
+      test.shared.data.set("k", Buffer.alloc(200_000));
+      const channel = new Http2Channel(test.server.address, { answerBytesMax: 100_000 });
+      try {
+        const answer = await new Promise((resolve) => channel.ask({ path }, readK, resolve));
+        expect(answer).toMatchObject({ code: 8, details: expect.stringMatching(/vs 100000\)$/) });
+        const message = await new Promise<Uint8Array>((received) => {
+          const call = channel.open({ path }, { received, ended: () => undefined });
+          call.send(readK);
+          call.end();
+        });
+        expect(message.length).toBeGreaterThan(200_000);
+      } finally {
+        channel.close();
+      }
+    });
+  });
+
+  describe("a channel to a node that has moved", () => {
+    it("looks its name up again at once when the old address refuses", async () => {
+      const { server, address } = await listening(ServerCredentials.createInsecure());
+      const found = [{ address: "::1", family: 6 }];
+      vi.spyOn(dns.promises, "lookup").mockImplementation((async () => [...found]) as never);
+      const channel = new Http2Channel(address.replace("127.0.0.1", "node-1.test"), {
+        answerBytesMax,
+      });
+      try {
+        expect(await channel.becomesUp(2_000)).toBe(false);
+        found[0] = { address: "127.0.0.1", family: 4 };
+        await expect.poll(() => channel.becomesUp(500), { timeout: 5_000 }).toBe(true);
+      } finally {
+        vi.restoreAllMocks();
+        channel.close();
+        server.forceShutdown();
+      }
+    });
+
+    it("connects anew while an attempt hangs, as to an address that leads nowhere", async () => {
+      const { server, address } = await listening(ServerCredentials.createInsecure());
+      let attempts = 0;
+      const way = createServer((near) => {
+        near.on("error", () => undefined);
+        attempts += 1;
+        if (attempts === 1) return;
+        const far = connect(Number(address.split(":")[1]), "127.0.0.1");
+        far.on("error", () => undefined);
+        near.pipe(far).pipe(near);
+      });
+      await new Promise<void>((resolve) => way.listen(0, "127.0.0.1", resolve));
+      const channel = new Http2Channel(`127.0.0.1:${(way.address() as AddressInfo).port}`, {
+        answerBytesMax,
+      });
+      try {
+        expect(await channel.becomesUp(10_000)).toBe(true);
+        expect(attempts).toBe(2);
+      } finally {
+        channel.close();
+        way.close();
+        server.forceShutdown();
+      }
+    });
+  });
+
+  describe("a channel without a connection", () => {
+    it.each([
+      { name: "nobody listens", listens: false, says: /refused, so nothing listens there$/ },
+      {
+        name: "a node has as many as it takes",
+        listens: true,
+        taken: (socket: Socket) => socket.destroy(),
+        says: /accepted and closed at once; .*connectionsMax/,
+      },
+      {
+        name: "a node is busy",
+        listens: true,
+        says: /nothing was answered in time; the node is busy$/,
+      },
+    ])("says so when $name", async ({ listens, taken, says }) => {
+      const server = createServer((socket) => {
+        socket.on("error", () => undefined);
+        taken?.(socket);
+      });
+      await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+      const bound = server.address();
+      const port = typeof bound === "object" ? bound?.port : undefined;
+      if (!listens) await new Promise((resolve) => server.close(resolve));
+      const channel = new Http2Channel(`127.0.0.1:${port}`, { answerBytesMax });
+      try {
+        expect(await channel.becomesUp(300)).toBe(false);
+        expect(await channel.noConnection()).toMatch(says);
+      } finally {
+        channel.close();
+        server.close();
+      }
+    });
+
+    it("counts the bytes that come from the node, and not what is sent to it", async () => {
+      const { server, address } = await listening(ServerCredentials.createInsecure());
+      const channel = new Http2Channel(address, { answerBytesMax });
+      try {
+        expect(channel.bytesReceived).toBeUndefined();
+        expect(await channel.becomesUp(2_000)).toBe(true);
+        const before = channel.bytesReceived ?? 0;
+        expect(before).toBeGreaterThan(0);
+        await new Promise((resolve) => channel.ask({ path: "/a/b" }, new Uint8Array(9), resolve));
+        const answered = channel.bytesReceived ?? 0;
+        expect(answered).toBeGreaterThan(before);
+        expect(answered).toBeLessThan(before + 1_000);
+      } finally {
+        channel.close();
+        server.forceShutdown();
+      }
+    });
+  });
+});

@@ -9,7 +9,8 @@ import {
   type RunningKvNode,
   startCluster,
 } from "../../node/src/driver/testing/start-kv-node.js";
-import { type ClientSession, connectLazilyOver, type RemoteClient } from "../src/index.js";
+import type { ClientSession, RemoteClient } from "../src/index.js";
+import { connectLazilyOver } from "../src/remote/connect.js";
 import { type Fate, NodeTransport } from "./node-transport.js";
 
 /** Three nodes as they ship, but for clock, disk and network; sessions of a connected client. */

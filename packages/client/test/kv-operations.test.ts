@@ -10,16 +10,15 @@ import {
 } from "@d-engine/codec";
 import { beforeEach, describe, expect, it } from "vitest";
 import { VirtualClock } from "../../node/src/driver/testing/virtual-clock.js";
-import {
-  connectLazilyOver,
-  type KeyRange,
-  type RemoteClient,
-  type TransportAnswer,
-  type TransportFailure,
-  type TransportMethod,
-  type TransportRequest,
-  type TransportRequestOf,
-} from "../src/index.js";
+import type { KeyRange, RemoteClient } from "../src/index.js";
+import type {
+  TransportAnswer,
+  TransportFailure,
+  TransportMethod,
+  TransportRequest,
+  TransportRequestOf,
+} from "../src/protocol/client-transport.js";
+import { connectLazilyOver } from "../src/remote/connect.js";
 import { ScriptedStreams } from "./scripted-streams.js";
 
 const bytes = (text: string) => new Uint8Array(Buffer.from(text));

@@ -3,7 +3,9 @@ import { EngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
 import { follow } from "../../node/src/driver/testing/outcome.js";
 import { VirtualClock } from "../../node/src/driver/testing/virtual-clock.js";
-import { AbstractKvClient, type KvOutcome, type Lease, type Watch } from "../src/index.js";
+import { AbstractKvClient } from "../src/api/kv/abstract-kv-client.js";
+import type { KvOutcome } from "../src/api/kv/kv-port.js";
+import type { Lease, Watch } from "../src/index.js";
 
 /** A client over a cluster that answers as a test says. */
 class ScriptedClient extends AbstractKvClient {

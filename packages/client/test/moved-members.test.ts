@@ -1,13 +1,10 @@
 import { nodeId } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
 import { VirtualClock } from "../../node/src/driver/testing/virtual-clock.js";
-import {
-  type ClientTransport,
-  connectOver,
-  InboundStream,
-  type RemoteClient,
-  type TransportStreamOptions,
-} from "../src/index.js";
+import { InboundStream } from "../src/connections/inbound-stream.js";
+import type { RemoteClient } from "../src/index.js";
+import type { ClientTransport, TransportStreamOptions } from "../src/protocol/client-transport.js";
+import { connectOver } from "../src/remote/connect.js";
 
 /** Where the members are. The first one leads. */
 let members: string[];

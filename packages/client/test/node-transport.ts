@@ -9,7 +9,7 @@ import type {
   TransportMethod,
   TransportRequest,
   TransportRequestOf,
-} from "../src/index.js";
+} from "../src/protocol/client-transport.js";
 
 type Answer = TransportAnswer<"write">;
 

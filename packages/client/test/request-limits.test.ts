@@ -1,12 +1,12 @@
 import { session } from "@d-engine/proto";
+import type { ReceivedHeaders } from "@d-engine/rpc";
+import { pathOf } from "@d-engine/rpc";
 import { expect, it, onTestFinished } from "vitest";
 import { startGrpcServer } from "../../server/src/wire/grpc-server.js";
 import { freePort } from "../../server/test/free-port.js";
 import { MapNode, sharedState } from "../../server/test/map-node.js";
-import type { ReceivedHeaders } from "../src/calls/call-types.js";
-import { nodeChannel, socketPorts } from "../src/calls/grpc-ports.js";
-import { pathOf } from "../src/calls/method-path.js";
-import { isProxied, NO_LIMITS } from "../src/calls/request-limits.js";
+import { nodeChannel, socketPorts } from "../src/connections/grpc-ports.js";
+import { isProxied, NO_LIMITS } from "../src/connections/request-limits.js";
 
 const options = { answerBytesMax: 1_000 };
 

@@ -1,15 +1,15 @@
 import type { VirtualClock } from "../../node/src/driver/testing/virtual-clock.js";
-import {
-  type ClientTransport,
-  InboundStream,
-  type TransportAnswer,
-  type TransportMethod,
-  type TransportStreamInputs,
-  type TransportStreamKind,
-  type TransportStreamMessages,
-  type TransportStreamOptions,
-  type TransportStreamRequestOf,
-} from "../src/index.js";
+import { InboundStream } from "../src/connections/inbound-stream.js";
+import type {
+  ClientTransport,
+  TransportAnswer,
+  TransportMethod,
+  TransportStreamInputs,
+  TransportStreamKind,
+  TransportStreamMessages,
+  TransportStreamOptions,
+  TransportStreamRequestOf,
+} from "../src/protocol/client-transport.js";
 
 /** A stream as the far side sees it. */
 export interface OpenedStream<Kind extends TransportStreamKind = TransportStreamKind> {

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { type RunningKvNode, startLeader } from "../../node/src/driver/testing/start-kv-node.js";
-import { PROXY_LIMITS } from "../src/calls/request-limits.js";
-import type { TransportAnswer } from "../src/index.js";
-import { SessionLink } from "../src/session/session-link.js";
+import { SessionLink } from "../src/connections/operations/session-link.js";
+import { PROXY_LIMITS } from "../src/connections/request-limits.js";
+import type { TransportAnswer } from "../src/protocol/client-transport.js";
 import { SessionWire } from "./session-wire.js";
 
 const key = new Uint8Array(Buffer.from("k"));

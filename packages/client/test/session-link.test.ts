@@ -2,9 +2,9 @@ import { decodeSessionRequest, encodePut, encodeSessionResponse, Slab } from "@d
 import { beforeEach, describe, expect, it } from "vitest";
 import { type RunningKvNode, startLeader } from "../../node/src/driver/testing/start-kv-node.js";
 import type { GrpcLimits } from "../../server/src/wire/limits.js";
-import { PROXY_LIMITS } from "../src/calls/request-limits.js";
-import type { TransportAnswer, TransportRequest } from "../src/index.js";
-import { SessionLink } from "../src/session/session-link.js";
+import { SessionLink } from "../src/connections/operations/session-link.js";
+import { PROXY_LIMITS } from "../src/connections/request-limits.js";
+import type { TransportAnswer, TransportRequest } from "../src/protocol/client-transport.js";
 import { endedBy, SessionWire } from "./session-wire.js";
 
 type Carried = Exclude<TransportRequest, { readonly kind: "metadata" }>;

@@ -1,10 +1,10 @@
 import { encodePut, Slab } from "@d-engine/codec";
 import { beforeEach, describe, expect, it } from "vitest";
 import { type RunningKvNode, startLeader } from "../../node/src/driver/testing/start-kv-node.js";
-import { NO_LIMITS, PROXY_LIMITS, type RequestLimits } from "../src/calls/request-limits.js";
-import type { TransportAnswer, TransportCallOptions } from "../src/index.js";
-import type { SessionRequest } from "../src/session/session-call.js";
-import { SessionLink } from "../src/session/session-link.js";
+import type { SessionRequest } from "../src/connections/operations/session-call.js";
+import { SessionLink } from "../src/connections/operations/session-link.js";
+import { NO_LIMITS, PROXY_LIMITS, type RequestLimits } from "../src/connections/request-limits.js";
+import type { TransportAnswer, TransportCallOptions } from "../src/protocol/client-transport.js";
 import { endedBy, SessionWire, type WireStream } from "./session-wire.js";
 
 const MIB = 2 ** 20;

@@ -1,17 +1,17 @@
-import type { VirtualClock } from "../../node/src/driver/testing/virtual-clock.js";
-import { ANONYMOUS } from "../../node/src/kv-node/caller.js";
-import type { LocalNode } from "../../node/src/kv-node/local-node.js";
-import { serveOperations } from "../../node/src/streams/operations/operation-stream.js";
-import type { ServedStream } from "../../node/src/streams/served-call.js";
-import { GRPC_LIMITS, type GrpcLimits } from "../../server/src/wire/limits.js";
 import {
   CALL_STATUS,
   type CallEnd,
   type CallListener,
   type CallStatus,
   type OpenCall,
-} from "../src/index.js";
-import type { OpenSessionCall } from "../src/session/request-stream.js";
+} from "@d-engine/rpc";
+import type { VirtualClock } from "../../node/src/driver/testing/virtual-clock.js";
+import { ANONYMOUS } from "../../node/src/kv-node/caller.js";
+import type { LocalNode } from "../../node/src/kv-node/local-node.js";
+import { serveOperations } from "../../node/src/streams/operations/operation-stream.js";
+import type { ServedStream } from "../../node/src/streams/served-call.js";
+import { GRPC_LIMITS, type GrpcLimits } from "../../server/src/wire/limits.js";
+import type { OpenSessionCall } from "../src/connections/operations/request-stream.js";
 
 /** The end of a call with this status. */
 export function endedBy(status: CallStatus, details = ""): CallEnd {

@@ -1,28 +1,24 @@
 import { ENGINE_ERRORS, EngineError, type EngineErrorCode, isEngineError } from "@d-engine/core";
-import { UnreadAnswers } from "@d-engine/node";
 import { client, cluster } from "@d-engine/proto";
 import { nodeClock } from "@d-engine/storage";
-import { Server, ServerCredentials } from "@grpc/grpc-js";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { MemberServices } from "../../node/src/services/member-services.js";
-import { Callers } from "../../server/src/auth/callers.js";
-import { AnswerRoom } from "../../server/src/wire/answer-room.js";
-import { grpcService } from "../../server/src/wire/grpc-call.js";
 import { GRPC_LIMITS } from "../../server/src/wire/limits.js";
 import { newPortMetrics } from "../../server/src/wire/port-metrics.js";
 import { freePort } from "../../server/test/free-port.js";
+import { startLibraryServer } from "../../server/test/library-server.js";
 import { startTestServer, type TestServer } from "../../server/test/test-server.js";
-import { grpcPorts } from "../src/calls/grpc-ports.js";
+import { grpcPorts } from "../src/connections/grpc-ports.js";
+import { NodeConnections } from "../src/connections/node-connections.js";
 import {
   CONNECT_DEFAULTS,
   type Consistency,
   connect,
   type EngineClient,
-  NodeConnections,
   type RemoteClient,
-  type TransportRequest,
 } from "../src/index.js";
+import type { TransportRequest } from "../src/protocol/client-transport.js";
 import { type KvServer, startKvServer } from "./kv-server.js";
 import { TcpProxy } from "./tcp-proxy.js";
 
@@ -237,11 +233,7 @@ const known = new Set<unknown>([client.RaftClientService, cluster.ClusterManagem
 describe("without sessions", () => {
   it("a node that has no such service is called as before", async () => {
     await using server = await startKvServer();
-    const old = new Server();
-    const callers = new Callers({ clusterId: "", nowMs: () => 0 });
     const metrics = newPortMetrics();
-    const answers = new UnreadAnswers({ clock: nodeClock, bytesMax: Number.POSITIVE_INFINITY });
-    const room = new AnswerRoom({ ...GRPC_LIMITS, answers, unsentBytes: () => 0, metrics });
     const onBug = (): void => undefined;
     const { services } = new MemberServices({
       node: server.node,
@@ -251,19 +243,15 @@ describe("without sessions", () => {
       onBug,
       watchMetrics: metrics,
     });
-    for (const each of services.filter(({ service }) => known.has(service))) {
-      const { definition, implementation } = grpcService(each, { callers, room, onBug });
-      old.addService(definition, implementation);
-    }
-    const port = await freePort();
-    await new Promise((resolve) =>
-      old.bindAsync(`127.0.0.1:${port}`, ServerCredentials.createInsecure(), resolve),
+    const old = await startLibraryServer(
+      services.filter(({ service }) => known.has(service)),
+      { onBug },
     );
-    await using client = await connect([`127.0.0.1:${port}`]);
+    await using client = await connect([old.address]);
     await Promise.all(Array.from({ length: 20 }, (_, at) => client.put(`k${at}`, "v")));
     expect((await client.scanPrefix("k")).entries).toHaveLength(20);
     await client.close();
-    old.forceShutdown();
+    old.stop();
   });
 
   it("a node that wants no more of them is called all the same", async () => {

@@ -3,9 +3,9 @@ import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { setImmediate as turn } from "node:timers/promises";
+import { Http2Channel } from "@d-engine/rpc/http2";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { GrpcChannel } from "../src/calls/grpc-channel.js";
-import { Http2Channel } from "../src/calls/http2-channel.js";
+import { channelSecurity, GrpcCalls } from "../src/index.js";
 
 const listen = `require("net").createServer().listen({ port: 0, host: "127.0.0.1", backlog: 1 },
   function () { console.log(this.address().port); })`;
@@ -36,17 +36,23 @@ afterEach(() => {
   stopped.kill("SIGKILL");
 });
 
-it.each([Http2Channel, GrpcChannel])(
-  "%o gives up its attempts to connect when it is closed, and begins no other",
-  async (Channel) => {
-    const channel = new Channel(`127.0.0.1:${port}`, { answerBytesMax: -1 });
-    const isUp = channel.becomesUp(60_000);
-    await expect.poll(() => begun.length).toBe(1);
-    expect(begun[0]?.connecting).toBe(true);
-    channel.close();
-    expect(await isUp).toBe(false);
-    await expect.poll(() => begun[0]?.closed).toBe(true);
-    for (let turns = 0; turns < 100; turns++) await turn();
-    expect(begun).toHaveLength(1);
-  },
-);
+it("aborts its connection attempts on close and starts no new ones", async () => {
+  const channel = new Http2Channel(`127.0.0.1:${port}`, { answerBytesMax: -1 });
+  const isUp = channel.becomesUp(60_000);
+  await expect.poll(() => begun.length).toBe(1);
+  expect(begun[0]?.connecting).toBe(true);
+  channel.close();
+  expect(await isUp).toBe(false);
+  await expect.poll(() => begun[0]?.closed).toBe(true);
+  for (let turns = 0; turns < 100; turns++) await turn();
+  expect(begun).toHaveLength(1);
+});
+
+it("aborts the connection attempts of the deprecated GrpcCalls on close", async () => {
+  const address = `127.0.0.1:${port}`;
+  const calls = new GrpcCalls(address, channelSecurity(undefined, address), {});
+  calls.ask({ path: "/test/Call" }, new Uint8Array(0), () => undefined);
+  await expect.poll(() => begun.length).toBe(1);
+  calls.close();
+  await expect.poll(() => begun[0]?.destroyed).toBe(true);
+});

@@ -1,4 +1,5 @@
 import { EngineError, type Member } from "@d-engine/core";
+import { Http2Channel } from "@d-engine/rpc/http2";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { type GrpcServer, startGrpcServer } from "../../server/src/wire/grpc-server.js";
 import { freePort } from "../../server/test/free-port.js";
@@ -8,13 +9,14 @@ import {
   type SharedState,
   sharedState,
 } from "../../server/test/map-node.js";
-import type { ConnectionPorts } from "../src/calls/connection-ports.js";
-import { GrpcChannel } from "../src/calls/grpc-channel.js";
-import { grpcPorts } from "../src/calls/grpc-ports.js";
-import { withinCluster } from "../src/calls/known-cluster.js";
-import { throughReached } from "../src/calls/reached-nodes.js";
-import { connect, connectOver, type RemoteClient, resolveConnectOptions } from "../src/index.js";
-import { NodeConnections } from "../src/node-connections.js";
+import { resolveConnectOptions } from "../src/connections/connect-options.js";
+import type { ConnectionPorts } from "../src/connections/connection-ports.js";
+import { grpcPorts } from "../src/connections/grpc-ports.js";
+import { withinCluster } from "../src/connections/known-cluster.js";
+import { NodeConnections } from "../src/connections/node-connections.js";
+import { throughReached } from "../src/connections/reached-nodes.js";
+import { connect, type RemoteClient } from "../src/index.js";
+import { connectOver } from "../src/remote/connect.js";
 
 const answerBytesMax = 64 * 1024 * 1024;
 
@@ -45,7 +47,7 @@ async function connected(session: boolean): Promise<RemoteClient> {
   const ports: ConnectionPorts = {
     ...grpcPorts({ answerBytesMax }),
     openChannel: (address) =>
-      new GrpcChannel(address === leaderAddress ? nowhere : address, { answerBytesMax }),
+      new Http2Channel(address === leaderAddress ? nowhere : address, { answerBytesMax }),
   };
   const reaching = withinCluster(throughReached(ports));
   const options = { session, timeoutMs: 2_000 };

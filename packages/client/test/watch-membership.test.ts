@@ -2,7 +2,8 @@ import { nodeId } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
 import { follow } from "../../node/src/driver/testing/outcome.js";
 import { VirtualClock } from "../../node/src/driver/testing/virtual-clock.js";
-import { connectLazilyOver, type MembershipSnapshot, type RemoteClient } from "../src/index.js";
+import type { MembershipSnapshot, RemoteClient } from "../src/index.js";
+import { connectLazilyOver } from "../src/remote/connect.js";
 import { ScriptedStreams } from "./scripted-streams.js";
 
 const endpoints = ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"];

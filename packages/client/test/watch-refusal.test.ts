@@ -1,7 +1,9 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { follow } from "../../node/src/driver/testing/outcome.js";
 import { VirtualClock } from "../../node/src/driver/testing/virtual-clock.js";
-import { connectLazilyOver, type RemoteClient, type WatchInput } from "../src/index.js";
+import type { RemoteClient } from "../src/index.js";
+import type { WatchInput } from "../src/protocol/watch-messages.js";
+import { connectLazilyOver } from "../src/remote/connect.js";
 import { type OpenedStream, ScriptedStreams } from "./scripted-streams.js";
 
 const timeoutMs = 4_000;

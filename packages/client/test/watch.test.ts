@@ -2,15 +2,9 @@ import { isEngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
 import { follow } from "../../node/src/driver/testing/outcome.js";
 import { VirtualClock } from "../../node/src/driver/testing/virtual-clock.js";
-import {
-  connectLazilyOver,
-  type RemoteClient,
-  type Watch,
-  type WatchBatch,
-  type WatchEvent,
-  type WatchInput,
-  type WatchOutput,
-} from "../src/index.js";
+import type { RemoteClient, Watch, WatchBatch, WatchEvent } from "../src/index.js";
+import type { WatchInput, WatchOutput } from "../src/protocol/watch-messages.js";
+import { connectLazilyOver } from "../src/remote/connect.js";
 import { type OpenedStream, ScriptedStreams } from "./scripted-streams.js";
 
 const endpoints = ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"];

@@ -2,7 +2,9 @@ import { beforeAll, expect, it } from "vitest";
 import { EmbeddedClient } from "../../node/src/clients/embedded-client.js";
 import { ForwardingClient } from "../../node/src/clients/forwarding-client.js";
 import { type Cluster, startCluster } from "../../node/src/driver/testing/start-kv-node.js";
-import { type ClientTransport, connectLazilyOver, type EngineClient } from "../src/index.js";
+import type { EngineClient } from "../src/index.js";
+import type { ClientTransport } from "../src/protocol/client-transport.js";
+import { connectLazilyOver } from "../src/remote/connect.js";
 
 /** Every call of a client that takes options. */
 const calls: Readonly<Record<string, (client: EngineClient, options: object) => unknown>> = {

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { parseHostPort } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
+import { parseHostPort } from "@d-engine/rpc";
 import {
   type AdminSite,
   ANONYMOUS,

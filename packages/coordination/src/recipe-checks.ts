@@ -1,4 +1,4 @@
-import { checkOf, isText } from "@d-engine/client";
+import { checkOf, isText } from "@d-engine/client/internal";
 
 /** Checks the client argument of a recipe. */
 export const isClient = checkOf("a client from engine.client() or connect()", (value) => {

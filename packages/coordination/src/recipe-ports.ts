@@ -1,4 +1,4 @@
-import { AbstractKvClient } from "@d-engine/client";
+import { AbstractKvClient } from "@d-engine/client/internal";
 import type { Clock } from "@d-engine/core";
 import type { CoordinationClient } from "./coordination-client.js";
 

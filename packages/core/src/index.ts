@@ -103,6 +103,7 @@ export {
 export { descendsFrom, startAfter, withLineage } from "./start-lineage.js";
 export type { RaftNodeSetup } from "./state.js";
 export type { PeerStatus, RaftStatus } from "./status.js";
+export { kindOfGiven, nameOfThrown } from "./thrown.js";
 export {
   countWork,
   stepsDone,

@@ -1,4 +1,4 @@
-import { Changes } from "@d-engine/client";
+import { Changes } from "@d-engine/client/internal";
 import { describe, expect, it } from "vitest";
 import { readyEngine } from "./testing/engine-in.js";
 import { ScriptedLeaders } from "./testing/leader-source.js";

@@ -1,6 +1,5 @@
+import type { CallOptions, Consistency, ReadOptions } from "@d-engine/client";
 import {
-  type CallOptions,
-  type Consistency,
   checkOf,
   declareCall,
   isFunction,
@@ -8,8 +7,7 @@ import {
   isOptions,
   optional,
   READ_CHECKS,
-  type ReadOptions,
-} from "@d-engine/client";
+} from "@d-engine/client/internal";
 import type { StateMachine, StorageEngine } from "@d-engine/core";
 import {
   type Driver,

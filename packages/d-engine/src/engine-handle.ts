@@ -1,4 +1,5 @@
-import { Changes, type LeaderInfo, type MembershipSnapshot } from "@d-engine/client";
+import type { LeaderInfo, MembershipSnapshot } from "@d-engine/client";
+import { Changes } from "@d-engine/client/internal";
 import { isEngineError, type NodeIdentity } from "@d-engine/core";
 import {
   type Driver,

@@ -1,7 +1,8 @@
 import { isIP } from "node:net";
-import { EngineError, parseHostPort } from "@d-engine/client";
+import { EngineError } from "@d-engine/client";
 import { Console, type ConsoleLevel } from "@d-engine/console";
 import type { EtcdApi, EtcdSetup } from "@d-engine/etcd";
+import { parseHostPort } from "@d-engine/rpc";
 import {
   AdminServer,
   addressInPattern,

@@ -1,4 +1,5 @@
-import { EngineError, nearest, shownArgument } from "@d-engine/client";
+import { EngineError } from "@d-engine/client";
+import { nearest, shownArgument } from "@d-engine/client/internal";
 
 /**
  * What an engine is started with: a directory with or without settings behind it, or both in one

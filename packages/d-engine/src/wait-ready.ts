@@ -1,10 +1,10 @@
+import type { LeaderInfo } from "@d-engine/client";
 import {
   CALL_CHECKS,
   type ChangeSource,
   declareOptions,
-  type LeaderInfo,
   systemClock,
-} from "@d-engine/client";
+} from "@d-engine/client/internal";
 import { checkTimeout, EngineError } from "@d-engine/core";
 
 /** Bounds of `waitReady`. */

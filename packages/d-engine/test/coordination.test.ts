@@ -1,16 +1,15 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import {
-  connect,
-  type EngineClient,
-  type TransportCallOptions,
-  type TransportMethod,
-  type TransportRequestOf,
-  type TransportStreamKind,
-  type TransportStreamOptions,
-  type TransportStreamRequestOf,
-} from "@d-engine/client";
+import { connect, type EngineClient } from "@d-engine/client";
+import type {
+  TransportCallOptions,
+  TransportMethod,
+  TransportRequestOf,
+  TransportStreamKind,
+  TransportStreamOptions,
+  TransportStreamRequestOf,
+} from "@d-engine/client/internal";
 import {
   elect,
   type Leadership,
@@ -21,10 +20,10 @@ import {
   withLock,
 } from "@d-engine/coordination";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { grpcPorts } from "../../client/src/calls/grpc-ports.js";
-import { connectOver } from "../../client/src/connect.js";
-import { resolveConnectOptions } from "../../client/src/connect-options.js";
-import { NodeConnections } from "../../client/src/node-connections.js";
+import { resolveConnectOptions } from "../../client/src/connections/connect-options.js";
+import { grpcPorts } from "../../client/src/connections/grpc-ports.js";
+import { NodeConnections } from "../../client/src/connections/node-connections.js";
+import { connectOver } from "../../client/src/remote/connect.js";
 import { freePort } from "../../server/test/free-port.js";
 import { EmbeddedEngine } from "../src/index.js";
 

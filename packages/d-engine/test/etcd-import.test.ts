@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { nodeChannel } from "@d-engine/client";
+import { nodeChannel } from "@d-engine/client/internal";
 import { KV, Lease } from "@d-engine/proto/etcd";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { EtcdLike } from "../../etcd/test/bed.js";

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { readdirSync, readFileSync, renameSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { join } from "node:path";
-import type { AbstractKvClient } from "@d-engine/client";
+import type { AbstractKvClient } from "@d-engine/client/internal";
 import { openGuestLink, SharedClient } from "@d-engine/server";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { EmbeddedEngine, EngineError, SharedEngine } from "../src/index.js";

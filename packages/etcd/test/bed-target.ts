@@ -1,8 +1,9 @@
-import { CALL_STATUS, type CallEnd, type NodeChannel, systemClock } from "@d-engine/client";
+import { systemClock } from "@d-engine/client/internal";
 import { encodeKvWrite, Slab } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
 import { fromBinary, toBinary } from "@d-engine/proto";
 import { KV } from "@d-engine/proto/etcd";
+import { CALL_STATUS, type CallEnd, type NodeChannel } from "@d-engine/rpc";
 import { EtcdClient } from "../src/import/etcd-client.js";
 import type { Session } from "../src/import/write-session.js";
 import type { Bed } from "./bed.js";

@@ -1,6 +1,6 @@
-import { type CallHeaders, callStatusName, type NodeChannel } from "@d-engine/client";
 import type { DescMessage, MessageInitShape, MessageShape } from "@d-engine/proto";
 import { create, fromBinary, toBinary } from "@d-engine/proto";
+import { type CallHeaders, callStatusName, type NodeChannel } from "@d-engine/rpc";
 import type { CallResult, EtcdLike, Method, Stream } from "./bed.js";
 
 /** A client for etcd, or for a node that serves the etcd API. */

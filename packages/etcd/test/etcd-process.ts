@@ -3,7 +3,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import { type NodeChannel, nodeChannel } from "@d-engine/client";
+import { nodeChannel } from "@d-engine/client/internal";
+import type { NodeChannel } from "@d-engine/rpc";
 import { freePort } from "../../server/test/free-port.js";
 import { EtcdChannel } from "./etcd-channel.js";
 

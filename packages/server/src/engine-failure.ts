@@ -1,4 +1,4 @@
-import { AbstractKvClient } from "@d-engine/client";
+import { AbstractKvClient } from "@d-engine/client/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 
 /**

@@ -1,4 +1,4 @@
-import { nearest, parseEndpoints } from "@d-engine/client";
+import { nearest } from "@d-engine/client/internal";
 import {
   EngineError,
   type NodeId,
@@ -17,6 +17,7 @@ import {
   WATCH_DEFAULTS,
   type WatchBounds,
 } from "@d-engine/node";
+import { parseEndpoints } from "@d-engine/rpc";
 import { STORAGE_BOUNDS, STORAGE_DEFAULTS } from "@d-engine/storage";
 import { isClusterPattern } from "./bootstrap/cluster-pattern.js";
 import { type InitialCluster, parseInitialCluster } from "./bootstrap/initial-cluster.js";

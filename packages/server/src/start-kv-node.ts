@@ -81,7 +81,7 @@ async function openOrRejoin(
   const objection = node.status().lastLogIndex > 0 && (await founding?.objection(members));
   if (!objection) return started;
   const addresses = givenAddresses(settings);
-  const way = { ...waysToJoin(security, settings), settings, hooks, members, addresses };
+  const way = { ...waysToJoin(security), settings, hooks, members, addresses };
   await node.driver.close();
   const files = { directory: directory.path, fileSystem: directory.fileSystem };
   await returnWithNewDirectory(files, node.identity, objection, way);

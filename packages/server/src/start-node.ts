@@ -98,6 +98,11 @@ export async function startNode<Result>(
   const { settings, signal } = setup;
   const logger = setup.logger ?? silentLogger;
   signal?.throwIfAborted();
+  if (settings.ports.grpcFraming === "library") {
+    logger.warn(
+      'grpc_framing = "library" has no effect: d-engine always uses its own gRPC stack. Remove the setting.',
+    );
+  }
   const security = await NodeSecurity.open(settings.security, logger);
   try {
     return await startSecured(setup, security, logger);
@@ -121,7 +126,7 @@ async function startSecured<Result>(
   const diagnostics = new Diagnostics(storage.identity);
   const lease = new LeaseFeed();
   const isTemporary = setup.claim?.onYield !== undefined;
-  const ways = waysOut(security, settings);
+  const ways = waysOut(security);
   const member = await startMember({
     storage,
     stateMachine: setup.stateMachine,
@@ -144,7 +149,7 @@ async function startSecured<Result>(
     options: { ...options, snapshotChunkBytes },
     commandBytesMax,
     skipsMaintenance: isTemporary,
-    greet: isTemporary ? undefined : greeter(waysToJoin(security, settings).connect),
+    greet: isTemporary ? undefined : greeter(waysToJoin(security).connect),
     secret: security.secret,
     isAuthEnabled: setup.isAuthEnabled,
     room: setup.room,
@@ -209,7 +214,7 @@ async function openStorage<Result>(
   const wanted = beginsEmpty(storage) && (known === undefined || known.hasSnapshot);
   if ((join === undefined && place === undefined) || !wanted) return storage;
   const endpoints = [...(known === undefined ? [] : [known.leader]), ...(join?.endpoints ?? [])];
-  const first = { storage, endpoints, crc32, logger, signal, ...waysOut(security, settings) };
+  const first = { storage, endpoints, crc32, logger, signal, ...waysOut(security) };
   let pulled = false;
   try {
     pulled = await pullFirstSnapshot(first);
@@ -233,7 +238,7 @@ async function takeFirstPlace<Result>(
   const { address } = settings;
   const mayReplace = settings.replaceAfterMs > 0;
   const addresses = givenAddresses(settings);
-  const ways = { ...waysOut(security, settings), logger, signal };
+  const ways = { ...waysOut(security), logger, signal };
   let place: Joined | undefined;
   try {
     const known = { directory, fileSystem, address, addresses, mayReplace };
@@ -258,22 +263,22 @@ async function askToJoin<Result>(
   const instanceId = await (joinInstanceId?.() ?? randomId());
   const hasLostDirectory = settings.replaceAfterMs > 0;
   const who = { nodeId, address, joinAs, instanceId, hasLostDirectory };
-  const ports = { clock: nodeClock, logger, signal, ...waysToJoin(security, settings) };
+  const ports = { clock: nodeClock, logger, signal, ...waysToJoin(security) };
   // Between two attempts there is nothing else that would keep the process alive.
   return await new KeepAlive().during(joinCluster({ ...who, endpoints, timeoutMs, ...ports }));
 }
 
 /** How this node reaches others, and what both sides prove to know. */
-function waysOut(security: NodeSecurity, { ports }: Pick<ResolvedSettings, "ports">) {
+function waysOut(security: NodeSecurity) {
   const { secret, handshakeWarnings } = security;
-  const dial = dialer(security, ports.grpcFraming);
+  const dial = dialer(security);
   if (security.tlsFor() === undefined) return { dial, secret };
   return { dial: loggingHandshakes(dial, handshakeWarnings), secret };
 }
 
 /** The same for a node that is no member yet. */
-export function waysToJoin(security: NodeSecurity, settings: Pick<ResolvedSettings, "ports">) {
-  const { dial, secret } = waysOut(security, settings);
+export function waysToJoin(security: NodeSecurity) {
+  const { dial, secret } = waysOut(security);
   return { connect: (address: string) => dial(address, { kind: "join" }), secret };
 }
 

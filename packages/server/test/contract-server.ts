@@ -15,12 +15,8 @@ import {
   toBinary,
 } from "@d-engine/proto";
 import { nodeClock } from "@d-engine/storage";
-import { Server, ServerCredentials } from "@grpc/grpc-js";
-import { Callers } from "../src/auth/callers.js";
-import { AnswerRoom } from "../src/wire/answer-room.js";
-import { grpcService } from "../src/wire/grpc-call.js";
 import { GRPC_LIMITS } from "../src/wire/limits.js";
-import { freePort } from "./free-port.js";
+import { startLibraryServer } from "./library-server.js";
 
 /** Fields and methods of our own begin here; those below are the common contract. */
 const ownFieldsFrom = 100;
@@ -50,29 +46,16 @@ export async function startContractServer(
     onBug,
     watchMetrics: { watchesRefused: 0 },
   });
-  const server = new Server();
-  const callers = new Callers({ clusterId: "", nowMs: () => 0 });
-  const room = new AnswerRoom({
-    unsentBytesMax: Number.POSITIVE_INFINITY,
-    unsentBytes: () => 0,
-    metrics: { unreadAnswers: 0 },
-  });
-  for (const service of services.filter(isOfContract)) {
-    const plain = plainService(service, (method) => calls.push(method));
-    const { definition, implementation } = grpcService(plain, { callers, room, onBug });
-    server.addService(definition, implementation);
-  }
-  const address = listen ?? `127.0.0.1:${await freePort()}`;
-  await new Promise<void>((resolve, reject) => {
-    const done = (error: Error | null): void => (error === null ? resolve() : reject(error));
-    server.bindAsync(address, ServerCredentials.createInsecure(), done);
-  });
+  const plain = services
+    .filter(isOfContract)
+    .map((service) => plainService(service, (method) => calls.push(method)));
+  const { address, stop } = await startLibraryServer(plain, { onBug, listen });
   return {
     address,
     calls,
-    stop: () => server.forceShutdown(),
+    stop,
     async [Symbol.asyncDispose]() {
-      server.forceShutdown();
+      stop();
       if (bugs.length > 0) throw bugs[0];
     },
   };

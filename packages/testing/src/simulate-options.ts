@@ -1,4 +1,4 @@
-import { nearest } from "@d-engine/client";
+import { nearest } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import { type ClusterPlan, Prng } from "@d-engine/simulator";
 import { FAULT_CLASSES, type FaultClass } from "./faults/fault-class.js";

@@ -1,4 +1,4 @@
-import { declareCall, isFunction, isObject } from "@d-engine/client";
+import { declareCall, isFunction, isObject } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import { type SimulatedTest, type SimulateOptions, simulate } from "./simulate.js";
 import { SimulationError } from "./simulation-error.js";

@@ -1,4 +1,4 @@
-import { declareCall, isFunction, isObject } from "@d-engine/client";
+import { declareCall, isFunction, isObject } from "@d-engine/client/internal";
 import { ObservedStore } from "@d-engine/simulator";
 import { resolveSimulation, type SimulationOptions } from "./simulate-options.js";
 import { SimulatedCluster } from "./simulated-cluster.js";

@@ -1,4 +1,5 @@
-import { type ConnectOptions, connectLazilyOver, type RemoteClient } from "@d-engine/client";
+import type { ConnectOptions, RemoteClient } from "@d-engine/client";
+import { connectLazilyOver } from "@d-engine/client/internal";
 import { EngineError, type RoleKind } from "@d-engine/core";
 import { type Prng, type SimulatedNode, SimulatedTransport } from "@d-engine/simulator";
 import type { FaultCounts, FaultNow } from "./faults/faults.js";

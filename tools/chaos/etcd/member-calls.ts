@@ -1,6 +1,7 @@
-import { callStatusName, type NodeChannel, nodeChannel } from "@d-engine/client";
+import { nodeChannel } from "@d-engine/client/internal";
 import type { DescMessage, MessageInitShape, MessageShape } from "@d-engine/proto";
 import { create, fromBinary, toBinary } from "@d-engine/proto";
+import { callStatusName, type NodeChannel } from "@d-engine/rpc";
 
 /** A method of one of the services, with what goes in and what comes out. */
 export interface Method<Request extends DescMessage, Response extends DescMessage> {

@@ -29,7 +29,7 @@ interface Modules {
   "d-engine/src/config/read-value": typeof import("../../../packages/d-engine/src/config/read-value.js");
   "d-engine/src/internal": typeof import("../../../packages/d-engine/src/internal.js");
   "core/src/errors": typeof import("../../../packages/core/src/errors.js");
-  "client/src/wire-errors": typeof import("../../../packages/client/src/wire-errors.js");
+  "client/src/wire-errors": typeof import("../../../packages/client/src/protocol/wire-errors.js");
   "server/src/observability/diagnostics": typeof import("../../../packages/server/src/observability/diagnostics.js");
 }
 

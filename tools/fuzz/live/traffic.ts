@@ -1,4 +1,4 @@
-import { FRAME, HeaderEncoder } from "@d-engine/client";
+import { FRAME, HeaderEncoder } from "@d-engine/rpc/http2";
 import { END_HEADERS, END_STREAM, frame, PREFACE } from "../frames.js";
 import type { Prng } from "../prng.js";
 import type { FuzzedNode } from "./fuzzed-node.js";

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { gzipSync } from "node:zlib";
-import { FRAME, HeaderEncoder, Http2Calls, outgoingConnectionErrors } from "@d-engine/client";
+import { FRAME, HeaderEncoder, Http2Calls, outgoingConnectionErrors } from "@d-engine/rpc/http2";
 import { END_HEADERS, END_STREAM, frame, grpcMessage } from "../frames.js";
 import type { FuzzTarget } from "../target.js";
 

@@ -7,7 +7,7 @@ import {
   HeaderList,
   HpackDecoder,
   MessageReader,
-} from "@d-engine/client";
+} from "@d-engine/rpc/http2";
 import type { Prng } from "../prng.js";
 import { type FuzzTarget, keepsMeaning, MeaningLost } from "../target.js";
 

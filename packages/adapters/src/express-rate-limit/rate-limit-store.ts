@@ -1,12 +1,5 @@
-import {
-  declareCall,
-  type EngineClient,
-  isOptions,
-  isText,
-  type KeyRecord,
-  type TxnStep,
-  type TxnStepResult,
-} from "@d-engine/client";
+import type { EngineClient, KeyRecord, TxnStep, TxnStepResult } from "@d-engine/client";
+import { declareCall, isOptions, isText } from "@d-engine/client/internal";
 import { isClient } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
 import { removeAll } from "../remove-all.js";

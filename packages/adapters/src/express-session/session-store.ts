@@ -1,4 +1,5 @@
-import { declareCall, type EngineClient, isNumber, isOptions, isText } from "@d-engine/client";
+import type { EngineClient } from "@d-engine/client";
+import { declareCall, isNumber, isOptions, isText } from "@d-engine/client/internal";
 import { isClient } from "@d-engine/coordination/internal";
 import session from "express-session";
 import { removeAll } from "../remove-all.js";

@@ -1,4 +1,4 @@
-import { declareCall, isFunction, isOptions } from "@d-engine/client";
+import { declareCall, isFunction, isOptions } from "@d-engine/client/internal";
 import type { EngineOfApp, StartEngine } from "../engine-of-app.js";
 
 /** The subset of a Fastify instance that the plugin uses. */

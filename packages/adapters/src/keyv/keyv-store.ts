@@ -1,5 +1,6 @@
 import { EventEmitter } from "node:events";
-import { declareCall, type EngineClient, isOptions, isText } from "@d-engine/client";
+import type { EngineClient } from "@d-engine/client";
+import { declareCall, isOptions, isText } from "@d-engine/client/internal";
 import { isClient } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
 import { removeAll } from "../remove-all.js";

@@ -1,4 +1,4 @@
-import { declareCall, isArray, isFunction, isOptions, optional } from "@d-engine/client";
+import { declareCall, isArray, isFunction, isOptions, optional } from "@d-engine/client/internal";
 import type { EngineOfApp, StartEngine } from "../engine-of-app.js";
 
 /** Injection token for the engine's client: `@Inject(ENGINE_CLIENT) client: EngineClient`. */

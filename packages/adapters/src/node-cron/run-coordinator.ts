@@ -1,4 +1,5 @@
-import { declareCall, type EngineClient, isNumber, isOptions, isText } from "@d-engine/client";
+import type { EngineClient } from "@d-engine/client";
+import { declareCall, isNumber, isOptions, isText } from "@d-engine/client/internal";
 import { claim, isClient } from "@d-engine/coordination/internal";
 
 /** A coordinator to pass to `cron.setRunCoordinator` in node-cron 4. */

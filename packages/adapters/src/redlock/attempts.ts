@@ -1,4 +1,5 @@
-import { AbstractKvClient, type EngineClient, LeaseTime } from "@d-engine/client";
+import type { EngineClient } from "@d-engine/client";
+import { AbstractKvClient, LeaseTime } from "@d-engine/client/internal";
 import { isPassing, pause } from "@d-engine/coordination/internal";
 import { ExecutionError, type ExecutionStats, ResourceLockedError } from "./errors.js";
 import type { Settings } from "./settings.js";

@@ -1,15 +1,13 @@
 import { EventEmitter } from "node:events";
+import type { EngineClient, TxnResult, TxnStep } from "@d-engine/client";
 import {
   AbstractKvClient,
   declareCall,
-  type EngineClient,
   isArray,
   isFunction,
   isOptions,
   LeaseTime,
-  type TxnResult,
-  type TxnStep,
-} from "@d-engine/client";
+} from "@d-engine/client/internal";
 import { isClient } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import { type Applied, type Operation, repeat, type Success } from "./attempts.js";

@@ -1,4 +1,4 @@
-import { type FieldChecks, isNumber } from "@d-engine/client";
+import { type FieldChecks, isNumber } from "@d-engine/client/internal";
 
 /** Redlock's settings, with the same defaults. */
 export interface Settings {

@@ -1,4 +1,4 @@
-import { LeaseTime } from "@d-engine/client";
+import { LeaseTime } from "@d-engine/client/internal";
 import type { Clock, Timer } from "@d-engine/core";
 import { ExecutionError } from "./errors.js";
 import type { Lock } from "./lock.js";

@@ -1,4 +1,4 @@
-import { spanOf } from "@d-engine/client";
+import { spanOf } from "@d-engine/client/internal";
 import type { KeySpan } from "@d-engine/codec";
 import type { KeyAnswer, KeysAnswer } from "../api-types.js";
 import type { Fields } from "../http/read-json.js";

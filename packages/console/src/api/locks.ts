@@ -1,4 +1,4 @@
-import { spanOf } from "@d-engine/client";
+import { spanOf } from "@d-engine/client/internal";
 import { type KvPair, keyToString } from "@d-engine/codec";
 import { type QueuePlaceKey, readPlaceKey, recipesRoot } from "@d-engine/coordination/internal";
 import type { LocksAnswer, PlaceEntry, QueueEntry } from "../api-types.js";

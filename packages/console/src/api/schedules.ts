@@ -1,4 +1,4 @@
-import { spanOf } from "@d-engine/client";
+import { spanOf } from "@d-engine/client/internal";
 import { keyToString } from "@d-engine/codec";
 import { readSchedules, schedulesRoot } from "@d-engine/coordination/internal";
 import type { SchedulesAnswer } from "../api-types.js";

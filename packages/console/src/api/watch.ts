@@ -1,4 +1,4 @@
-import { spanOf } from "@d-engine/client";
+import { spanOf } from "@d-engine/client/internal";
 import { stringToKey } from "@d-engine/codec";
 import type { KvEvent } from "@d-engine/kv";
 import type { LocalWatch } from "@d-engine/server";

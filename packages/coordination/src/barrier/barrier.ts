@@ -1,11 +1,11 @@
+import type { CallOptions } from "@d-engine/client";
 import {
   AbstractKvClient,
   CALL_CHECKS,
-  type CallOptions,
   declareCall,
   declareOptions,
   isNumber,
-} from "@d-engine/client";
+} from "@d-engine/client/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { isPassing } from "../internal/passing-errors.js";

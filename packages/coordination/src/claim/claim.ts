@@ -1,4 +1,5 @@
-import { AbstractKvClient, type Bytes, type TxnResult } from "@d-engine/client";
+import type { Bytes, TxnResult } from "@d-engine/client";
+import { AbstractKvClient } from "@d-engine/client/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { isPassing } from "../internal/passing-errors.js";

@@ -1,12 +1,11 @@
+import type { CallOptions, ClientSession } from "@d-engine/client";
 import {
   AbstractKvClient,
   CALL_CHECKS,
-  type CallOptions,
-  type ClientSession,
   declareCall,
   declareOptions,
   endsWhileAnswered,
-} from "@d-engine/client";
+} from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { recipeChecks } from "../recipe-checks.js";

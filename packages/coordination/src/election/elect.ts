@@ -1,4 +1,5 @@
-import { type Bytes, declareCall, type FieldChecks, isBytes, isOptions } from "@d-engine/client";
+import type { Bytes } from "@d-engine/client";
+import { declareCall, type FieldChecks, isBytes, isOptions } from "@d-engine/client/internal";
 import type { CoordinationClient } from "../coordination-client.js";
 import { ACQUIRE_CHECKS, type AcquireOptions, acquire } from "../lock/acquire.js";
 import { QueueKeys } from "../queue/queue-keys.js";

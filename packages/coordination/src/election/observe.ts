@@ -1,4 +1,4 @@
-import { declareCall, isOptions, isSignal } from "@d-engine/client";
+import { declareCall, isOptions, isSignal } from "@d-engine/client/internal";
 import type { CoordinationClient } from "../coordination-client.js";
 import { recipeChecks } from "../recipe-checks.js";
 import { portsOf } from "../recipe-ports.js";

@@ -1,4 +1,4 @@
-import { AbstractKvClient, declareCall, isFunction, isOptions } from "@d-engine/client";
+import { AbstractKvClient, declareCall, isFunction, isOptions } from "@d-engine/client/internal";
 import type { CoordinationClient } from "../coordination-client.js";
 import { isPassing } from "../internal/passing-errors.js";
 import { RetryPace } from "../internal/retry-pace.js";

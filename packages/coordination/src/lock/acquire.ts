@@ -1,11 +1,10 @@
+import type { Bytes, CallOptions } from "@d-engine/client";
 import {
   AbstractKvClient,
-  type Bytes,
   CALL_CHECKS,
-  type CallOptions,
   type FieldChecks,
   isNumber,
-} from "@d-engine/client";
+} from "@d-engine/client/internal";
 import type { Clock } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { settlesWithin, WaitBounds } from "../internal/waiting.js";

@@ -1,11 +1,5 @@
-import type {
-  CallOptions,
-  Txn,
-  TxnCondition,
-  TxnParts,
-  TxnResult,
-  TxnStep,
-} from "@d-engine/client";
+import type { CallOptions, Txn, TxnCondition, TxnResult, TxnStep } from "@d-engine/client";
+import type { TxnParts } from "@d-engine/client/internal";
 
 /** Commits transactions on behalf of a holder. */
 export interface TxnGuard {

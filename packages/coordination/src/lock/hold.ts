@@ -1,13 +1,5 @@
-import {
-  type Bytes,
-  type CallOptions,
-  checkPut,
-  type PutOptions,
-  type PutResult,
-  type Txn,
-  type TxnParts,
-  type TxnResult,
-} from "@d-engine/client";
+import type { Bytes, CallOptions, PutOptions, PutResult, Txn, TxnResult } from "@d-engine/client";
+import { checkPut, type TxnParts } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import type { QueueKeys } from "../queue/queue-keys.js";

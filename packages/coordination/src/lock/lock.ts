@@ -1,4 +1,4 @@
-import { declareCall, isFunction, isOptions } from "@d-engine/client";
+import { declareCall, isFunction, isOptions } from "@d-engine/client/internal";
 import type { CoordinationClient } from "../coordination-client.js";
 import { QueueKeys } from "../queue/queue-keys.js";
 import { recipeChecks } from "../recipe-checks.js";

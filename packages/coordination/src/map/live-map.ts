@@ -1,4 +1,5 @@
-import { type CallOptions, type KeyRecord, toBytes, toText } from "@d-engine/client";
+import type { CallOptions, KeyRecord } from "@d-engine/client";
+import { toBytes, toText } from "@d-engine/client/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import { PrefixFollower, type RecordChange } from "../follow/prefix-follower.js";
 import { abortable, WaitBounds } from "../internal/waiting.js";

@@ -1,14 +1,13 @@
+import type { CallOptions, PutOptions } from "@d-engine/client";
 import {
   CALL_CHECKS,
-  type CallOptions,
   declareOptions,
   isBoolean,
   isFunction,
   isNumber,
   isOptions,
   isSignal,
-  type PutOptions,
-} from "@d-engine/client";
+} from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import { isCheck, isCodec } from "../recipe-checks.js";
 import type { Check, Codec } from "./codec.js";

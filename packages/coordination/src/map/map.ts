@@ -1,4 +1,4 @@
-import { declareCall, isText } from "@d-engine/client";
+import { declareCall, isText } from "@d-engine/client/internal";
 import type { CoordinationClient } from "../coordination-client.js";
 import { isClient } from "../recipe-checks.js";
 import { portsOf } from "../recipe-ports.js";

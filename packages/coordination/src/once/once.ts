@@ -1,10 +1,5 @@
-import {
-  AbstractKvClient,
-  declareCall,
-  isFunction,
-  isOptions,
-  type KeyRecord,
-} from "@d-engine/client";
+import type { KeyRecord } from "@d-engine/client";
+import { AbstractKvClient, declareCall, isFunction, isOptions } from "@d-engine/client/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { isPassing } from "../internal/passing-errors.js";

@@ -1,4 +1,4 @@
-import { declareCall, isFunction, isNumber, isOptions } from "@d-engine/client";
+import { declareCall, isFunction, isNumber, isOptions } from "@d-engine/client/internal";
 import { claim } from "../claim/claim.js";
 import type { CoordinationClient } from "../coordination-client.js";
 import { positive } from "../map/map-options.js";

@@ -1,4 +1,5 @@
-import { AbstractKvClient, type WatchEvent } from "@d-engine/client";
+import type { WatchEvent } from "@d-engine/client";
+import { AbstractKvClient } from "@d-engine/client/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { isPassing, REPEAT_PAUSE_MS } from "../internal/passing-errors.js";

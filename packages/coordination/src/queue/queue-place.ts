@@ -1,10 +1,5 @@
-import {
-  AbstractKvClient,
-  type Bytes,
-  type CallOptions,
-  RELEASE_TIMEOUT_MS,
-  type TxnResult,
-} from "@d-engine/client";
+import type { Bytes, CallOptions, TxnResult } from "@d-engine/client";
+import { AbstractKvClient, RELEASE_TIMEOUT_MS } from "@d-engine/client/internal";
 import { type Clock, EngineError, isEngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { isPassing, REPEAT_PAUSE_MS } from "../internal/passing-errors.js";

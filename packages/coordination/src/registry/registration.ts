@@ -1,11 +1,5 @@
-import {
-  type Bytes,
-  CALL_CHECKS,
-  type CallOptions,
-  declareOptions,
-  type KeyRecord,
-  RELEASE_TIMEOUT_MS,
-} from "@d-engine/client";
+import type { Bytes, CallOptions, KeyRecord } from "@d-engine/client";
+import { CALL_CHECKS, declareOptions, RELEASE_TIMEOUT_MS } from "@d-engine/client/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import { isPassing } from "../internal/passing-errors.js";
 import { RetryPace } from "../internal/retry-pace.js";

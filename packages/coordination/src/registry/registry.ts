@@ -1,11 +1,5 @@
-import {
-  CALL_CHECKS,
-  type CallOptions,
-  declareCall,
-  isNumber,
-  isOptions,
-  isText,
-} from "@d-engine/client";
+import type { CallOptions } from "@d-engine/client";
+import { CALL_CHECKS, declareCall, isNumber, isOptions, isText } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { type Codec, jsonCodec } from "../map/codec.js";

@@ -1,4 +1,5 @@
-import { RELEASE_TIMEOUT_MS, type TxnResult } from "@d-engine/client";
+import type { TxnResult } from "@d-engine/client";
+import { RELEASE_TIMEOUT_MS } from "@d-engine/client/internal";
 import { isEngineError, type Timer } from "@d-engine/core";
 import { keyString } from "../follow/prefix-follower.js";
 import { isPassing } from "../internal/passing-errors.js";

@@ -6,7 +6,7 @@ import {
   isOptions,
   isSignal,
   isText,
-} from "@d-engine/client";
+} from "@d-engine/client/internal";
 import { checkTimeout } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { positive } from "../map/map-options.js";

@@ -1,4 +1,4 @@
-import { declareCall, isFunction, isOptions } from "@d-engine/client";
+import { declareCall, isFunction, isOptions } from "@d-engine/client/internal";
 import type { CoordinationClient } from "../coordination-client.js";
 import { ACQUIRE_CHECKS, type AcquireOptions, acquire, whileHeld } from "../lock/acquire.js";
 import type { Lock } from "../lock/held.js";

@@ -1,21 +1,23 @@
+import type {
+  Bytes,
+  CallOptions,
+  ClientSession,
+  KeySelection,
+  PutOptions,
+  PutResult,
+  ReadOptions,
+  ScanResult,
+  SessionOptions,
+  Watch,
+  WatchOptions,
+} from "@d-engine/client";
 import {
   AbstractKvClient,
-  type Bytes,
-  type CallOptions,
-  type ClientSession,
-  type KeySelection,
   type KvOutcome,
   type KvWriteOutcome,
   openSession,
-  type PutOptions,
-  type PutResult,
-  type ReadOptions,
-  type ScanResult,
-  type SessionOptions,
   toBytes,
-  type Watch,
-  type WatchOptions,
-} from "@d-engine/client";
+} from "@d-engine/client/internal";
 import {
   decodeWriteCommand,
   encodeCompareAndSwap,
@@ -29,7 +31,7 @@ import {
 } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
 import type { WriteOutcome } from "@d-engine/kv";
-import { spanOf } from "../../../client/src/key-selection.js";
+import { spanOf } from "../../../client/src/api/key-selection.js";
 import { BedWatch } from "./bed-watch.js";
 import { ClientClock } from "./client-clock.js";
 import type { StoreBed } from "./store-bed.js";

@@ -2,7 +2,7 @@ import type { KeyRecord, Watch, WatchEvent, WatchOptions } from "@d-engine/clien
 import { type KeySpan, stringToKey } from "@d-engine/codec";
 import type { Clock } from "@d-engine/core";
 import { type KvEvent, type KvRecord, recordValue, visibleLease } from "@d-engine/kv";
-import { RemoteWatch } from "../../../client/src/watch/remote-watch.js";
+import { RemoteWatch } from "../../../client/src/remote/watch/remote-watch.js";
 import type { LocalWatch, WatchMessage, WatchSpec } from "../../../node/src/watch/local-watch.js";
 
 export interface BedWatchSetup {

@@ -1,5 +1,6 @@
 import { readFile } from "node:fs/promises";
-import { type CredentialOptions, userSecret } from "@d-engine/client";
+import type { CredentialOptions } from "@d-engine/client";
+import { userSecret } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import { type Command, Option } from "commander";
 import { askSecret, canAsk } from "./ask-secret.js";

@@ -1,4 +1,4 @@
-import { systemClock } from "@d-engine/client";
+import { systemClock } from "@d-engine/client/internal";
 
 /** Resolves after `delayMs`, however long that is; rejects with `signal.reason` when it aborts. */
 export function pause(delayMs: number, signal: AbortSignal): Promise<void> {

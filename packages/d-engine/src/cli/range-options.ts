@@ -1,4 +1,4 @@
-import type { RangeShape } from "@d-engine/client";
+import type { RangeShape } from "@d-engine/client/internal";
 import { type Command, Option } from "commander";
 import { readCount } from "./numbers.js";
 

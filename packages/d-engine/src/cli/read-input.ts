@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { userText } from "@d-engine/client";
+import { userText } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import type { CliIo } from "./cli-io.js";
 

@@ -5,9 +5,9 @@ import {
   connect,
   connectAdmin,
   connectAuth,
-  parseEndpoints,
   type RemoteClient,
 } from "@d-engine/client";
+import { parseEndpoints } from "@d-engine/rpc";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import {
   addCredentialOptions,

@@ -1,5 +1,6 @@
 import { readFile } from "node:fs/promises";
-import { type ClientTls, type ConnectOptions, userPem } from "@d-engine/client";
+import type { ClientTls, ConnectOptions } from "@d-engine/client";
+import { userPem } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import { type Command, Option } from "commander";
 

@@ -1,4 +1,4 @@
-import { nearest } from "@d-engine/client";
+import { nearest } from "@d-engine/client/internal";
 import { type ConfigSetting, SETTINGS, settingNamed } from "./schema.js";
 import { snakeCase } from "./setting-table.js";
 import { UPSTREAM_KEYS, UPSTREAM_REFUSED, type UpstreamKey } from "./upstream-keys.js";

@@ -1,4 +1,4 @@
-import { declareOptions, isAnything, isText } from "@d-engine/client";
+import { declareOptions, isAnything, isText } from "@d-engine/client/internal";
 import { ownNodeId } from "@d-engine/server";
 import type { LogLevel } from "../cli/log-levels.js";
 import type { EngineConfig } from "../embedded-engine.js";

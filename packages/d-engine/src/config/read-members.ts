@@ -1,4 +1,4 @@
-import { parseHostPort } from "@d-engine/client";
+import { parseHostPort } from "@d-engine/rpc";
 import {
   INITIAL_MEMBERS_MAX,
   type InitialCluster,

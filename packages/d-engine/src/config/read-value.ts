@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { nearest, parseEndpoints, parseHostPort } from "@d-engine/client";
+import { nearest } from "@d-engine/client/internal";
+import { parseEndpoints, parseHostPort } from "@d-engine/rpc";
 import {
   demandOf,
   ENGINE_RULES,

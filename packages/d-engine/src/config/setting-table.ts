@@ -179,9 +179,7 @@ export const SECTIONS = {
     slowReaderMs:
       "how long a client may read nothing of an answer before its call is canceled; ten times " +
       "as long while it reads others",
-    grpcFraming:
-      "what handles gRPC on the port: own, d-engine itself, or library, the gRPC library that earlier " +
-      "versions used; it needs more processor time and will be removed in the next release",
+    grpcFraming: "deprecated and without effect; library logs a warning",
   },
   server: {
     dataDir: "directory for the data; created if it is missing",

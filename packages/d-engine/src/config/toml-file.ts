@@ -1,5 +1,5 @@
 import { readFileSync, statSync } from "node:fs";
-import { strangeCharacter, userText } from "@d-engine/client";
+import { strangeCharacter, userText } from "@d-engine/client/internal";
 import { parse, type TomlError } from "smol-toml";
 import { ConfigError, type ConfigProblem } from "./config-error.js";
 import { findKey, type KeyMeaning } from "./find-key.js";

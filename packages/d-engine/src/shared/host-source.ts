@@ -1,4 +1,4 @@
-import type { ChangeSource } from "@d-engine/client";
+import type { ChangeSource } from "@d-engine/client/internal";
 
 /** The process whose engine has a data directory open. */
 export interface HostInfo {

@@ -1,6 +1,7 @@
 import { realpath } from "node:fs/promises";
 import { resolve } from "node:path";
-import { Changes, type EngineClient, type LeaderInfo } from "@d-engine/client";
+import type { EngineClient, LeaderInfo } from "@d-engine/client";
+import { Changes } from "@d-engine/client/internal";
 import { EngineError, type Term } from "@d-engine/core";
 import { KeepAlive } from "@d-engine/server";
 import type { EngineConfig } from "../embedded-engine.js";

@@ -1,5 +1,6 @@
 import { resolve } from "node:path";
-import type { AbstractKvClient, RemoteClient } from "@d-engine/client";
+import type { RemoteClient } from "@d-engine/client";
+import type { AbstractKvClient } from "@d-engine/client/internal";
 import { EngineError, isEngineError, type Logger, silentLogger } from "@d-engine/core";
 import {
   type GuestLink,

@@ -1,10 +1,6 @@
 import { MessageChannel } from "node:worker_threads";
-import {
-  type ChangeSource,
-  Changes,
-  type LeaderInfo,
-  type MembershipSnapshot,
-} from "@d-engine/client";
+import type { LeaderInfo, MembershipSnapshot } from "@d-engine/client";
+import { type ChangeSource, Changes } from "@d-engine/client/internal";
 import { EngineError, type NodeIdentity } from "@d-engine/core";
 import {
   guardedLogger,

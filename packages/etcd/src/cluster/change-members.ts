@@ -1,4 +1,3 @@
-import { parseHostPort } from "@d-engine/client";
 import { isEngineError, type Member, type NodeId, nodeId } from "@d-engine/core";
 import {
   decodeRequest,
@@ -18,6 +17,7 @@ import {
   MemberUpdateRequestSchema,
   MemberUpdateResponseSchema,
 } from "@d-engine/proto/etcd";
+import { parseHostPort } from "@d-engine/rpc";
 import { refusal } from "../errors.js";
 import type { EtcdNode } from "../etcd-node.js";
 import { membersOf } from "./members.js";

@@ -1,15 +1,15 @@
+import { InboundStream } from "@d-engine/client/internal";
+import { type Clock, EngineError, type EngineErrorCode, isEngineError } from "@d-engine/core";
+import type { DescMessage, MessageInitShape, MessageShape } from "@d-engine/proto";
+import { create, fromBinary, toBinary } from "@d-engine/proto";
+import { Auth, KV } from "@d-engine/proto/etcd";
 import {
   CALL_STATUS,
   type CallEnd,
   type CallHeaders,
   callStatusName,
-  InboundStream,
   type NodeChannel,
-} from "@d-engine/client";
-import { type Clock, EngineError, type EngineErrorCode, isEngineError } from "@d-engine/core";
-import type { DescMessage, MessageInitShape, MessageShape } from "@d-engine/proto";
-import { create, fromBinary, toBinary } from "@d-engine/proto";
-import { Auth, KV } from "@d-engine/proto/etcd";
+} from "@d-engine/rpc";
 
 /** A method of an etcd service. */
 export interface Method<Request extends DescMessage, Response extends DescMessage> {

@@ -1,4 +1,3 @@
-import { pathOf } from "@d-engine/client";
 import {
   type BugListener,
   type HttpCall,
@@ -11,6 +10,7 @@ import {
   type UnaryRequest,
 } from "@d-engine/node";
 import type { DescMethod } from "@d-engine/proto";
+import { pathOf } from "@d-engine/rpc";
 import type { Page } from "../pages/page.js";
 import { httpStatusOf, jsonError } from "./json-errors.js";
 import { type InTurns, jsonInParts } from "./json-parts.js";

@@ -1,5 +1,5 @@
-import { CALL_STATUS } from "@d-engine/client";
 import { endOf } from "@d-engine/node";
+import { CALL_STATUS } from "@d-engine/rpc";
 
 /** An error in the format of etcd's gateway: the gRPC status code and message. */
 export interface JsonError {

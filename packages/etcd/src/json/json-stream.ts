@@ -1,7 +1,7 @@
-import { pathOf } from "@d-engine/client";
 import { type InParts, runToCompletion } from "@d-engine/kv";
 import { type BugListener, CarriedCall, type HttpCall, isAnswer } from "@d-engine/node";
 import type { DescMethod } from "@d-engine/proto";
+import { pathOf } from "@d-engine/rpc";
 import { httpStatusOf, jsonError } from "./json-errors.js";
 import { type InTurns, JSON_WHOLE_BYTES_MAX, jsonInParts } from "./json-parts.js";
 

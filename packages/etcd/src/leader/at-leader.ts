@@ -1,4 +1,4 @@
-import { CODE_TRAILER, sessionNumberOf } from "@d-engine/client";
+import { CODE_TRAILER, sessionNumberOf } from "@d-engine/client/internal";
 import { isEngineError } from "@d-engine/core";
 import {
   type Answer,

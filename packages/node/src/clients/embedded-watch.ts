@@ -1,11 +1,5 @@
-import {
-  type KeyRecord,
-  leftOut,
-  type Watch,
-  type WatchBatch,
-  type WatchEvent,
-  type WatchOptions,
-} from "@d-engine/client";
+import type { KeyRecord, Watch, WatchBatch, WatchEvent, WatchOptions } from "@d-engine/client";
+import { leftOut } from "@d-engine/client/internal";
 import { type KeySpan, stringToKey } from "@d-engine/codec";
 import { countWork, EngineError, isEngineError } from "@d-engine/core";
 import { type KvEvent, type KvRecord, recordValue, visibleLease } from "@d-engine/kv";

@@ -1,4 +1,5 @@
-import type { EncodingClient, ReadOptions } from "@d-engine/client";
+import type { ReadOptions } from "@d-engine/client";
+import type { EncodingClient } from "@d-engine/client/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { MemberPlaces } from "../driver/member-places.js";

@@ -1,22 +1,24 @@
-import {
-  type Bytes,
-  type CallOptions,
-  CLIENT_CALLS,
-  type ClientSession,
-  type Consistency,
-  EncodingClient,
-  type KeySelection,
-  type KvWriteOutcome,
-  type MemberInfo,
-  type MembershipSnapshot,
-  openSession,
-  type ReadOptions,
-  type ScanResult,
-  type SessionOptions,
-  type Watch,
-  type WatchMembershipOptions,
-  type WatchOptions,
+import type {
+  Bytes,
+  CallOptions,
+  ClientSession,
+  Consistency,
+  KeySelection,
+  MemberInfo,
+  MembershipSnapshot,
+  ReadOptions,
+  ScanResult,
+  SessionOptions,
+  Watch,
+  WatchMembershipOptions,
+  WatchOptions,
 } from "@d-engine/client";
+import {
+  CLIENT_CALLS,
+  EncodingClient,
+  type KvWriteOutcome,
+  openSession,
+} from "@d-engine/client/internal";
 import { type KvQuery, type KvQueryResult, Slab } from "@d-engine/codec";
 import { type Clock, type EngineError, isEngineError, type NodeId } from "@d-engine/core";
 import type { KvNode } from "../kv-node/kv-node.js";

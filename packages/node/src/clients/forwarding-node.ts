@@ -1,4 +1,5 @@
-import type { CallOptions, EncodingClient, KeyValue, ReadOptions } from "@d-engine/client";
+import type { CallOptions, KeyValue, ReadOptions } from "@d-engine/client";
+import type { EncodingClient } from "@d-engine/client/internal";
 import { decodeKvQuery, type KvQuery, type KvQueryResult } from "@d-engine/codec";
 import type { Clock, LeaderHint, NodeIdentity } from "@d-engine/core";
 import type { Health } from "../driver/condition/health.js";

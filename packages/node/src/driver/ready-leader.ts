@@ -1,4 +1,5 @@
-import type { ChangeSource, LeaderInfo } from "@d-engine/client";
+import type { LeaderInfo } from "@d-engine/client";
+import type { ChangeSource } from "@d-engine/client/internal";
 import type { NodeCondition } from "./condition/node-condition.js";
 import type { LeaderTracker } from "./leader-tracker.js";
 import type { Membership } from "./membership.js";

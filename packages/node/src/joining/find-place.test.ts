@@ -1,6 +1,6 @@
-import { CALL_STATUS, type CallChannel } from "@d-engine/client";
 import { LOG_ORIGIN, type LogIndex, type NodeId, type Term } from "@d-engine/core";
 import { cluster, create, fromBinary, toBinary } from "@d-engine/proto";
+import { CALL_STATUS, type CallChannel } from "@d-engine/rpc";
 import { describe, expect, it } from "vitest";
 import { VirtualClock } from "../driver/testing/virtual-clock.js";
 import { maskedInstanceId } from "../members/instance-mask.js";

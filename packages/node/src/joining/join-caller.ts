@@ -1,14 +1,12 @@
 import {
-  type CallChannel,
   CLUSTER_HEADER,
   FOR_CLUSTER_HEADER,
   failureOfStatus,
-  pathOf,
-  type ReceivedHeaders,
   type TransportFailure,
-} from "@d-engine/client";
+} from "@d-engine/client/internal";
 import type { CancelSignal } from "@d-engine/core";
 import { cluster, type DescMethod, fromBinary, type MessageShape } from "@d-engine/proto";
+import { type CallChannel, pathOf, type ReceivedHeaders } from "@d-engine/rpc";
 import type { PeerProof, Proven } from "../members/peer-proof.js";
 
 /** Opens a connection to the node at `host:port`, for one call. */

@@ -1,4 +1,5 @@
-import type { ChangeSource, MembershipSnapshot } from "@d-engine/client";
+import type { MembershipSnapshot } from "@d-engine/client";
+import type { ChangeSource } from "@d-engine/client/internal";
 import type { MembershipConfiguration, NodeId } from "@d-engine/core";
 import type { Driver } from "../driver/driver.js";
 

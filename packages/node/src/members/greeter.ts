@@ -1,10 +1,5 @@
-import {
-  CALL_STATUS,
-  type CallChannel,
-  callStatusName,
-  type ReceivedHeaders,
-} from "@d-engine/client";
 import { peer } from "@d-engine/proto";
+import { CALL_STATUS, type CallChannel, callStatusName, type ReceivedHeaders } from "@d-engine/rpc";
 import type { Greet } from "./introduction.js";
 
 /** A member that lives answers in a moment, and is asked again in any case. */

@@ -1,5 +1,5 @@
-import type { CallHeaders } from "@d-engine/client";
 import { type LogIndex, nodeId } from "@d-engine/core";
+import type { CallHeaders } from "@d-engine/rpc";
 import { describe, expect, it } from "vitest";
 import { received } from "../../../server/src/peers/testing/received-headers.js";
 import { FEATURE_LEVEL } from "../kv-node/feature-gate.js";

@@ -1,4 +1,3 @@
-import type { CallHeaders, ReceivedHeaders } from "@d-engine/client";
 import {
   type DirectoryStart,
   type LogIndex,
@@ -7,6 +6,7 @@ import {
   withLineage,
 } from "@d-engine/core";
 import type { MemorySize } from "@d-engine/kv";
+import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 import { roomOf, textOfRoom } from "./announced-room.js";
 import { shortInstanceId } from "./instance-mask.js";
 import { placeHeaders, readPlace } from "./member-place.js";

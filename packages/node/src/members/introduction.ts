@@ -1,4 +1,3 @@
-import type { CallHeaders, ReceivedHeaders } from "@d-engine/client";
 import {
   type DirectoryStart,
   type LogIndex,
@@ -8,6 +7,7 @@ import {
   withLineage,
 } from "@d-engine/core";
 import { create, fromBinary, peer, toBinary } from "@d-engine/proto";
+import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 import { hostPortOf } from "./member-place.js";
 
 /** Who a node is, before it takes part in a cluster. */

@@ -1,4 +1,4 @@
-import { NO_CLUSTER_SECRET_WARNING } from "@d-engine/client";
+import { NO_CLUSTER_SECRET_WARNING } from "@d-engine/client/internal";
 import type { Logger, NodeId } from "@d-engine/core";
 import type { InstanceDirectory, Named } from "./handshake.js";
 

@@ -1,4 +1,4 @@
-import { type CallHeaders, parseHostPort, type ReceivedHeaders } from "@d-engine/client";
+import { type CallHeaders, parseHostPort, type ReceivedHeaders } from "@d-engine/rpc";
 import type { Place } from "./system-command.js";
 
 const addressKey = "x-d-engine-address";

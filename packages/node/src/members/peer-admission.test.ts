@@ -1,5 +1,5 @@
-import type { CallHeaders } from "@d-engine/client";
 import { type KnownStart, type LogIndex, type NodeId, nodeId } from "@d-engine/core";
+import type { CallHeaders } from "@d-engine/rpc";
 import { beforeEach, describe, expect, it } from "vitest";
 import { silentLogger } from "../../../core/src/ports/logger.js";
 import { received } from "../../../server/src/peers/testing/received-headers.js";

@@ -1,6 +1,6 @@
-import type { CallHeaders, ReceivedHeaders } from "@d-engine/client";
 import type { DirectoryStart, Logger, LogIndex, NodeId } from "@d-engine/core";
 import type { MemorySize } from "@d-engine/kv";
+import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 import { StatusError } from "../streams/served-call.js";
 import {
   formerHeaders,

@@ -1,4 +1,4 @@
-import type { CallHeaders, ReceivedHeaders } from "@d-engine/client";
+import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 
 /** The part of an identity that a proof stands for; a node that joins knows no more of itself. */
 export interface Proven {

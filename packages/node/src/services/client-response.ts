@@ -1,4 +1,4 @@
-import { WIRE_ERRORS } from "@d-engine/client";
+import { WIRE_ERRORS } from "@d-engine/client/internal";
 import { ENGINE_ERRORS, EngineError, isEngineError } from "@d-engine/core";
 import { client, create, toBinary, error as wire } from "@d-engine/proto";
 import type { Answer } from "../streams/served-call.js";

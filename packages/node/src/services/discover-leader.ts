@@ -1,4 +1,4 @@
-import { CLUSTER_HEADER } from "@d-engine/client";
+import { CLUSTER_HEADER } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import { cluster, create, toBinary } from "@d-engine/proto";
 import type { LocalNode } from "../kv-node/local-node.js";

@@ -1,4 +1,4 @@
-import { CLUSTER_HEADER } from "@d-engine/client";
+import { CLUSTER_HEADER } from "@d-engine/client/internal";
 import type { Clock, Timer } from "@d-engine/core";
 import {
   admin,

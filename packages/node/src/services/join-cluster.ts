@@ -1,4 +1,3 @@
-import { parseHostPort, type ReceivedHeaders } from "@d-engine/client";
 import {
   EngineError,
   type LogIndex,
@@ -10,6 +9,7 @@ import {
   type SnapshotLabel,
 } from "@d-engine/core";
 import { cluster, common, create, toBinary } from "@d-engine/proto";
+import { parseHostPort, type ReceivedHeaders } from "@d-engine/rpc";
 import type { LocalNode, LocalNodeStatus } from "../kv-node/local-node.js";
 import { shortInstanceId } from "../members/instance-mask.js";
 import type { PeerProof } from "../members/peer-proof.js";

@@ -1,4 +1,4 @@
-import { parseHostPort, sessionNumberOf } from "@d-engine/client";
+import { sessionNumberOf } from "@d-engine/client/internal";
 import {
   EngineError,
   type EngineErrorCode,
@@ -11,6 +11,7 @@ import {
   nodeId,
 } from "@d-engine/core";
 import { cluster, common, create, toBinary } from "@d-engine/proto";
+import { parseHostPort } from "@d-engine/rpc";
 import type { AdminNode } from "../kv-node/admin-node.js";
 import type { LocalNode } from "../kv-node/local-node.js";
 import { decodeRequest } from "../streams/decode-request.js";

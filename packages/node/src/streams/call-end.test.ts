@@ -1,5 +1,6 @@
-import { CALL_STATUS, CODE_TRAILER, LEADER_TRAILER, RETRY_AFTER_TRAILER } from "@d-engine/client";
+import { CODE_TRAILER, LEADER_TRAILER, RETRY_AFTER_TRAILER } from "@d-engine/client/internal";
 import { EngineError, nodeId } from "@d-engine/core";
+import { CALL_STATUS } from "@d-engine/rpc";
 import { describe, expect, it } from "vitest";
 import { endOf } from "./call-end.js";
 

@@ -1,14 +1,13 @@
 import {
-  CALL_STATUS,
-  type CallHeaders,
   CODE_TRAILER,
   formatLeaderTrailer,
   LEADER_TRAILER,
   RETRY_AFTER_TRAILER,
   sessionNumberOf,
   WIRE_ERRORS,
-} from "@d-engine/client";
+} from "@d-engine/client/internal";
 import { type EngineError, isEngineError, type LeaderHint } from "@d-engine/core";
+import { CALL_STATUS, type CallHeaders } from "@d-engine/rpc";
 import { StatusError } from "./served-call.js";
 
 /** How a call ends, as its caller is told. */

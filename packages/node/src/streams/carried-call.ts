@@ -1,4 +1,4 @@
-import type { CallHeaders, ReceivedHeaders } from "@d-engine/client";
+import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 import type { Caller } from "../kv-node/caller.js";
 import type { ServedCall, ServedStream, ServeStream } from "./served-call.js";
 

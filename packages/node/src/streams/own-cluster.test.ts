@@ -1,4 +1,4 @@
-import { CLUSTER_HEADER, FOR_CLUSTER_HEADER } from "@d-engine/client";
+import { CLUSTER_HEADER, FOR_CLUSTER_HEADER } from "@d-engine/client/internal";
 import { expect, it } from "vitest";
 import { received } from "../../../server/src/peers/testing/received-headers.js";
 import { ofCluster } from "./own-cluster.js";

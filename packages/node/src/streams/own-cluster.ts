@@ -1,4 +1,4 @@
-import { CLUSTER_HEADER, FOR_CLUSTER_HEADER } from "@d-engine/client";
+import { CLUSTER_HEADER, FOR_CLUSTER_HEADER } from "@d-engine/client/internal";
 import { type ServedRequest, type ServedService, StatusError } from "./served-call.js";
 
 /**

@@ -1,6 +1,6 @@
-import type { CallHeaders, CallStatus, ReceivedHeaders } from "@d-engine/client";
 import { type CancelSignal, isEngineError, type LeaderHint } from "@d-engine/core";
 import type { DescService } from "@d-engine/proto";
+import type { CallHeaders, CallStatus, ReceivedHeaders } from "@d-engine/rpc";
 import type { Caller } from "../kv-node/caller.js";
 
 /** What is known of a call before its first message. */

@@ -1,23 +1,25 @@
 import {
-  ADMIN_CALLS,
-  additionOf,
   type CallOptions,
   type ChangeOptions,
   type ClusterAdmin,
   type ClusterMembers,
-  checkedId,
   connectAdmin,
   type MembersChanged,
   type NewMember,
   type NodeReport,
-  promotionOf,
   type ReplaceOptions,
-  removalOf,
-  replaceMember,
   type SnapshotInfo,
   type SnapshotOptions,
   sealedBackup,
 } from "@d-engine/client";
+import {
+  ADMIN_CALLS,
+  additionOf,
+  checkedId,
+  promotionOf,
+  removalOf,
+  replaceMember,
+} from "@d-engine/client/internal";
 import {
   EngineError,
   isEngineError,

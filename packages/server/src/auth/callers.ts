@@ -1,5 +1,5 @@
-import type { ReceivedHeaders } from "@d-engine/client";
 import { ANONYMOUS, type Caller } from "@d-engine/node";
+import type { ReceivedHeaders } from "@d-engine/rpc";
 import { TokenCaller, type TokenPorts } from "./token.js";
 
 /** Tokens that are remembered as checked; the one that was met first is forgotten first. */

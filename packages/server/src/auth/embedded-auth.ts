@@ -1,11 +1,10 @@
+import type { AuthAdmin, CallOptions } from "@d-engine/client";
 import {
-  type AuthAdmin,
   type AuthPort,
   type AuthRequest,
-  type CallOptions,
   connectAuthPort,
   PortAuthAdmin,
-} from "@d-engine/client";
+} from "@d-engine/client/internal";
 import { isEngineError } from "@d-engine/core";
 import type { LocalNode } from "@d-engine/node";
 import { create, auth as proto } from "@d-engine/proto";

@@ -1,5 +1,5 @@
 import { createServer, type Server } from "node:net";
-import { sessionNumberOf } from "@d-engine/client";
+import { sessionNumberOf } from "@d-engine/client/internal";
 import { decodeSessionResponse, Slab } from "@d-engine/codec";
 import { create, fromBinary, kvService, session, toBinary } from "@d-engine/proto";
 import * as etcd from "@d-engine/proto/etcd";

@@ -1,4 +1,4 @@
-import { parseHostPort } from "@d-engine/client";
+import { parseHostPort } from "@d-engine/rpc";
 
 /** More members than a cluster can sensibly have, as each of them calls all others. */
 export const INITIAL_MEMBERS_MAX = 99;

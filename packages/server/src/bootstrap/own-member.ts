@@ -2,8 +2,8 @@ import { readFileSync } from "node:fs";
 import { isIP, SocketAddress } from "node:net";
 import { hostname, networkInterfaces } from "node:os";
 import { join } from "node:path";
-import { parseHostPort } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
+import { parseHostPort } from "@d-engine/rpc";
 import { isClusterPattern, membersBeyondPattern } from "./cluster-pattern.js";
 import { type InitialCluster, parseInitialCluster } from "./initial-cluster.js";
 

@@ -1,16 +1,14 @@
 import { resolve } from "node:path";
+import { type ClusterAdmin, connectAdmin, type RemoteClient } from "@d-engine/client";
 import {
   type ClientPorts,
-  type ClusterAdmin,
-  connectAdmin,
   connectLazilyOver,
   NodeConnections,
-  type RemoteClient,
   resolveConnectOptions,
-  socketPlace,
   socketPorts,
-} from "@d-engine/client";
+} from "@d-engine/client/internal";
 import { isEngineError } from "@d-engine/core";
+import { socketPlace } from "@d-engine/rpc/http2";
 import { nodeClock } from "@d-engine/storage";
 import { HOST_SOCKET_NAME, PinnedDirectory } from "@d-engine/storage/internal";
 

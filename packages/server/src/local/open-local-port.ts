@@ -4,8 +4,8 @@ import { localSystem, nodeClock } from "@d-engine/storage";
 import { LOCK_NAME } from "@d-engine/storage/internal";
 import { nodeClient } from "../node-client.js";
 import type { StartedKvNode } from "../start-kv-node.js";
-import { LocalPort } from "../wire/local-port.js";
 import { DeadGuests } from "./dead-guests.js";
+import { LocalPort } from "./local-port.js";
 
 /** The socket through which other processes reach an engine that has a data directory open. */
 export interface OpenLocalPort {

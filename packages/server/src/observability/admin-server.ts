@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type AddressInfo, createServer, type Server } from "node:net";
-import { parseHostPort } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
 import type { Health } from "@d-engine/node";
+import { parseHostPort } from "@d-engine/rpc";
 import { nodeClock } from "@d-engine/storage";
 import type { StartedKvNode } from "../start-kv-node.js";
 import { Http1Server } from "../wire/http1/http1-server.js";

@@ -1,5 +1,5 @@
-import { outgoingConnectionErrors } from "@d-engine/client";
 import type { RoleKind } from "@d-engine/core";
+import { outgoingConnectionErrors } from "@d-engine/rpc/http2";
 import { VERSION } from "../version.js";
 import {
   byLabel,

@@ -1,4 +1,4 @@
-import { CALL_STATUS, type CallEnd, callStatusName } from "@d-engine/client";
+import { CALL_STATUS, type CallEnd, callStatusName } from "@d-engine/rpc";
 
 /** Why a call is over, in one line for people. */
 export function reasonOf({ code, details }: CallEnd): string {

@@ -1,4 +1,4 @@
-import type { CallChannel, CallEnd, CallStart, OpenCall } from "@d-engine/client";
+import type { CallChannel, CallEnd, CallStart, OpenCall } from "@d-engine/rpc";
 
 /** A call for who takes one message after the other and needs time for each. */
 export class CallReader {

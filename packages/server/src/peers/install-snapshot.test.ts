@@ -1,5 +1,4 @@
 import { crc32 } from "node:zlib";
-import { CALL_STATUS } from "@d-engine/client";
 import {
   type InstallSnapshot,
   type InstallSnapshotResponse,
@@ -7,6 +6,7 @@ import {
   type Term,
 } from "@d-engine/core";
 import { create, storage, toBinary } from "@d-engine/proto";
+import { CALL_STATUS } from "@d-engine/rpc";
 import { describe, expect, it } from "vitest";
 import { dialer } from "../wire/dial.js";
 import { PEER_PATHS } from "./peer-methods.js";

@@ -5,7 +5,7 @@ import {
   type CallHeaders,
   type OpenCall,
   type ReceivedHeaders,
-} from "@d-engine/client";
+} from "@d-engine/rpc";
 import { Backoff } from "./backoff.js";
 import { reasonOf } from "./call-end.js";
 import { PEER_PATHS } from "./peer-methods.js";

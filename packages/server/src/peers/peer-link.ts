@@ -1,4 +1,3 @@
-import type { ReceivedHeaders } from "@d-engine/client";
 import { decodeAppendEntriesResponse } from "@d-engine/codec";
 import {
   type AppendEntries,
@@ -14,6 +13,7 @@ import {
   type TimeoutNow,
 } from "@d-engine/core";
 import type { PeerAdmission } from "@d-engine/node";
+import type { ReceivedHeaders } from "@d-engine/rpc";
 import type { Dial } from "../wire/dial.js";
 import type { AppendEncoder } from "./append-encoder.js";
 import {

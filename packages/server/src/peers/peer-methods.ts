@@ -1,5 +1,5 @@
-import { pathOf } from "@d-engine/client";
 import { election, peer, replication, storage } from "@d-engine/proto";
+import { pathOf } from "@d-engine/rpc";
 
 const append = replication.RaftReplicationService.method;
 const snapshot = storage.SnapshotService.method;

@@ -1,4 +1,3 @@
-import type { ReceivedHeaders } from "@d-engine/client";
 import { encodeAppendEntriesResponse, Slab } from "@d-engine/codec";
 import {
   type AppendEntriesResponse,
@@ -11,6 +10,7 @@ import {
 } from "@d-engine/core";
 import type { PeerIdentity } from "@d-engine/node";
 import { isSameAddress, PeerAdmission, type PeerAdmissionOptions, PeerLinks } from "@d-engine/node";
+import type { ReceivedHeaders } from "@d-engine/rpc";
 import { nodeClock } from "@d-engine/storage";
 import type { Dial } from "../wire/dial.js";
 import { INSTALL_BYTES_MAX } from "../wire/message-sizes.js";

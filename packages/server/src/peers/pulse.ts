@@ -1,11 +1,11 @@
+import { encodeAppendEntriesRequest } from "@d-engine/codec";
+import { type AppendEntries, LOG_ORIGIN, type LogIndex } from "@d-engine/core";
 import {
   CALL_STATUS,
   type CallChannel,
   type CallHeaders,
   type ReceivedHeaders,
-} from "@d-engine/client";
-import { encodeAppendEntriesRequest } from "@d-engine/codec";
-import { type AppendEntries, LOG_ORIGIN, type LogIndex } from "@d-engine/core";
+} from "@d-engine/rpc";
 import { PEER_PATHS } from "./peer-methods.js";
 
 export interface PulseOptions {

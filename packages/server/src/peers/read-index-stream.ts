@@ -4,7 +4,7 @@ import {
   type CallHeaders,
   type OpenCall,
   type ReceivedHeaders,
-} from "@d-engine/client";
+} from "@d-engine/rpc";
 import { PEER_PATHS } from "./peer-methods.js";
 
 export interface ReadIndexStreamOptions {

@@ -1,3 +1,4 @@
+import type { InstallSnapshot } from "@d-engine/core";
 import {
   CALL_STATUS,
   type CallChannel,
@@ -5,8 +6,7 @@ import {
   type CallHeaders,
   type OpenCall,
   type ReceivedHeaders,
-} from "@d-engine/client";
-import type { InstallSnapshot } from "@d-engine/core";
+} from "@d-engine/rpc";
 import { reasonOf } from "./call-end.js";
 import { PEER_PATHS } from "./peer-methods.js";
 import { encodeInstallSnapshot } from "./snapshot-codec.js";

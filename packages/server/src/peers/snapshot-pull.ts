@@ -1,4 +1,3 @@
-import type { CallEnd, OpenCall, ReceivedHeaders } from "@d-engine/client";
 import type { SnapshotLabel, SnapshotStore } from "@d-engine/core";
 import type { PeerProof } from "@d-engine/node";
 import {
@@ -9,6 +8,7 @@ import {
   refusePeer,
 } from "@d-engine/node";
 import { create, storage, toBinary } from "@d-engine/proto";
+import type { CallEnd, OpenCall, ReceivedHeaders } from "@d-engine/rpc";
 import type { Crc32 } from "@d-engine/storage";
 import type { Dial } from "../wire/dial.js";
 import { reasonOf } from "./call-end.js";

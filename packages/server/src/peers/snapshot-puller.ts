@@ -1,9 +1,4 @@
-import {
-  CALL_STATUS,
-  LEADER_TRAILER,
-  parseLeaderTrailer,
-  type ReceivedHeaders,
-} from "@d-engine/client";
+import { LEADER_TRAILER, parseLeaderTrailer } from "@d-engine/client/internal";
 import type { Logger } from "@d-engine/core";
 import {
   type Clock,
@@ -13,6 +8,7 @@ import {
   type SnapshotStore,
 } from "@d-engine/core";
 import type { PeerIdentity, PeerProof } from "@d-engine/node";
+import { CALL_STATUS, type ReceivedHeaders } from "@d-engine/rpc";
 import { type Crc32, nodeClock } from "@d-engine/storage";
 import { type Dial, dialer } from "../wire/dial.js";
 import { Backoff } from "./backoff.js";

@@ -1,6 +1,7 @@
-import { type CallStatus, formatLeaderTrailer, LEADER_TRAILER } from "@d-engine/client";
+import { formatLeaderTrailer, LEADER_TRAILER } from "@d-engine/client/internal";
 import { isEngineError, type NodeId, type Term } from "@d-engine/core";
 import { type ServeStream, StatusError } from "@d-engine/node";
+import type { CallStatus } from "@d-engine/rpc";
 import { memberStream } from "./member-stream.js";
 import type { PeerTransport } from "./peer-transport.js";
 import { SnapshotLearner } from "./snapshot-learner.js";

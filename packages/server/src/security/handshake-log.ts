@@ -1,5 +1,6 @@
-import { CALL_STATUS, type CallEnd, connectFailure } from "@d-engine/client";
 import type { PeerWarnings } from "@d-engine/node";
+import { CALL_STATUS, type CallEnd } from "@d-engine/rpc";
+import { connectFailure } from "@d-engine/rpc/http2";
 import type { Dial } from "../wire/dial.js";
 
 /** Errors from before the handshake: the member is down or unreachable. */

@@ -4,9 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect, type TLSSocket } from "node:tls";
 import { KvStateMachine } from "@d-engine/kv";
-import { Server } from "@grpc/grpc-js";
+import { parseHostPort } from "@d-engine/rpc";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { Authority, hasOpenssl, type Issued } from "../../test/certificates.js";
+import { startTestServer } from "../../test/test-server.js";
 import { resolveSettings } from "../options.js";
 import { received } from "../peers/testing/received-headers.js";
 import { startNode } from "../start-node.js";
@@ -136,12 +137,8 @@ describe.skipIf(!hasOpenssl)("certificates of a node", () => {
       { ...filesOf(node), tlsCert: used.certFile, tlsKey: used.keyFile },
       logger,
     );
-    const server = new Server();
-    const port = await new Promise<number>((resolve, reject) => {
-      server.bindAsync("127.0.0.1:0", security.server, (error, bound) =>
-        error === null ? resolve(bound) : reject(error),
-      );
-    });
+    const served = await startTestServer({ security });
+    const { port } = parseHostPort(served.server.address);
     const sockets: TLSSocket[] = [];
     const shownBy = async (): Promise<string | undefined> => {
       const socket = connect({ port, host: "127.0.0.1", ca: authority.ca, ALPNProtocols: ["h2"] });
@@ -173,7 +170,7 @@ describe.skipIf(!hasOpenssl)("certificates of a node", () => {
     } finally {
       for (const socket of sockets) socket.destroy();
       security.close();
-      server.forceShutdown();
+      await served[Symbol.asyncDispose]();
     }
   });
 });

@@ -1,8 +1,8 @@
 import { stat } from "node:fs/promises";
-import { type ClientTls, type TlsContext, tlsContextOf } from "@d-engine/client";
+import type { ClientTls } from "@d-engine/client";
 import { EngineError, type Logger } from "@d-engine/core";
 import { PeerWarnings } from "@d-engine/node";
-import { ServerCredentials } from "@grpc/grpc-js";
+import { type TlsContext, tlsContextOf } from "@d-engine/rpc/http2";
 import { type CertificateProblem, certificateProblems } from "./certificate-problems.js";
 import { PeerSecret } from "./peer-secret.js";
 import type { SecuritySettings } from "./security-settings.js";
@@ -80,9 +80,9 @@ export class NodeSecurity {
     return { certificateEndsMs: this.#expiresMs, certificatesRefused: this.#refused };
   }
 
-  /** For the port of the node. */
-  get server(): ServerCredentials {
-    return this.#server ?? ServerCredentials.createInsecure();
+  /** TLS for the node's port, or `undefined` for plaintext. */
+  get server(): ServerTls | undefined {
+    return this.#server;
   }
 
   /** For a connection to another node that begins now. */

@@ -1,6 +1,6 @@
 import { createHmac, timingSafeEqual } from "node:crypto";
-import type { CallHeaders, ReceivedHeaders } from "@d-engine/client";
 import type { PeerProof, Proven } from "@d-engine/node";
+import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 
 const proofKey = "x-d-engine-proof";
 

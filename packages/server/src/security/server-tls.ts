@@ -1,28 +1,62 @@
-import type { SecureContextOptions } from "node:tls";
-import { ServerCredentials } from "@grpc/grpc-js";
+import type { SecureContextOptions, TlsOptions } from "node:tls";
 import type { SecuritySettings } from "./security-settings.js";
 import type { TlsMaterial } from "./tls-files.js";
 
 type Policy = Pick<SecuritySettings, "tlsClientAuth" | "tlsMinVersion">;
 
-/** The credentials of a port, whose certificate can be replaced while connections stay. */
-export class ServerTls extends ServerCredentials {
+/** The TLS configuration of a listener. */
+export interface ListenerTls {
+  /** Returns the current options for `tls.createServer`. */
+  options(): TlsOptions;
+  /** Registers a callback for each renewed certificate. */
+  onRenewal(listener: (context: SecureContextOptions) => void): void;
+}
+
+/** A node's own TLS configuration. Replacing the certificate keeps existing connections open. */
+export class ServerTls implements ListenerTls {
   readonly #policy: Policy;
+  readonly #listeners: ((context: SecureContextOptions) => void)[] = [];
+  #context: SecureContextOptions;
 
   constructor(policy: Policy, material: TlsMaterial) {
-    const requestCert = policy.tlsClientAuth === "require";
-    super({ requestCert, rejectUnauthorized: requestCert }, contextOptions(policy, material));
     this.#policy = policy;
+    this.#context = contextOptions(policy, material);
   }
 
-  /** Connections that begin from now on are shown this. */
+  options(): TlsOptions {
+    const requestCert = this.#policy.tlsClientAuth === "require";
+    return { requestCert, rejectUnauthorized: requestCert, ...this.#context };
+  }
+
+  onRenewal(listener: (context: SecureContextOptions) => void): void {
+    this.#listeners.push(listener);
+  }
+
+  /** Presents this certificate to new connections. */
   replace(material: TlsMaterial): void {
-    this.updateSecureContextOptions(contextOptions(this.#policy, material));
+    this.#context = contextOptions(this.#policy, material);
+    for (const listener of this.#listeners) listener(this.#context);
   }
+}
 
-  override _equals(other: ServerCredentials): boolean {
-    return other === this;
-  }
+/** The shape of `ServerCredentials` in `@grpc/grpc-js`, which `startGrpcServer` accepts since 0.1.0. */
+export interface LibraryCredentials {
+  _isSecure(): boolean;
+  _getConstructorOptions(): TlsOptions | null;
+  _getSecureContextOptions(): SecureContextOptions | null;
+  _addWatcher(watcher: (context: SecureContextOptions | null) => void): void;
+}
+
+/** Accepts either kind of configuration. Returns `undefined` for plaintext. */
+export function listenerTls(
+  given: ListenerTls | LibraryCredentials | undefined,
+): ListenerTls | undefined {
+  if (given === undefined || !("_isSecure" in given)) return given;
+  if (!given._isSecure()) return undefined;
+  return {
+    options: () => ({ ...given._getConstructorOptions(), ...given._getSecureContextOptions() }),
+    onRenewal: (listener) => given._addWatcher((context) => context && listener(context)),
+  };
 }
 
 function contextOptions(

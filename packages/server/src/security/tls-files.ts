@@ -1,7 +1,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { createSecureContext } from "node:tls";
-import { userPem } from "@d-engine/client";
+import { userPem } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import type { SecuritySettings } from "./security-settings.js";
 

@@ -1,4 +1,4 @@
-import { checkedId } from "@d-engine/client";
+import { checkedId } from "@d-engine/client/internal";
 import type { AdminNode, LocalNode, ServeUnary } from "@d-engine/node";
 import { decodeRequest } from "@d-engine/node";
 import { admin as proto } from "@d-engine/proto";

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { open } from "node:fs/promises";
-import { declareCall, isText } from "@d-engine/client";
+import { declareCall, isText } from "@d-engine/client/internal";
 import { encodeSnapshotRecords } from "@d-engine/codec";
 import { EngineError, SNAPSHOT_NAMESPACE } from "@d-engine/core";
 import type { SnapshotPieces } from "./read-snapshot.js";

@@ -1,4 +1,4 @@
-import { declareOptions, isOneOf } from "@d-engine/client";
+import { declareOptions, isOneOf } from "@d-engine/client/internal";
 import { decodeConfigurationRecord, SNAPSHOT_FORMAT, type SnapshotMeta } from "@d-engine/codec";
 import {
   assertNever,

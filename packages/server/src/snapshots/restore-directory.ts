@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { declareCall, isAnything, isOptions, isText } from "@d-engine/client";
+import { declareCall, isAnything, isOptions, isText } from "@d-engine/client/internal";
 import {
   type BatchId,
   EngineError,

@@ -1,4 +1,5 @@
-import { type Bytes, type Consistency, keyArgument } from "@d-engine/client";
+import type { Bytes, Consistency } from "@d-engine/client";
+import { keyArgument } from "@d-engine/client/internal";
 import { keyToString } from "@d-engine/codec";
 import { LeaseReader } from "./shared-lease.js";
 import type { CopyMessage, LocalReads } from "./thread-messages.js";

@@ -1,23 +1,25 @@
+import type {
+  Bytes,
+  CallOptions,
+  ClientSession,
+  KeySelection,
+  MemberInfo,
+  MembershipSnapshot,
+  ReadOptions,
+  ScanResult,
+  SessionOptions,
+  Watch,
+  WatchMembershipOptions,
+  WatchOptions,
+} from "@d-engine/client";
 import {
-  type Bytes,
-  type CallOptions,
   Changes,
   CLIENT_CALLS,
-  type ClientSession,
   EncodingClient,
-  type KeySelection,
   type KvWriteOutcome,
-  type MemberInfo,
-  type MembershipSnapshot,
   openSession,
-  type ReadOptions,
-  type ScanResult,
-  type SessionOptions,
   toBytes,
-  type Watch,
-  type WatchMembershipOptions,
-  type WatchOptions,
-} from "@d-engine/client";
+} from "@d-engine/client/internal";
 import type { KvQuery, KvQueryResult } from "@d-engine/codec";
 import { type Clock, EngineError, type NodeId } from "@d-engine/core";
 import { nodeClock } from "@d-engine/storage";

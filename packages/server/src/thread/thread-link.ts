@@ -1,5 +1,6 @@
 import { type MessagePort, receiveMessageOnPort } from "node:worker_threads";
-import type { Bytes, ChangeSource, Consistency } from "@d-engine/client";
+import type { Bytes, Consistency } from "@d-engine/client";
+import type { ChangeSource } from "@d-engine/client/internal";
 import { Slab } from "@d-engine/codec";
 import { assertNever, EngineError, isEngineError } from "@d-engine/core";
 import { TurnPace } from "@d-engine/node";

@@ -1,7 +1,6 @@
 import type {
   Consistency,
   KeySelection,
-  KvWriteOutcome,
   LeaderInfo,
   MemberInfo,
   MembershipSnapshot,
@@ -9,6 +8,7 @@ import type {
   WatchBatch,
   WatchOptions,
 } from "@d-engine/client";
+import type { KvWriteOutcome } from "@d-engine/client/internal";
 import type { KvQuery, KvQueryResult } from "@d-engine/codec";
 import type { EngineError, NodeId } from "@d-engine/core";
 import type { LeaseMemory } from "./shared-lease.js";

@@ -1,10 +1,5 @@
-import {
-  type KeySelection,
-  spanOf,
-  type Watch,
-  type WatchBatch,
-  type WatchOptions,
-} from "@d-engine/client";
+import type { KeySelection, Watch, WatchBatch, WatchOptions } from "@d-engine/client";
+import { spanOf } from "@d-engine/client/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import type { ThreadLink } from "./thread-link.js";
 

@@ -1,21 +1,21 @@
-import { type HostPort, parseHostPort } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
-import type { ServerCredentials } from "@grpc/grpc-js";
+import { type HostPort, parseHostPort } from "@d-engine/rpc";
+import type { ListenerTls } from "../security/server-tls.js";
+import type { Http2Port } from "./http2/http2-port.js";
 import { usableListenAddress } from "./listen-address.js";
-import type { PortServer } from "./port-server.js";
 
 /**
  * Binds the server to `listen`, port 0 meaning any free one, and resolves to where it listens.
  * Rejects with `INVALID_ADDRESS`, naming the address, what is wrong with it and the way out.
  */
 export async function bind(
-  server: PortServer,
+  server: Http2Port,
   listen: string,
-  credentials: ServerCredentials,
+  tls: ListenerTls | undefined,
 ): Promise<HostPort> {
   const wanted = parseHostPort(usableListenAddress(listen), { portMin: 0 });
   try {
-    const port = await server.listen(wanted, credentials);
+    const port = await server.listen(wanted, tls);
     return parseHostPort(wanted.text.replace(/:\d+$/, `:${port}`));
   } catch (error) {
     const cause = error as NodeJS.ErrnoException;

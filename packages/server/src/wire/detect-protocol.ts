@@ -1,16 +1,6 @@
-import { METHODS } from "node:http";
 import type { Socket } from "node:net";
+import { startsHttp1 } from "@d-engine/rpc/http2";
 import { nodeClock } from "@d-engine/storage";
-
-const requestStarts = METHODS.map((method) => `${method} `);
-const startBytesMax = Math.max(...requestStarts.map(({ length }) => length));
-
-/** Whether a connection starts with an HTTP/1.1 request; `undefined` if it is too early to say. */
-export function startsHttp1(bytes: Buffer): boolean | undefined {
-  const text = bytes.toString("latin1", 0, startBytesMax);
-  if (requestStarts.some((start) => text.startsWith(start))) return true;
-  return requestStarts.some((start) => start.startsWith(text)) ? undefined : false;
-}
 
 /**
  * Reads just enough of a connection to tell HTTP/1.1 from HTTP/2, and puts those bytes back. After `timeoutMs`

@@ -8,14 +8,12 @@ describe("dialer", () => {
     { kind: "pullSnapshot" },
     { kind: "join" },
   ])("secures every connection as it is asked for when it begins: $kind", (purpose) => {
-    for (const framing of ["own", "library"] as const) {
-      let secured = 0;
-      const tlsFor = (): undefined => {
-        secured += 1;
-      };
-      const dial = dialer({ tlsFor }, framing);
-      for (const address of ["a:1", "b:1"]) dial(address, purpose).close();
-      expect(secured).toBe(2);
-    }
+    let secured = 0;
+    const tlsFor = (): undefined => {
+      secured += 1;
+    };
+    const dial = dialer({ tlsFor });
+    for (const address of ["a:1", "b:1"]) dial(address, purpose).close();
+    expect(secured).toBe(2);
   });
 });

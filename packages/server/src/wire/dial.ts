@@ -1,15 +1,7 @@
-import {
-  type CallChannel,
-  channelSecurity,
-  GrpcCalls,
-  Http2Calls,
-  type Http2CallsOptions,
-  type TlsContext,
-} from "@d-engine/client";
 import { assertNever } from "@d-engine/core";
-import type { ChannelOptions } from "@grpc/grpc-js";
+import type { CallChannel } from "@d-engine/rpc";
+import { Http2Calls, type Http2CallsOptions, type TlsContext } from "@d-engine/rpc/http2";
 import { PEER_ANSWER_BYTES_MAX } from "./message-sizes.js";
-import { PORT_DEFAULTS, type PortSettings } from "./port-settings.js";
 
 /** What a node connects to another for. */
 export type DialPurpose =
@@ -33,24 +25,12 @@ export interface DialSecurity {
   tlsFor(): TlsContext | undefined;
 }
 
-/**
- * How a node reaches others over gRPC; in plaintext where nothing else is asked for.
- * `framing`: who reads and writes the frames, our own code or the gRPC library.
- */
-export function dialer(
-  security?: DialSecurity,
-  framing: PortSettings["grpcFraming"] = PORT_DEFAULTS.grpcFraming,
-): Dial {
-  return framing === "own"
-    ? (address, purpose) => {
-        const tls = security?.tlsFor();
-        const place = { address, tls };
-        return new Http2Calls({ authority: address, place: () => place, ...boundsFor(purpose) });
-      }
-    : (address, purpose) => {
-        const way = channelSecurity(security?.tlsFor(), address);
-        return new GrpcCalls(address, way, { ...always, ...optionsFor(purpose) });
-      };
+/** Returns the function that connects to other nodes, in plaintext unless `security` has TLS. */
+export function dialer(security?: DialSecurity): Dial {
+  return (address, purpose) => {
+    const place = { address, tls: security?.tlsFor() };
+    return new Http2Calls({ authority: address, place: () => place, ...boundsFor(purpose) });
+  };
 }
 
 /** A dial whose channels are closed from the start, for a node that must not contact its peers. */
@@ -101,50 +81,9 @@ function boundsFor(purpose: DialPurpose): Omit<Http2CallsOptions, "authority" | 
   }
 }
 
-const always: ChannelOptions = {
-  // Whoever calls knows better than the library what may be repeated.
-  "grpc.enable_retries": 0,
-  // What is sent is in the log, or in a snapshot, and has to go out.
-  "grpc.max_send_message_length": -1,
-};
-
 const transferKeepaliveMs = 10_000;
 /** An open connection that nobody uses would be asked for signs of life for ever. */
 const snapshotIdleMs = 30_000;
 const pulseIdleMs = 30_000;
 /** For a sign of life that stands behind a large entry. */
 const signTimeoutMs = 60_000;
-/** Unreachable peers are dialed anew before the library would try again by itself. */
-const consensusBackoffMs = 1_000;
-
-function optionsFor(purpose: DialPurpose): ChannelOptions {
-  switch (purpose.kind) {
-    case "consensus":
-      return {
-        "grpc.initial_reconnect_backoff_ms": consensusBackoffMs,
-        "grpc.max_receive_message_length": PEER_ANSWER_BYTES_MAX,
-        // Nobody misses an answer on a connection that is kept for later: it is asked for a sign. That
-        // waits behind what is being sent, so whoever has the connection judges how long it may take.
-        "grpc.keepalive_time_ms": purpose.silenceMs,
-        "grpc.keepalive_timeout_ms": signTimeoutMs,
-      };
-    case "pulse":
-      return { "grpc.client_idle_timeout_ms": pulseIdleMs };
-    case "sendSnapshots":
-      return { "grpc.client_idle_timeout_ms": snapshotIdleMs, ...keepalive(transferKeepaliveMs) };
-    case "pullSnapshot":
-      return {
-        "grpc.max_receive_message_length": PEER_ANSWER_BYTES_MAX,
-        ...keepalive(transferKeepaliveMs),
-      };
-    case "join":
-      return {};
-    default:
-      return assertNever(purpose);
-  }
-}
-
-function keepalive(ms: number): ChannelOptions {
-  // The sign may stand behind much that is on its way.
-  return { "grpc.keepalive_time_ms": ms, "grpc.keepalive_timeout_ms": 3 * ms };
-}

@@ -1,4 +1,3 @@
-import { parseHostPort } from "@d-engine/client";
 import type {
   AdminNode,
   BugListener,
@@ -13,8 +12,8 @@ import type {
   UserAccounts,
 } from "@d-engine/node";
 import { MemberServices, ofCluster } from "@d-engine/node";
+import { parseHostPort, pathOf } from "@d-engine/rpc";
 import { nodeClock } from "@d-engine/storage";
-import { ServerCredentials } from "@grpc/grpc-js";
 import { Attempts } from "../auth/attempts.js";
 import { Callers } from "../auth/callers.js";
 import { TOKEN_LIFETIME_MS } from "../auth/log-in.js";
@@ -24,20 +23,17 @@ import { peerServices } from "../peers/peer-services.js";
 import type { PeerTransport } from "../peers/peer-transport.js";
 import type { SnapshotSource } from "../peers/snapshot-source.js";
 import type { NodeSecurity } from "../security/node-security.js";
+import { type LibraryCredentials, type ListenerTls, listenerTls } from "../security/server-tls.js";
 import { adminService, authService } from "../services/operator-services.js";
 import { AnswerRoom } from "./answer-room.js";
 import { bind } from "./bind.js";
-import { pathOf, sendsOn } from "./grpc-call.js";
 import { http1Calls } from "./http1/http1-calls.js";
 import { Http1Server } from "./http1/http1-server.js";
 import { Http2Port } from "./http2/http2-port.js";
 import { type CallSetup, ServedCalls } from "./http2/served-calls.js";
-import { LibraryPort } from "./library-port.js";
 import { GRPC_LIMITS, type GrpcLimits } from "./limits.js";
 import { memberRelay } from "./member-relay.js";
 import { completePorts, type LegacyPorts, type NodePorts } from "./node-ports.js";
-import { PortGuard } from "./port-guard.js";
-import type { PortServer } from "./port-server.js";
 import { RequestTurns } from "./request-turns.js";
 
 export interface ServingOptions {
@@ -57,8 +53,10 @@ export interface ServingOptions {
    */
   readonly snapshotBytesPerSecond?: number;
   /** @defaultValue plaintext, and whoever joins has nothing to prove */
-  readonly security?: Pick<NodeSecurity, "server" | "secret"> &
-    Partial<Pick<NodeSecurity, "clientTls">>;
+  readonly security?: Pick<NodeSecurity, "secret"> &
+    Partial<Pick<NodeSecurity, "clientTls">> & {
+      readonly server: ListenerTls | LibraryCredentials | undefined;
+    };
   readonly limits?: Partial<GrpcLimits>;
   /**
    * Bounds and counts of the node's ports.
@@ -106,7 +104,7 @@ export interface MemberParts {
 /** What clients of another system find at a node's port. */
 export interface OtherApi {
   readonly services: readonly ServedService[];
-  /** Serves plain HTTP/1.1 and HTTP/2 requests; only with our own framing. */
+  /** Serves plain HTTP/1.1 and HTTP/2 requests. */
   readonly http: ServeHttp;
 }
 
@@ -139,8 +137,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   const advertised = options.advertise && parseHostPort(options.advertise).text;
   let ownAddress: OwnAddress = (authority) => authority;
   const { server, close } = serveNode(options, (authority) => ownAddress(authority));
-  const credentials = options.security?.server ?? ServerCredentials.createInsecure();
-  const bound = await bind(server, options.listen, credentials);
+  const bound = await bind(server, options.listen, listenerTls(options.security?.server));
   const known = advertised ?? (WILDCARDS.has(bound.host) ? undefined : bound.text);
   ownAddress = (authority) => known ?? authority;
   return { address: bound.text, close, [Symbol.asyncDispose]: close };
@@ -150,7 +147,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
 export function serveNode(
   options: ServingOptions,
   ownAddress: OwnAddress,
-): { readonly server: PortServer; close(): Promise<void> } {
+): { readonly server: Http2Port; close(): Promise<void> } {
   const limits: GrpcLimits = { ...GRPC_LIMITS, ...options.ports?.settings, ...options.limits };
   const nowMs = (): number => performance.now();
   const ports = completePorts(options.ports, limits, nowMs);
@@ -179,7 +176,6 @@ export function serveNode(
     node,
     (authority) => ownAddress(authority),
     options.security?.clientTls,
-    limits.grpcFraming,
   );
   const authentication = { attempts, tokens, tokenLifetimeMs };
   const forClients: readonly ServedService[] = [
@@ -225,14 +221,9 @@ function portServer(
   isOpenEnded: (path: string) => boolean,
   http: ServeHttp | undefined,
 ): {
-  readonly server: PortServer;
+  readonly server: Http2Port;
   readonly calls: (services: readonly ServedService[], setup: CallSetup) => void;
 } {
-  if (limits.grpcFraming === "library") {
-    const guard = new PortGuard({ ...limits, gate, metrics, isOpenEnded });
-    const server = new LibraryPort(limits, guard);
-    return { server, calls: (services, setup) => server.serve(services, setup) };
-  }
   const shared = { ...limits, metrics, events, turns: new RequestTurns(nodeClock, metrics) };
   const server = new Http2Port({ ...shared, gate, requests, isOpenEnded, isOfMember: isPeerPath });
   return {
@@ -264,7 +255,11 @@ function snapshotSource(options: ServingOptions): SnapshotSource | undefined {
 
 /** Of requests that go on, and not of methods that are not known, which are answered at once. */
 function openEnded(services: readonly ServedService[]): (path: string) => boolean {
-  const methods = services.flatMap(({ service }) => service.methods.filter(sendsOn));
+  const methods = services
+    .flatMap(({ service }) => service.methods)
+    .filter(
+      ({ methodKind }) => methodKind === "client_streaming" || methodKind === "bidi_streaming",
+    );
   const paths = new Set(methods.map(pathOf));
   return (path) => paths.has(path);
 }

@@ -1,6 +1,7 @@
-import { ByteQueue, type ReceivedHeaders } from "@d-engine/client";
 import type { EngineError } from "@d-engine/core";
 import type { HttpCall, ServeHttp } from "@d-engine/node";
+import type { ReceivedHeaders } from "@d-engine/rpc";
+import { ByteQueue } from "@d-engine/rpc/http2";
 import type { Callers } from "../auth/callers.js";
 import { type AnswerRoom, callerGone } from "./answer-room.js";
 import type { HeldRequest, RequestAccount } from "./request-memory.js";

@@ -15,79 +15,77 @@ import { PORT_DEFAULTS, type PortSettings } from "./port-settings.js";
 const READ = "/d_engine.client.RaftClientService/HandleClientRead";
 const readK = Buffer.from("12016b", "hex");
 
-describe.each(["own", "library"] as const)("framing of gRPC: %s", (grpcFraming) => {
-  describe.runIf(hasOpenssl)("limits of connections over TLS", () => {
-    let directory: string;
-    let authority: Authority;
-    let issued: Issued;
-    let test: TestServer;
-    let ports: NodePorts;
-    let session: ClientHttp2Session;
+describe.runIf(hasOpenssl)("limits of connections over TLS", () => {
+  let directory: string;
+  let authority: Authority;
+  let issued: Issued;
+  let test: TestServer;
+  let ports: NodePorts;
+  let session: ClientHttp2Session;
 
-    beforeAll(() => {
-      directory = mkdtempSync(join(tmpdir(), "limits-tls-"));
-      authority = new Authority(directory);
-      issued = authority.issue("node", "IP:127.0.0.1");
+  beforeAll(() => {
+    directory = mkdtempSync(join(tmpdir(), "limits-tls-"));
+    authority = new Authority(directory);
+    issued = authority.issue("node", "IP:127.0.0.1");
+  });
+  afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+  async function serve(limits: Partial<PortSettings>, settings = {}): Promise<void> {
+    ports = nodePorts({ ...PORT_DEFAULTS, ...limits }, silentLogger, () => performance.now());
+    const pair = { private_key: issued.key, cert_chain: issued.cert };
+    const server = ServerCredentials.createSsl(null, [pair], false);
+    const security = { server, secret: undefined };
+    test = await startTestServer({ limits, ports, security });
+    session = connect(`https://${test.server.address}`, { ca: authority.ca, settings });
+    session.on("error", () => undefined);
+    await once(session, "remoteSettings");
+  }
+
+  afterEach(async () => {
+    session.destroy();
+    await test[Symbol.asyncDispose]();
+  });
+
+  function read(): ClientHttp2Stream {
+    const call = session.request({
+      ":method": "POST",
+      ":path": READ,
+      "content-type": "application/grpc",
+      te: "trailers",
     });
-    afterAll(() => rmSync(directory, { recursive: true, force: true }));
+    call.on("error", () => undefined).end(grpcFrame(readK));
+    return call;
+  }
 
-    async function serve(limits: Partial<PortSettings>, settings = {}): Promise<void> {
-      ports = nodePorts({ ...PORT_DEFAULTS, ...limits }, silentLogger, () => performance.now());
-      const pair = { private_key: issued.key, cert_chain: issued.cert };
-      const server = ServerCredentials.createSsl(null, [pair], false);
-      const security = { server, secret: undefined };
-      test = await startTestServer({ limits: { grpcFraming, ...limits }, ports, security });
-      session = connect(`https://${test.server.address}`, { ca: authority.ca, settings });
-      session.on("error", () => undefined);
-      await once(session, "remoteSettings");
-    }
-
-    afterEach(async () => {
-      session.destroy();
-      await test[Symbol.asyncDispose]();
-    });
-
-    function read(): ClientHttp2Stream {
-      const call = session.request({
-        ":method": "POST",
-        ":path": READ,
-        "content-type": "application/grpc",
-        te: "trailers",
+  it("idlePingsMax counts pings, however many bytes one takes", async () => {
+    await serve({ idlePingsMax: 20, slowReaderMs: 50 });
+    const reasons: string[] = [];
+    session.on("goaway", (_code, _last, reason) => reasons.push(String(reason)));
+    let pings = 0;
+    while (!session.destroyed) {
+      pings += 1;
+      await new Promise((resolve) => {
+        session.once("close", resolve);
+        if (!session.destroyed) session.ping(resolve);
       });
-      call.on("error", () => undefined).end(grpcFrame(readK));
-      return call;
+      session.removeAllListeners("close");
     }
+    expect(pings).toBeGreaterThan(20);
+    expect(reasons).toEqual(["too_many_pings"]);
+    expect(ports.metrics.pingFloods).toBe(1);
+  });
 
-    it("idlePingsMax counts pings, however many bytes one takes", async () => {
-      await serve({ idlePingsMax: 20, slowReaderMs: 50 });
-      const reasons: string[] = [];
-      session.on("goaway", (_code, _last, reason) => reasons.push(String(reason)));
-      let pings = 0;
-      while (!session.destroyed) {
-        pings += 1;
-        await new Promise((resolve) => {
-          session.once("close", resolve);
-          if (!session.destroyed) session.ping(resolve);
-        });
-        session.removeAllListeners("close");
-      }
-      expect(pings).toBeGreaterThan(20);
-      expect(reasons).toEqual(["too_many_pings"]);
-      expect(ports.metrics.pingFloods).toBe(1);
-    });
+  it("slowReaderMs ends the answer of who reads nothing", async () => {
+    await serve({ slowReaderMs: 200 }, { initialWindowSize: 0 });
+    test.shared.data.set("k", Buffer.alloc(1024 * 1024, 1));
+    read();
+    await expect.poll(() => ports.metrics.slowReaders).toBe(1);
+  });
 
-    it("slowReaderMs ends the answer of who reads nothing", async () => {
-      await serve({ slowReaderMs: 200 }, { initialWindowSize: 0 });
-      test.shared.data.set("k", Buffer.alloc(1024 * 1024, 1));
-      read();
-      await expect.poll(() => ports.metrics.slowReaders).toBe(1);
-    });
-
-    it("unsentBytesMax counts what is unread", async () => {
-      await serve({ unsentBytesMax: 3 * 1024 * 1024 }, { initialWindowSize: 0 });
-      test.shared.data.set("k", Buffer.alloc(1024 * 1024, 1));
-      for (let at = 0; at < 4; at += 1) read();
-      await expect.poll(() => ports.metrics.unreadAnswers).toBe(2);
-    });
+  it("unsentBytesMax counts what is unread", async () => {
+    await serve({ unsentBytesMax: 3 * 1024 * 1024 }, { initialWindowSize: 0 });
+    test.shared.data.set("k", Buffer.alloc(1024 * 1024, 1));
+    for (let at = 0; at < 4; at += 1) read();
+    await expect.poll(() => ports.metrics.unreadAnswers).toBe(2);
   });
 });

@@ -1,21 +1,13 @@
+import { type ClientTls, tlsSourceOf } from "@d-engine/client";
 import {
-  CALL_STATUS,
-  type CallEnd,
-  type CallHeaders,
   CLUSTER_HEADER,
-  type ClientTls,
   CODE_TRAILER,
-  callStatusName,
   FOR_CLUSTER_HEADER,
   FOR_MEMBER_HEADER,
   LEADER_TRAILER,
-  type NodeChannel,
   nodeChannel,
-  type OpenCall,
   RETRY_AFTER_TRAILER,
-  type ReceivedHeaders,
-  tlsSourceOf,
-} from "@d-engine/client";
+} from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import {
   type CallPassing,
@@ -29,7 +21,15 @@ import {
   type ServeUnary,
   StatusError,
 } from "@d-engine/node";
-import type { PortSettings } from "./port-settings.js";
+import {
+  CALL_STATUS,
+  type CallEnd,
+  type CallHeaders,
+  callStatusName,
+  type NodeChannel,
+  type OpenCall,
+  type ReceivedHeaders,
+} from "@d-engine/rpc";
 
 export interface MemberRelaySetup {
   /** Addresses of the other members, as they are told to clients. */
@@ -48,7 +48,6 @@ export function memberRelay(
   node: Pick<LocalNode, "status">,
   ownAddress: OwnAddress,
   clientTls: (() => ClientTls) | undefined,
-  grpcFraming: PortSettings["grpcFraming"],
 ): MemberRelay {
   const tls = tlsSourceOf(clientTls);
   return new MemberRelay({
@@ -61,7 +60,7 @@ export function memberRelay(
       const own = configuration.members.find(({ id }) => id === nodeId);
       return address === own?.address || address === ownAddress(authority);
     },
-    open: (address) => nodeChannel(address, { answerBytesMax, tls, grpcFraming }),
+    open: (address) => nodeChannel(address, { answerBytesMax, tls }),
   });
 }
 

@@ -40,7 +40,7 @@ export interface PortSettings {
   readonly slowRequestMs: number;
   /** A reader that takes nothing of an answer for this long loses it. */
   readonly slowReaderMs: number;
-  /** What speaks HTTP/2 on the port: `own`, or `library` for the gRPC library, as before version 0.2. */
+  /** @deprecated Has no effect; `library` logs a warning. */
   readonly grpcFraming?: "own" | "library";
 }
 

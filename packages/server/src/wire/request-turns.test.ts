@@ -1,8 +1,8 @@
 import { type AddressInfo, createServer } from "node:net";
+import { ServerConnection } from "@d-engine/rpc/http2";
 import { nodeClock } from "@d-engine/storage";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { callHeaders, FRAME, frame, RawSocket } from "../../test/raw-socket.js";
-import { ServerConnection } from "./http2/server-connection.js";
 import { newPortMetrics } from "./port-metrics.js";
 import { RequestTurns } from "./request-turns.js";
 

@@ -4,7 +4,7 @@ import {
   type CallListener,
   type CallStart,
   type OpenCall,
-} from "@d-engine/client";
+} from "@d-engine/rpc";
 import { hashBytes } from "../checkers/mirror-log.js";
 import type { ScheduledEvent } from "../world/event-queue.js";
 import type { World } from "../world/world.js";

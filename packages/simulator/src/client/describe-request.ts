@@ -1,4 +1,4 @@
-import type { TransportRequest } from "@d-engine/client";
+import type { TransportRequest } from "@d-engine/client/internal";
 import { decodeKvQuery, decodeWriteCommand } from "@d-engine/codec";
 import { assertNever } from "@d-engine/core";
 

@@ -1,4 +1,3 @@
-import type { CallEnd, CallHeaders, ReceivedHeaders } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
 import {
   ANONYMOUS,
@@ -9,6 +8,7 @@ import {
   type ServeStream,
   type ServeUnary,
 } from "@d-engine/node";
+import type { CallEnd, CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 
 /** How one method of a node is served. */
 export interface ServedMethod {

@@ -5,7 +5,7 @@ import {
   type CallStart,
   type NodeChannel,
   type OpenCall,
-} from "@d-engine/client";
+} from "@d-engine/rpc";
 import type { SimulatedNode } from "../cluster/simulated-node.js";
 import type { Network } from "../network/network.js";
 import type { Prng } from "../prng.js";

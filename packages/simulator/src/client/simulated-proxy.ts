@@ -1,3 +1,4 @@
+import type { Clock } from "@d-engine/core";
 import type {
   CallEnd,
   CallListener,
@@ -5,8 +6,7 @@ import type {
   NodeChannel,
   OpenCall,
   ReceivedHeaders,
-} from "@d-engine/client";
-import type { Clock } from "@d-engine/core";
+} from "@d-engine/rpc";
 import type { Prng } from "../prng.js";
 
 /** Small enough that a client replaces its operation stream every few calls. 16 KiB are its reserve. */

@@ -1,12 +1,12 @@
+import { CONNECT_DEFAULTS } from "@d-engine/client";
 import {
-  CONNECT_DEFAULTS,
   NodeConnections,
   type TransportAnswer,
   type TransportCallOptions,
   type TransportMethod,
   type TransportRequestOf,
   withinCluster,
-} from "@d-engine/client";
+} from "@d-engine/client/internal";
 import type { Cluster } from "../cluster/cluster.js";
 import { CLUSTER_ID } from "../cluster/node-outside.js";
 import type { Prng } from "../prng.js";

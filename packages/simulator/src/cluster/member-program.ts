@@ -1,9 +1,5 @@
-import {
-  CONNECT_DEFAULTS,
-  connectLazilyOver,
-  NodeConnections,
-  withinCluster,
-} from "@d-engine/client";
+import { CONNECT_DEFAULTS } from "@d-engine/client";
+import { connectLazilyOver, NodeConnections, withinCluster } from "@d-engine/client/internal";
 import type { Clock } from "@d-engine/core";
 import type { KvStateMachine } from "@d-engine/kv";
 import {

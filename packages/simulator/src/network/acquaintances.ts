@@ -1,6 +1,6 @@
-import type { CallHeaders, ReceivedHeaders } from "@d-engine/client";
 import type { Message, NodeId } from "@d-engine/core";
 import type { PeerAdmission, Refused } from "@d-engine/node";
+import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 import type { Process } from "../world/process.js";
 
 /** Who a message comes from, as its connection says. */

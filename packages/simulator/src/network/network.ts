@@ -1,4 +1,3 @@
-import type { CallHeaders } from "@d-engine/client";
 import type {
   Envelope,
   Logger,
@@ -8,6 +7,7 @@ import type {
   TransportListener,
 } from "@d-engine/core";
 import type { PeerWay, PeerWayParts, Refused } from "@d-engine/node";
+import type { CallHeaders } from "@d-engine/rpc";
 import type { Prng } from "../prng.js";
 import type { Process } from "../world/process.js";
 import type { World } from "../world/world.js";

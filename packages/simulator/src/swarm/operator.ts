@@ -1,4 +1,5 @@
-import { type CallOptions, type NodeReport, replaceMember } from "@d-engine/client";
+import type { CallOptions, NodeReport } from "@d-engine/client";
+import { replaceMember } from "@d-engine/client/internal";
 import {
   EngineError,
   isEngineError,

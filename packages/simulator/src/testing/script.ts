@@ -1,4 +1,5 @@
-import { type Consistency, connectLazilyOver, type RemoteClient } from "@d-engine/client";
+import type { Consistency, RemoteClient } from "@d-engine/client";
+import { connectLazilyOver } from "@d-engine/client/internal";
 import { encodePut, Slab } from "@d-engine/codec";
 import {
   type Entry,

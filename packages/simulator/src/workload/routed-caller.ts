@@ -1,4 +1,5 @@
-import { connectLazilyOver, type RemoteClient } from "@d-engine/client";
+import type { RemoteClient } from "@d-engine/client";
+import { connectLazilyOver } from "@d-engine/client/internal";
 import { isEngineError } from "@d-engine/core";
 import { SimulatedTransport } from "../client/simulated-transport.js";
 import type { Cluster } from "../cluster/cluster.js";

@@ -1,4 +1,4 @@
-import { connectLazilyOver } from "@d-engine/client";
+import { connectLazilyOver } from "@d-engine/client/internal";
 import { isEngineError } from "@d-engine/core";
 import { SimulatedTransport } from "../client/simulated-transport.js";
 import type { Cluster } from "../cluster/cluster.js";

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { systemClock } from "../../../client/src/internal/system-clock.js";
+import { systemClock } from "../../../client/src/api/system-clock.js";
 import { nodeClock } from "./node-clock.js";
 
 const dayMs = 86_400_000;

@@ -1,4 +1,4 @@
-import { declareCall, isFunction } from "@d-engine/client";
+import { declareCall, isFunction } from "@d-engine/client/internal";
 import { EngineError, type StateMachine } from "@d-engine/core";
 import type { CreateMachine, Prng } from "@d-engine/simulator";
 import { resolveSimulation, type SimulationOptions } from "../simulate-options.js";

@@ -1,4 +1,5 @@
-import { type AuthAdmin, NO_CLUSTER_SECRET_WARNING } from "@d-engine/client";
+import type { AuthAdmin } from "@d-engine/client";
+import { NO_CLUSTER_SECRET_WARNING } from "@d-engine/client/internal";
 import type { Command } from "commander";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";

@@ -1,4 +1,5 @@
-import { type ClusterView, type ProbeResult, probeEndpoints } from "@d-engine/client";
+import { type ProbeResult, probeEndpoints } from "@d-engine/client";
+import type { ClusterView } from "@d-engine/client/internal";
 import { fitsSocket, localPortName } from "@d-engine/server/internal";
 import { type Command, Option } from "commander";
 import type { CliIo } from "../cli-io.js";

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { closeSync, createReadStream, fstatSync, openSync, readSync } from "node:fs";
-import { isSocket, systemClock } from "@d-engine/client";
+import { systemClock } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import {
   type Copy,
@@ -11,6 +11,7 @@ import {
   readEtcdState,
   snapshotPieces,
 } from "@d-engine/etcd";
+import { isSocket } from "@d-engine/rpc";
 import {
   ENGINE_DEFAULTS,
   importDirectory,

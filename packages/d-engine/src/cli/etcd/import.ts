@@ -1,5 +1,6 @@
 import { existsSync, readdirSync } from "node:fs";
-import { type ClientSession, connect, type RemoteClient, systemClock } from "@d-engine/client";
+import { type ClientSession, connect, type RemoteClient } from "@d-engine/client";
+import { systemClock } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import { type Copy, EtcdClient, Follower, type Progress } from "@d-engine/etcd";
 import { ENGINE_DEFAULTS, ownNodeId, parseInitialCluster } from "@d-engine/server";

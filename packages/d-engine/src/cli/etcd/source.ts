@@ -1,7 +1,9 @@
 import { existsSync } from "node:fs";
-import { type NodeChannel, nodeChannel, parseEndpoints, tlsSourceOf } from "@d-engine/client";
+import { tlsSourceOf } from "@d-engine/client";
+import { nodeChannel } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import type { EtcdClientSetup } from "@d-engine/etcd";
+import { type NodeChannel, parseEndpoints } from "@d-engine/rpc";
 import { askSecret, canAsk } from "../ask-secret.js";
 import { readTls } from "../tls-options.js";
 

@@ -1,4 +1,4 @@
-import { systemClock } from "@d-engine/client";
+import { systemClock } from "@d-engine/client/internal";
 import type { Held } from "@d-engine/coordination";
 import type { Timer } from "@d-engine/core";
 import type { CliIo } from "../cli-io.js";

@@ -2,9 +2,9 @@ import {
   type ConnectOptions,
   connectAdmin,
   isEngineError,
-  NO_CLUSTER_SECRET_WARNING,
   type NodeReport,
 } from "@d-engine/client";
+import { NO_CLUSTER_SECRET_WARNING } from "@d-engine/client/internal";
 
 /** Problems that need an operator, although the cluster serves. */
 export function clusterWarnings(reports: readonly NodeReport[]): readonly string[] {

@@ -1,4 +1,4 @@
-import { strangeCharacter } from "@d-engine/client";
+import { strangeCharacter } from "@d-engine/client/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import { readJsonScript } from "./json-script.js";
 import type { ScriptPart } from "./script.js";

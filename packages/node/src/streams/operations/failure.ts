@@ -1,4 +1,4 @@
-import { sessionNumberOf } from "@d-engine/client";
+import { sessionNumberOf } from "@d-engine/client/internal";
 import type { SessionFailure } from "@d-engine/codec";
 import { ENGINE_ERRORS, EngineError, isEngineError } from "@d-engine/core";
 

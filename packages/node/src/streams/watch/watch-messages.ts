@@ -1,4 +1,4 @@
-import { sessionNumberOf } from "@d-engine/client";
+import { sessionNumberOf } from "@d-engine/client/internal";
 import type { EngineError } from "@d-engine/core";
 import { create, kvService, toBinary } from "@d-engine/proto";
 

@@ -1,4 +1,4 @@
-import type { CallHeaders, ReceivedHeaders } from "@d-engine/client";
+import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 
 /** Headers as the other side gets them. */
 export function received(headers: CallHeaders): ReceivedHeaders {

@@ -1,4 +1,4 @@
-import type { CallChannel, CallEnd, CallListener, CallStart } from "@d-engine/client";
+import type { CallChannel, CallEnd, CallListener, CallStart } from "@d-engine/rpc";
 
 /** A connection on which the test is the other side. */
 export class RecordedChannel implements CallChannel {

@@ -1,15 +1,12 @@
 import { createServer } from "node:net";
 import { type LogIndex, type Message, type NodeId, nodeId } from "@d-engine/core";
-import { Server, ServerCredentials } from "@grpc/grpc-js";
 import { onTestFinished } from "vitest";
 import { silentLogger } from "../../../../core/src/ports/logger.js";
 import { FEATURE_LEVEL } from "../../../../node/src/kv-node/feature-gate.js";
 import type { PeerIdentity } from "../../../../node/src/members/handshake.js";
 import { freePort } from "../../../test/free-port.js";
-import { Callers } from "../../auth/callers.js";
-import { AnswerRoom } from "../../wire/answer-room.js";
+import { startLibraryServer } from "../../../test/library-server.js";
 import { dialer } from "../../wire/dial.js";
-import { grpcService } from "../../wire/grpc-call.js";
 import { peerServices } from "../peer-services.js";
 import { PeerTransport, type PeerTransportOptions } from "../peer-transport.js";
 import type { SnapshotSource } from "../snapshot-source.js";
@@ -36,16 +33,7 @@ export class End {
   nowMs = 0;
   /** Errors of ours that callers were not told. */
   readonly bugs: unknown[] = [];
-  readonly #serving = {
-    callers: new Callers({ clusterId: "", nowMs: () => 0 }),
-    room: new AnswerRoom({
-      unsentBytesMax: Number.POSITIVE_INFINITY,
-      unsentBytes: () => 0,
-      metrics: { unreadAnswers: 0 },
-    }),
-    onBug: (error: unknown) => void this.bugs.push(error),
-  };
-  #server: Server | undefined;
+  #stop: (() => void) | undefined;
   #waiting: (() => void)[] = [];
 
   constructor(id: number, clusterId = "c".repeat(32), options: Partial<PeerTransportOptions> = {}) {
@@ -84,13 +72,11 @@ export class End {
 
   /** `without`: a method that this version does not know. */
   async listen(source?: SnapshotSource, { without = "", requestBytesMax = 4 * 2 ** 20 } = {}) {
-    this.#server = new Server({ "grpc.max_receive_message_length": requestBytesMax });
-    for (const service of peerServices(this.transport, source)) {
-      const { definition, implementation } = grpcService(service, this.#serving);
-      delete implementation[without];
-      this.#server.addService(definition, implementation);
-    }
-    this.address = `127.0.0.1:${await bind(this.#server)}`;
+    const onBug = (error: unknown) => void this.bugs.push(error);
+    const services = peerServices(this.transport, source);
+    const server = await startLibraryServer(services, { onBug, without, requestBytesMax });
+    this.address = server.address;
+    this.#stop = server.stop;
   }
 
   /** Resolves once `enough` holds; asked again after every event, or in every turn. */
@@ -105,7 +91,7 @@ export class End {
 
   async close(): Promise<void> {
     await this.transport.close();
-    this.#server?.forceShutdown();
+    this.#stop?.();
   }
 
   #note(event: () => void): void {
@@ -163,18 +149,4 @@ export async function deafAddress(): Promise<string> {
   await new Promise<void>((resolve) => server.listen(port, "127.0.0.1", resolve));
   onTestFinished(() => new Promise<void>((resolve) => server.close(() => resolve())));
   return `127.0.0.1:${port}`;
-}
-
-/** A free port below 32768, so that no ephemeral port of another test can take it. */
-async function bind(server: Server): Promise<number> {
-  for (let tries = 0; tries < 50; tries++) {
-    const port = 20_000 + Math.floor(Math.random() * 12_000);
-    const bound = await new Promise<boolean>((resolve) => {
-      server.bindAsync(`127.0.0.1:${port}`, ServerCredentials.createInsecure(), (error) =>
-        resolve(error === null),
-      );
-    });
-    if (bound) return port;
-  }
-  throw new Error("no free port found");
 }

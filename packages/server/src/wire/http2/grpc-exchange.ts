@@ -1,19 +1,18 @@
+import type { EngineError } from "@d-engine/core";
+import { type ServedEnd, StatusError } from "@d-engine/node";
+import { CALL_STATUS, type CallHeaders } from "@d-engine/rpc";
+import type { RequestHeaders } from "@d-engine/rpc/http2";
 import {
   ACCEPTED_ENCODINGS,
   type BadMessage,
-  CALL_STATUS,
-  type CallHeaders,
   H2_CODE,
   type HeaderFields,
   type Http2Stream,
   type MessageListener,
   MessageReader,
   type StreamListener,
-} from "@d-engine/client";
-import type { EngineError } from "@d-engine/core";
-import { type ServedEnd, StatusError } from "@d-engine/node";
+} from "@d-engine/rpc/http2";
 import type { HeldRequest, RequestAccount } from "../request-memory.js";
-import type { RequestHeaders } from "./request-headers.js";
 
 /** Whoever serves a call. */
 export interface ExchangeListener {

@@ -1,22 +1,20 @@
 import { createServer, type Server, type Socket } from "node:net";
 import { createServer as createTlsServer, type TLSSocket } from "node:tls";
-import type { HostPort } from "@d-engine/client";
 import type { Timer } from "@d-engine/core";
+import type { HostPort } from "@d-engine/rpc";
+import { type Bounds, ServerConnection, Upkeep } from "@d-engine/rpc/http2";
 import { nodeClock } from "@d-engine/storage";
-import type { ServerCredentials } from "@grpc/grpc-js";
+import type { ListenerTls } from "../../security/server-tls.js";
 import type { ConnectionGate } from "../connection-gate.js";
 import { detectProtocol } from "../detect-protocol.js";
 import type { CallConnection } from "../http-exchange.js";
 import type { Http1Server } from "../http1/http1-server.js";
 import type { PortEvents } from "../port-events.js";
 import type { PortMetrics } from "../port-metrics.js";
-import type { PortServer } from "../port-server.js";
 import type { RequestMemory } from "../request-memory.js";
 import type { RequestTurns } from "../request-turns.js";
 import type { ServedCalls } from "./served-calls.js";
-import { ServerConnection } from "./server-connection.js";
 import { tlsFailureOf } from "./tls-failure.js";
-import { type Bounds, Upkeep } from "./upkeep.js";
 
 export interface Http2PortSetup extends Bounds {
   readonly gate: ConnectionGate;
@@ -40,7 +38,7 @@ const tendEveryMs = 200;
 const restMs = 1_000;
 
 /** A port that speaks gRPC, over connections of its own or those that it is given. */
-export class Http2Port implements PortServer {
+export class Http2Port {
   readonly #setup: Http2PortSetup;
   #calls: ServedCalls | undefined;
   #http1: Http1Server | undefined;
@@ -73,9 +71,10 @@ export class Http2Port implements PortServer {
     this.#http1 = http1;
   }
 
-  async listen({ host, port }: HostPort, credentials: ServerCredentials): Promise<number> {
-    const server = credentials._isSecure()
-      ? this.#secureServer(credentials)
+  /** Resolves to the bound port, or rejects with the system error. Plaintext without `tls`. */
+  async listen({ host, port }: HostPort, tls: ListenerTls | undefined): Promise<number> {
+    const server = tls
+      ? this.#secureServer(tls)
       : createServer({ noDelay: true }, (socket) => this.take(socket));
     this.#server = server;
     return await new Promise((resolve, reject) => {
@@ -88,17 +87,20 @@ export class Http2Port implements PortServer {
     });
   }
 
+  /** Serves a plaintext connection that was accepted elsewhere. */
   take(socket: Socket): void {
     if (this.#isClosing || !this.#setup.gate.admit(socket)) socket.destroy();
     else this.#sort(socket);
   }
 
+  /** Returns how many response bytes the peer of a connection has not read yet. */
   unsentBytes(name: string): number {
     const connection = this.#connections.get(name);
     if (connection === undefined) return this.#http1?.unsentBytes(name) ?? 0;
     return connection.unsentBytes + this.#places.get(connection)!.reservedBytes;
   }
 
+  /** Refuses new calls, waits up to `drainTimeoutMs` for those in flight, then aborts the rest. */
   async close(drainTimeoutMs: number): Promise<void> {
     this.#isClosing = true;
     const stopped = new Promise<void>((resolve) => {
@@ -129,20 +131,17 @@ export class Http2Port implements PortServer {
     force.cancel();
   }
 
-  #secureServer(credentials: ServerCredentials): Server {
+  #secureServer(tls: ListenerTls): Server {
     const server = createTlsServer(
       {
-        ...credentials._getConstructorOptions(),
-        ...credentials._getSecureContextOptions(),
+        ...tls.options(),
         ALPNProtocols: this.#http1 === undefined ? ["h2"] : ["h2", "http/1.1"],
         noDelay: true,
         handshakeTimeout: this.#setup.handshakeTimeoutMs,
       },
       (socket: TLSSocket) => this.#sort(socket),
     );
-    credentials._addWatcher((context) => {
-      if (context !== null) server.setSecureContext(context);
-    });
+    tls.onRenewal((context) => server.setSecureContext(context));
     // Counted before the handshake, which costs more than anything else.
     const { gate, metrics, events } = this.#setup;
     server.prependListener("connection", (socket: Socket) => {

@@ -1,8 +1,7 @@
-import { H2_CODE, type Http2Stream, type StreamListener } from "@d-engine/client";
 import type { ServeHttp } from "@d-engine/node";
+import type { RequestHeaders } from "@d-engine/rpc/http2";
+import { GRPC_ONLY, H2_CODE, type Http2Stream, type StreamListener } from "@d-engine/rpc/http2";
 import { type CallConnection, HttpExchange, type HttpSetup, PLAIN_TEXT } from "../http-exchange.js";
-import { GRPC_ONLY } from "./preface.js";
-import type { RequestHeaders } from "./request-headers.js";
 
 /** Answers plain HTTP on a port that has no JSON gateway. */
 export const serveNoPages: ServeHttp = (call) => call.answer(404, PLAIN_TEXT, GRPC_ONLY);

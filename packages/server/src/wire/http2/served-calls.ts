@@ -1,10 +1,3 @@
-import {
-  type CallHeaders,
-  type Http2Stream,
-  pathOf,
-  type ReceivedHeaders,
-  type StreamListener,
-} from "@d-engine/client";
 import type { EngineError } from "@d-engine/core";
 import {
   type BugListener,
@@ -22,12 +15,13 @@ import {
   StatusError,
   type UnaryRequest,
 } from "@d-engine/node";
+import { type CallHeaders, pathOf, type ReceivedHeaders } from "@d-engine/rpc";
+import type { Http2Stream, RequestHeaders, StreamListener } from "@d-engine/rpc/http2";
 import type { Callers } from "../../auth/callers.js";
 import { type AnsweredCall, type AnswerRoom, callerGone } from "../answer-room.js";
 import type { CallConnection } from "../http-exchange.js";
 import { type ExchangeListener, GrpcExchange } from "./grpc-exchange.js";
 import { openPlainRequest, serveNoPages, serveNotGrpc } from "./plain-request.js";
-import type { RequestHeaders } from "./request-headers.js";
 
 /** What every call is served with. */
 export interface CallSetup {

@@ -1,0 +1,269 @@
+import type { KvCommand, KvQuery, KvQueryResult, LeasePutCommand } from "@d-engine/codec";
+import { type Clock, EngineError, type NodeId } from "@d-engine/core";
+import { declareOptions } from "../arguments/declare-call.js";
+import {
+  type Bytes,
+  CALL_CHECKS,
+  type CallOptions,
+  type MemberInfo,
+  type MembershipSnapshot,
+  type PutResult,
+  READ_CHECKS,
+  type ReadOptions,
+  type ScanResult,
+  type WatchMembershipOptions,
+} from "../client-types.js";
+import type { EngineClient, PutOptions } from "../engine-client.js";
+import { type KeySelection, spanOf } from "../key-selection.js";
+import type { ClientSession } from "../sessions/client-session.js";
+import type { SessionOptions } from "../sessions/session-options.js";
+import { systemClock } from "../system-clock.js";
+import { toBytes, toText } from "../to-bytes.js";
+import type { Watch, WatchOptions } from "../watch-types.js";
+import type { KvOutcome, KvPort, KvWriteOutcome, WritePort } from "./kv-port.js";
+import {
+  checkGrantLease,
+  type GrantOptions,
+  Lease,
+  type LeaseStatus,
+  leaseIdOf,
+  type TimeToLiveOptions,
+  timeToLive,
+} from "./lease.js";
+import { LeaseTime } from "./lease-time.js";
+import {
+  checkRange,
+  type KeyRange,
+  nextPage,
+  type RangeOptions,
+  rangeAnswer,
+  rangeQuery,
+} from "./range.js";
+import { Txn } from "./txn.js";
+
+const checkDeleteRange = declareOptions<CallOptions>("deleteRange", CALL_CHECKS);
+const checkCompact = declareOptions<CallOptions>("compact", CALL_CHECKS);
+const checkLeases = declareOptions<ReadOptions>("leases", READ_CHECKS);
+
+interface FailingEngine {
+  /** Calls `listener` when the engine fails, unless the returned function was called before. */
+  onFailure(listener: (reason: EngineError) => void): () => void;
+}
+
+/**
+ * What every client shares: the derived reads, the short names and the store's own operations, all
+ * over a few primitives, so that the embedded and the remote client cannot come to differ in them.
+ *
+ * A subclass may override `get` where it has a shorter way than a `getMulti` of one key.
+ * @internal
+ */
+export abstract class AbstractKvClient implements EngineClient, KvPort, WritePort {
+  abstract put(key: Bytes, value: Bytes, options?: PutOptions): Promise<PutResult>;
+  abstract delete(key: Bytes, options?: CallOptions): Promise<boolean>;
+  abstract compareAndSwap(
+    key: Bytes,
+    expected: Bytes | undefined,
+    value: Bytes,
+    options?: CallOptions,
+  ): Promise<boolean>;
+  abstract getMulti(
+    keys: readonly Bytes[],
+    options?: ReadOptions,
+  ): Promise<(Uint8Array | undefined)[]>;
+  abstract scanPrefix(prefix: Bytes, options?: ReadOptions): Promise<ScanResult>;
+  abstract listMembers(options?: CallOptions): Promise<readonly MemberInfo[]>;
+  abstract getLeaderId(options?: CallOptions): Promise<NodeId | undefined>;
+  abstract watchMembership(
+    options?: WatchMembershipOptions,
+  ): AsyncIterableIterator<MembershipSnapshot, undefined>;
+  abstract close(): Promise<void>;
+
+  abstract execute(command: KvCommand | LeasePutCommand, options?: CallOptions): Promise<KvOutcome>;
+  abstract carry(command: Uint8Array, options?: CallOptions): Promise<KvWriteOutcome>;
+  abstract query(query: KvQuery, options?: ReadOptions): Promise<KvQueryResult>;
+  abstract watch(selection: KeySelection, options?: WatchOptions): Watch;
+  abstract openSession(options?: SessionOptions): Promise<ClientSession>;
+
+  /**
+   * The clock that `client` lives by, for what is built on clients: a simulated one goes by the time
+   * of its simulation, and so must its pauses and deadlines.
+   */
+  static clockOf(client: object): Clock {
+    return client instanceof AbstractKvClient ? client.clock : systemClock;
+  }
+
+  /**
+   * Makes the leases of `client` end as soon as an engine in this process fails, since they cannot be renewed
+   * then. Another client stands for its own engine, if it has one.
+   */
+  static endLeasesWith(client: AbstractKvClient, engine: FailingEngine | AbstractKvClient): void {
+    client.#engine = engine instanceof AbstractKvClient ? engine.#engine : engine;
+  }
+
+  protected abstract readonly clock: Clock;
+  protected readonly sessions = new Set<{ abandon(): void }>();
+  readonly #leases = new Set<Lease>();
+  #engine: FailingEngine | undefined;
+
+  async get(key: Bytes, options?: ReadOptions): Promise<Uint8Array | undefined> {
+    const values = await this.getMulti([key], options);
+    return values[0];
+  }
+
+  async getString(key: Bytes, options?: ReadOptions): Promise<string | undefined> {
+    const value = await this.get(key, options);
+    return value === undefined ? undefined : toText(value, "the value");
+  }
+
+  putWithTtl(key: Bytes, value: Bytes, ttlSecs: number, options?: CallOptions): Promise<PutResult> {
+    return this.put(key, value, { ...options, ttlMs: Math.round(ttlSecs * 1000) });
+  }
+
+  getLinearizable(key: Bytes, options?: CallOptions): Promise<Uint8Array | undefined> {
+    return this.get(key, { ...options, consistency: "linearizable" });
+  }
+
+  getLease(key: Bytes, options?: CallOptions): Promise<Uint8Array | undefined> {
+    return this.get(key, { ...options, consistency: "lease" });
+  }
+
+  getEventual(key: Bytes, options?: CallOptions): Promise<Uint8Array | undefined> {
+    return this.get(key, { ...options, consistency: "eventual" });
+  }
+
+  /** The same as `close`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async range(selection: KeySelection, given?: RangeOptions): Promise<KeyRange> {
+    checkRange(given);
+    const options = given ?? {};
+    const query = rangeQuery(selection, options);
+    return rangeAnswer(query, await this.query(query, options));
+  }
+
+  async *pages(selection: KeySelection, given?: RangeOptions): AsyncGenerator<KeyRange, undefined> {
+    checkRange(given);
+    const options = given ?? {};
+    let query = options.countOnly ? undefined : rangeQuery(selection, options);
+    if (query === undefined) {
+      throw new EngineError(
+        "INVALID_REQUEST",
+        "a count cannot be read in pages; use range with countOnly",
+      );
+    }
+    if ((options.orderBy ?? "key") !== "key") {
+      const message = `pages are always in the order of the keys, not by ${options.orderBy}; use range`;
+      throw new EngineError("INVALID_REQUEST", message);
+    }
+    while (query !== undefined) {
+      const page = rangeAnswer(query, await this.query(query, options));
+      yield page;
+      query = nextPage(query, page);
+    }
+  }
+
+  txn(): Txn {
+    return new Txn(this);
+  }
+
+  async deleteRange(selection: KeySelection, options?: CallOptions): Promise<number> {
+    checkDeleteRange(options);
+    const { detail } = await this.execute({ kind: "deleteRange", ...spanOf(selection) }, options);
+    if (detail?.kind === "deleted") return detail.deleted;
+    throw new EngineError("INVALID_RESPONSE", "a delete was answered without a count", {
+      outcome: "unknown",
+    });
+  }
+
+  async compact(revision: number, options?: CallOptions): Promise<void> {
+    checkCompact(options);
+    if (!Number.isSafeInteger(revision) || revision < 1) {
+      const what = `the revision must be an integer, 1 or more, got ${revision}`;
+      throw new EngineError("INVALID_REQUEST", what);
+    }
+    await this.execute({ kind: "compact", revision }, options);
+  }
+
+  async grantLease(ttlMs: number, options?: GrantOptions): Promise<Lease> {
+    checkGrantLease(options);
+    const { id = 0, keepAlive = true, ...bounds } = options ?? {};
+    if (!Number.isSafeInteger(ttlMs) || ttlMs < 1) {
+      const what = `ttlMs must be an integer of milliseconds, 1 or more, got ${ttlMs}`;
+      throw new EngineError("INVALID_REQUEST", what);
+    }
+    if (this.#leases.size >= leasesMax) {
+      const what = `${leasesMax} leases are open in this client; revoke some`;
+      throw new EngineError("RATE_LIMITED", what);
+    }
+    const { clock } = this;
+    const sentMs = LeaseTime.of(clock).nowMs();
+    const command = { kind: "leaseGrant", id, ttlMs, session: false } as const;
+    const { detail } = await this.execute(command, bounds);
+    if (detail?.kind !== "lease") {
+      throw new EngineError("INVALID_RESPONSE", "a grant was answered without a lease", {
+        outcome: "unknown",
+      });
+    }
+    let forgetEngine: (() => void) | undefined;
+    const lease = new Lease({
+      port: this,
+      clock,
+      id: detail.id,
+      ttlMs: detail.ttlMs,
+      sentMs,
+      keepAlive,
+      onEnd: (ended) => {
+        this.#leases.delete(ended);
+        forgetEngine?.();
+      },
+    });
+    this.#leases.add(lease);
+    forgetEngine = this.#engine?.onFailure((reason) => lease.end(reason));
+    return lease;
+  }
+
+  leaseTimeToLive(id: number, options?: TimeToLiveOptions): Promise<LeaseStatus | undefined> {
+    return timeToLive(this, id, options);
+  }
+
+  async leases(options?: ReadOptions): Promise<readonly number[]> {
+    checkLeases(options);
+    const result = await this.query({ kind: "leaseList" }, options);
+    if (result.kind === "leases") return result.ids;
+    throw new EngineError("INVALID_RESPONSE", "the answer to a list of leases is of another kind");
+  }
+
+  /** To be called when the client closes: leases and sessions are kept no longer. */
+  protected endLeases(): void {
+    for (const session of [...this.sessions]) session.abandon();
+    for (const lease of [...this.#leases]) {
+      lease.end(new EngineError("CLOSED", `the client of lease ${lease.id} was closed`));
+    }
+  }
+
+  /** The put of a key that ends with a lease, for clients that do not encode it by themselves. */
+  protected async putWithLease(
+    key: Bytes,
+    value: Bytes,
+    options: PutOptions & { readonly lease: Lease | number },
+  ): Promise<PutResult> {
+    const { lease, ttlMs, ...bounds } = options;
+    const id = leaseIdOf(lease, ttlMs);
+    const { revision } = await this.execute(
+      {
+        kind: "put",
+        key: new Uint8Array(toBytes(key, "key")),
+        value: new Uint8Array(toBytes(value, "value")),
+        lease: id,
+        ttlMs: 0,
+      },
+      bounds,
+    );
+    return { revision };
+  }
+}
+
+/** Leases that one client keeps at the same time. */
+const leasesMax = 10_000;

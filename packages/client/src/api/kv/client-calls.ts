@@ -1,0 +1,37 @@
+import { isArray } from "../arguments/checks.js";
+import { declareCall, declareOptions } from "../arguments/declare-call.js";
+import {
+  CALL_CHECKS,
+  type CallOptions,
+  READ_CHECKS,
+  type ReadOptions,
+  type WatchMembershipOptions,
+} from "../client-types.js";
+import { WATCH_CHECKS, type WatchOptions } from "../watch-types.js";
+
+const checkGet = declareOptions<ReadOptions>("get", READ_CHECKS);
+
+/** Whether the options name a known level and nothing else. The full check would add a tenth to a read from memory. */
+function isLevelAlone(options: ReadOptions | undefined): boolean {
+  const level = options?.consistency;
+  if (level !== "linearizable" && level !== "lease" && level !== "eventual") return false;
+  for (const field in options) if (field !== "consistency") return false;
+  return true;
+}
+
+/**
+ * What those calls take that each client carries out in its own way.
+ * @internal
+ */
+export const CLIENT_CALLS = {
+  get: (options: ReadOptions | undefined): void => {
+    if (!isLevelAlone(options)) checkGet(options);
+  },
+  keys: declareCall("getMulti", { keys: isArray }),
+  getMulti: declareOptions<ReadOptions>("getMulti", READ_CHECKS),
+  scanPrefix: declareOptions<ReadOptions>("scanPrefix", READ_CHECKS),
+  watch: declareOptions<WatchOptions>("watch", WATCH_CHECKS),
+  listMembers: declareOptions<CallOptions>("listMembers", CALL_CHECKS),
+  getLeaderId: declareOptions<CallOptions>("getLeaderId", CALL_CHECKS),
+  watchMembership: declareOptions<WatchMembershipOptions>("watchMembership", CALL_CHECKS),
+} as const;

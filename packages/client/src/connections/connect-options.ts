@@ -1,0 +1,192 @@
+import { EngineError } from "@d-engine/core";
+import { parseEndpoints } from "@d-engine/rpc";
+import { type ClientTls, type TlsSource, tlsSourceOf } from "@d-engine/rpc/http2";
+import { isAnything, isArray, isSignal } from "../api/arguments/checks.js";
+import { declareCall, declareOptions } from "../api/arguments/declare-call.js";
+import {
+  CREDENTIAL_CHECKS,
+  type CredentialOptions,
+  type Credentials,
+  credentialsOf,
+} from "./credentials.js";
+
+/** Options of `connect`: credentials, encryption and limits. */
+export interface ConnectOptions extends CredentialOptions {
+  /**
+   * How many milliseconds a call may take if it does not set `timeoutMs` itself.
+   * @defaultValue 5000
+   */
+  readonly timeoutMs?: number;
+  /**
+   * How many milliseconds `connect` and `refresh` wait for a leader.
+   * @defaultValue 5000
+   */
+  readonly readyTimeoutMs?: number;
+  /**
+   * How many milliseconds it may take to open a connection.
+   * @defaultValue 500
+   */
+  readonly connectTimeoutMs?: number;
+  /**
+   * How many calls can be in progress at the same time. More are refused with `RATE_LIMITED`.
+   * @defaultValue 10000
+   */
+  readonly callsInFlightMax?: number;
+  /**
+   * The largest answer that the client accepts, in bytes. Large scans may need more.
+   * @defaultValue 67108864
+   */
+  readonly answerBytesMax?: number;
+  /**
+   * Whether calls to a node share one stream, if the node supports that. The results are the same
+   * either way.
+   * @defaultValue true
+   */
+  readonly session?: boolean;
+  /**
+   * How many milliseconds a node that owes answers may send nothing before they are given up as
+   * lost. A large answer may take as long as it needs. Choose more than the longest pause of a node
+   * that you want to survive.
+   * @defaultValue 2000
+   */
+  readonly silenceTimeoutMs?: number;
+  /**
+   * Whether connections use TLS, and which CA to trust. `true` trusts the CAs of Node.js. A
+   * function is called for each connection, so it can return a renewed certificate. The client
+   * cannot reach nodes without TLS then.
+   * @defaultValue false
+   */
+  readonly tls?: boolean | ClientTls | (() => ClientTls) | undefined;
+  /** Cancels `connect`. It has no effect on the client afterwards. */
+  readonly signal?: AbortSignal;
+  /**
+   * The id of the cluster that the client belongs to, 32 hexadecimal digits, as in
+   * `engine.identity`. Nodes of other clusters accept nothing from it.
+   * @defaultValue the cluster of the first node that answers
+   */
+  readonly clusterId?: string | undefined;
+  /** @deprecated Has no effect. `"library"` emits one deprecation warning per process. */
+  readonly grpcFraming?: "own" | "library" | undefined;
+}
+
+/**
+ * `ConnectOptions` with nothing left out, checked.
+ * @internal
+ */
+export interface ResolvedConnectOptions {
+  readonly endpoints: readonly string[];
+  readonly timeoutMs: number;
+  readonly readyTimeoutMs: number;
+  readonly connectTimeoutMs: number;
+  readonly callsInFlightMax: number;
+  readonly answerBytesMax: number;
+  readonly session: boolean;
+  readonly silenceTimeoutMs: number;
+  /** `undefined`: that of the first node that answers. */
+  readonly clusterId?: string | undefined;
+  /** `undefined`: nobody. */
+  readonly credentials: Credentials | undefined;
+  /** `undefined`: plaintext. */
+  readonly tls: TlsSource | undefined;
+  readonly grpcFraming?: "own" | "library" | undefined;
+}
+
+/** What holds where `ConnectOptions` says nothing. */
+export const CONNECT_DEFAULTS = Object.freeze({
+  timeoutMs: 5_000,
+  readyTimeoutMs: 5_000,
+  connectTimeoutMs: 500,
+  callsInFlightMax: 10_000,
+  answerBytesMax: 64 * 1024 * 1024,
+  session: true,
+  silenceTimeoutMs: 2_000,
+});
+
+/** The largest message size that gRPC implementations can express. */
+const answerBytesBound = 2 ** 31 - 1;
+
+const checkEndpoints = declareCall("connect", { endpoints: isArray });
+/** Numbers are looked at together, below. */
+const checkConnect = declareOptions<ConnectOptions>("connect", {
+  ...CREDENTIAL_CHECKS,
+  timeoutMs: isAnything,
+  readyTimeoutMs: isAnything,
+  connectTimeoutMs: isAnything,
+  callsInFlightMax: isAnything,
+  answerBytesMax: isAnything,
+  session: isAnything,
+  silenceTimeoutMs: isAnything,
+  tls: isAnything,
+  signal: isSignal,
+  clusterId: isAnything,
+  grpcFraming: isAnything,
+});
+
+/**
+ * Fills in what is not given. Throws `INVALID_ADDRESS` for an endpoint that cannot be read, and
+ * one `INVALID_REQUEST` that names every other bad field.
+ * @internal
+ */
+export function resolveConnectOptions(
+  endpoints: readonly string[],
+  input?: ConnectOptions,
+): ResolvedConnectOptions {
+  checkEndpoints({ endpoints });
+  checkConnect(input);
+  const options = input ?? {};
+  const given = Object.entries(options).filter(
+    ([name, value]) => value !== undefined && Object.hasOwn(CONNECT_DEFAULTS, name),
+  );
+  const resolved: Omit<
+    ResolvedConnectOptions,
+    "endpoints" | "credentials" | "tls" | "clusterId" | "grpcFraming"
+  > = {
+    ...CONNECT_DEFAULTS,
+    ...Object.fromEntries(given),
+  };
+  const problems: string[] = [];
+  const check = (name: keyof typeof CONNECT_DEFAULTS, max: number): void => {
+    const value = resolved[name];
+    if (Number.isInteger(value) && Number(value) >= 1 && Number(value) <= max) return;
+    problems.push(`${name} must be an integer from 1 to ${max}, got ${value}`);
+  };
+  const checkMs = (name: keyof typeof CONNECT_DEFAULTS): void => {
+    const value = resolved[name];
+    if (Number.isSafeInteger(value) && Number(value) >= 1) return;
+    if (value === Number.POSITIVE_INFINITY) return;
+    problems.push(`${name} must be an integer, 1 or more, or Infinity, got ${value}`);
+  };
+  checkMs("timeoutMs");
+  checkMs("readyTimeoutMs");
+  checkMs("connectTimeoutMs");
+  check("callsInFlightMax", 1_000_000);
+  check("answerBytesMax", answerBytesBound);
+  checkMs("silenceTimeoutMs");
+  if (typeof resolved.session !== "boolean") {
+    problems.push(`session must be true or false, got ${resolved.session}`);
+  }
+  const { clusterId, grpcFraming = "own" } = options;
+  if (grpcFraming !== "own" && grpcFraming !== "library") {
+    problems.push(`grpcFraming must be "own" or "library", got ${JSON.stringify(grpcFraming)}`);
+  }
+  if (clusterId !== undefined && !/^[0-9a-f]{32}$/.test(clusterId)) {
+    problems.push(`clusterId must be 32 hexadecimal digits, got ${JSON.stringify(clusterId)}`);
+  }
+  if (problems.length > 0) throw new EngineError("INVALID_REQUEST", problems.join("; "));
+  if (grpcFraming === "library") warnOfLibraryFraming();
+  const credentials = credentialsOf(options);
+  const tls = tlsSourceOf(options.tls);
+  const parsed = { clusterId, credentials, tls, endpoints: parseEndpoints(endpoints) };
+  return Object.freeze({ ...resolved, ...parsed });
+}
+
+let hasWarned = false;
+
+function warnOfLibraryFraming(): void {
+  if (hasWarned) return;
+  hasWarned = true;
+  process.emitWarning(
+    'grpcFraming "library" has no effect: d-engine always uses its own gRPC stack. Remove the option.',
+    { type: "DeprecationWarning", code: "D_ENGINE_GRPC_FRAMING" },
+  );
+}

@@ -1,0 +1,71 @@
+import { EngineError } from "@d-engine/core";
+import { client, create, fromBinary, toBinary } from "@d-engine/proto";
+import { afterPrefix, compareBytes } from "../../api/key-selection.js";
+import type { KeyRecord, WatchEvent } from "../../api/watch-types.js";
+import type { WatchInput } from "../../protocol/watch-messages.js";
+import { safeNumber } from "../../protocol/wire-messages.js";
+import { notSaid } from "./not-said.js";
+
+type Creation = WatchInput & { readonly kind: "create" };
+
+/** What one message of the contract's `Watch` says. */
+export type ContractEvent =
+  | { readonly kind: "event"; readonly event: WatchEvent }
+  /** The node is there; how far its watches have come it does not know for certain. */
+  | { readonly kind: "alive" }
+  /** Events were left out, and none follow. */
+  | { readonly kind: "lost" };
+
+/** `undefined` for a range that is neither a key nor a prefix, which the contract cannot name. */
+export function encodeWatchRequest(creation: Creation): Uint8Array | undefined {
+  const { rangeEnd, previous } = creation;
+  let { key } = creation;
+  if (rangeEnd !== undefined) {
+    const isAll = rangeEnd.length === 0 && key.length === 1 && key[0] === 0;
+    if (isAll) key = new Uint8Array(0);
+    else if (compareBytes(afterPrefix(key), rangeEnd) !== 0) return undefined;
+  }
+  const schema = client.WatchRequestSchema;
+  return toBinary(
+    schema,
+    create(schema, { key, prefix: rangeEnd !== undefined, prevKv: previous }),
+  );
+}
+
+/** Throws `INVALID_RESPONSE` for what cannot be read. */
+export function decodeWatchResponse(body: Uint8Array, previous: boolean): ContractEvent {
+  const { key, value, eventType, error, revision: sent, prevValue } = decode(body);
+  const { PUT, DELETE, PROGRESS } = client.WatchEventType;
+  if (error !== 0) return { kind: "lost" };
+  if (eventType === PROGRESS) return { kind: "alive" };
+  if (eventType !== PUT && eventType !== DELETE) return { kind: "lost" };
+  const revision = safeNumber(sent, "revision");
+  // An empty value is also what stands there when there was no key.
+  const before = previous && prevValue.length > 0 ? recordOf(key, prevValue) : undefined;
+  const event: WatchEvent =
+    eventType === PUT
+      ? { kind: "put", revision, record: recordOf(key, value, revision), previous: before }
+      : { kind: "delete", revision, key: new Uint8Array(key), previous: before };
+  return { kind: "event", event };
+}
+
+function recordOf(key: Uint8Array, value: Uint8Array, modRevision?: number): KeyRecord {
+  return {
+    // Views of the message would keep all of it.
+    key: new Uint8Array(key),
+    value: new Uint8Array(value),
+    createRevision: notSaid(),
+    modRevision: modRevision ?? notSaid(),
+    version: notSaid(),
+    lease: 0,
+  };
+}
+
+function decode(body: Uint8Array): client.WatchResponse {
+  try {
+    return fromBinary(client.WatchResponseSchema, body);
+  } catch (cause) {
+    const message = `${body.length} bytes are no event of a watch`;
+    throw new EngineError("INVALID_RESPONSE", message, { cause });
+  }
+}

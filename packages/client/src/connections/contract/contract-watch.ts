@@ -1,0 +1,144 @@
+import { client } from "@d-engine/proto";
+import type { CallEnd, OpenCall } from "@d-engine/rpc";
+import { pathOf } from "@d-engine/rpc";
+import type { WatchInput, WatchOutput } from "../../protocol/watch-messages.js";
+import { sessionNumberOf } from "../../protocol/wire-errors.js";
+import { decodeWatchResponse, encodeWatchRequest } from "./contract-watch-wire.js";
+import type { NodeWay } from "./own-services.js";
+
+export type WatchCreation = WatchInput & { readonly kind: "create" };
+
+export interface ContractWatchSetup extends Omit<NodeWay, "clock"> {
+  readonly revisionNow: () => Promise<number>;
+  readonly paused: boolean;
+  readonly received: (output: WatchOutput, bytes: number) => void;
+  /** It cannot go on, for this error. */
+  readonly failed: (error: unknown) => void;
+  /** The node has ended it. */
+  readonly ended: (end: CallEnd) => void;
+}
+
+const watchPath = pathOf(client.RaftClientService.method.watch);
+
+/**
+ * One watch, as one call of the contract's `Watch`. The node answers with headers once it has the watch; the
+ * cluster is asked for its revision after that, so that no later write can be missing.
+ */
+export class ContractWatch {
+  readonly #creation: WatchCreation;
+  readonly #setup: ContractWatchSetup;
+  readonly #request: Uint8Array | undefined;
+  #call: OpenCall | undefined;
+  #paused: boolean;
+  /** What came before it was known where the watch begins; `undefined`: that is known. */
+  #early: Uint8Array[] | undefined = [];
+  #isOver = false;
+
+  constructor(creation: WatchCreation, setup: ContractWatchSetup) {
+    this.#creation = creation;
+    this.#setup = setup;
+    this.#paused = setup.paused;
+    this.#request = encodeWatchRequest(creation);
+  }
+
+  /** Whether the contract has a name for the selected keys. */
+  get isPossible(): boolean {
+    return this.#request !== undefined;
+  }
+
+  open(): void {
+    const { channel, headers, ended } = this.#setup;
+    const start = { path: watchPath, headers: headers(), greeted: () => void this.#begin() };
+    const call = channel.open(start, {
+      received: (body) => {
+        if (this.#early === undefined) this.#take(body);
+        else this.#early.push(body);
+      },
+      ended: (end) => {
+        if (this.#isOver) return;
+        this.#isOver = true;
+        ended(end);
+      },
+    });
+    this.#call = call;
+    if (this.#request !== undefined) call.send(this.#request);
+    call.end();
+    if (this.#paused) call.pause();
+  }
+
+  setPaused(paused: boolean): void {
+    this.#paused = paused;
+    if (paused) this.#call?.pause();
+    else if (this.#early === undefined) this.#call?.resume();
+  }
+
+  cancel(): void {
+    this.#isOver = true;
+    this.#call?.cancel();
+  }
+
+  async #begin(): Promise<void> {
+    // What follows stays with the node until it is known where the watch begins.
+    this.#call?.pause();
+    let revision: number;
+    try {
+      revision = await this.#setup.revisionNow();
+    } catch (error) {
+      this.#fail(error);
+      return;
+    }
+    if (this.#isOver) return;
+    const { id, startRevision } = this.#creation;
+    const reached = startRevision - 1;
+    if (startRevision > 0 && revision > reached) {
+      const { address } = this.#setup;
+      const message =
+        `what was written after revision ${reached} may be missing, as ${address} has no history for ` +
+        "watches; read the keys again, and open another watch";
+      this.#cancelWith("COMPACTED", message);
+      return;
+    }
+    const early = this.#early ?? [];
+    this.#early = undefined;
+    this.#setup.received({ kind: "created", id, revision: Math.max(revision, reached) }, 0);
+    for (const body of early) this.#take(body);
+    if (!this.#paused) this.#call?.resume();
+  }
+
+  #take(body: Uint8Array): void {
+    if (this.#isOver) return;
+    const { id, previous, noPut, noDelete } = this.#creation;
+    const { received, address } = this.#setup;
+    try {
+      const said = decodeWatchResponse(body, previous);
+      if (said.kind === "alive") received({ kind: "progress", id, revision: 0 }, 0);
+      else if (said.kind === "lost") {
+        this.#cancelWith("WATCH_BUFFER_OVERFLOW", `${address}: events were left out`);
+      } else {
+        const { event } = said;
+        const { revision } = event;
+        const isWanted = event.kind === "put" ? !noPut : !noDelete;
+        if (!isWanted) received({ kind: "progress", id, revision }, 0);
+        else
+          received(
+            { kind: "events", id, events: [event], revision, bytes: body.length },
+            body.length,
+          );
+      }
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  #fail(error: unknown): void {
+    if (this.#isOver) return;
+    this.cancel();
+    this.#setup.failed(error);
+  }
+
+  #cancelWith(code: "COMPACTED" | "WATCH_BUFFER_OVERFLOW", message: string): void {
+    this.cancel();
+    const { id } = this.#creation;
+    this.#setup.received({ kind: "canceled", id, code: sessionNumberOf(code), message }, 0);
+  }
+}

@@ -1,0 +1,165 @@
+import { client, create, toBinary } from "@d-engine/proto";
+import type { CallChannel, CallListener, CallStart, OpenCall } from "@d-engine/rpc";
+import { CALL_STATUS } from "@d-engine/rpc";
+import { beforeEach, describe, expect, it } from "vitest";
+import { VirtualClock } from "../../../../node/src/driver/testing/virtual-clock.js";
+import type { TransportFailure } from "../../protocol/client-transport.js";
+import type { WatchOutput } from "../../protocol/watch-messages.js";
+import { sessionNumberOf } from "../../protocol/wire-errors.js";
+import { ContractWatches } from "./contract-watches.js";
+
+const { PUT, CANCELED, PROGRESS } = client.WatchEventType;
+const metadata = { get: () => [] };
+
+interface Call {
+  readonly start: CallStart;
+  readonly listener: CallListener;
+  state: "reading" | "paused" | "canceled";
+}
+
+let calls: Call[];
+let asked: string[];
+let said: WatchOutput[];
+let ends: TransportFailure[];
+let watches: ContractWatches;
+beforeEach(() => {
+  calls = [];
+  asked = [];
+  said = [];
+  ends = [];
+  const channel: CallChannel = {
+    ask: ({ path }, _, done) => {
+      asked.push(path);
+      done(new Uint8Array(0));
+      return () => undefined;
+    },
+    open: (start, listener): OpenCall => {
+      const call: Call = { start, listener, state: "reading" };
+      calls.push(call);
+      const become = (state: Call["state"]) => () => {
+        call.state = state;
+      };
+      const [pause, resume, cancel] = [become("paused"), become("reading"), become("canceled")];
+      return { send: () => undefined, end: () => undefined, pause, resume, cancel };
+    },
+    close: () => undefined,
+  };
+  watches = new ContractWatches({
+    channel,
+    address: "a:1",
+    clock: new VirtualClock(),
+    headers: () => undefined,
+    revisionNow: async () => 10,
+    received: (output) => void said.push(output),
+    ended: (failure) => void ends.push(failure),
+  });
+});
+
+const key = Uint8Array.of(0x6b);
+const plain = { key, rangeEnd: undefined, previous: false, noPut: false, noDelete: false };
+const open = (id: number, startRevision = 0): Call => {
+  const resumed = startRevision > 0 ? { resumed: true as const } : {};
+  watches.send({ kind: "create", id, startRevision, ...plain, ...resumed });
+  return calls.at(-1) as Call;
+};
+const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const greeted = async (call: Call): Promise<void> => {
+  call.start.greeted?.(metadata);
+  await turn();
+};
+const say = (call: Call, eventType: client.WatchEventType, revision: number, error = 0): void => {
+  const response = { key, eventType, revision: BigInt(revision), error };
+  call.listener.received(
+    toBinary(client.WatchResponseSchema, create(client.WatchResponseSchema, response)),
+  );
+};
+
+describe("ContractWatches", () => {
+  it("holds back what comes before it is known where the watch begins", async () => {
+    const call = open(1);
+    call.start.greeted?.(metadata);
+    expect(call.state).toBe("paused");
+    say(call, PUT, 11);
+    expect(said).toEqual([]);
+    await turn();
+    expect(said).toMatchObject([
+      { kind: "created", id: 1, revision: 10 },
+      { kind: "events", id: 1, revision: 11 },
+    ]);
+    expect(call.state).toBe("reading");
+  });
+
+  it("goes on behind what was received only when nothing was written since", async () => {
+    await greeted(open(1, 11));
+    await greeted(open(2, 10));
+    expect(said).toMatchObject([
+      { kind: "created", id: 1, revision: 10 },
+      { kind: "canceled", id: 2, code: sessionNumberOf("COMPACTED") },
+    ]);
+    expect(calls.map(({ state }) => state)).toEqual(["reading", "canceled"]);
+  });
+
+  it("takes no progress for a promise, and tells what was left out", async () => {
+    const call = open(1);
+    await greeted(call);
+    say(call, PROGRESS, 99);
+    say(call, CANCELED, 0);
+    const code = sessionNumberOf("WATCH_BUFFER_OVERFLOW");
+    expect(said.slice(1)).toMatchObject([
+      { kind: "progress", revision: 0 },
+      { kind: "canceled", code },
+    ]);
+    const other = open(2);
+    await greeted(other);
+    say(other, PUT, 12, 5001);
+    expect(said.at(-1)).toMatchObject({ kind: "canceled", id: 2, code });
+  });
+
+  it("asks a silent node whether it is there", async () => {
+    await greeted(open(1));
+    watches.send({ kind: "progress", id: 1 });
+    await turn();
+    expect(asked).toEqual(["/d_engine.server.cluster.ClusterManagementService/GetClusterMetadata"]);
+    expect(said.at(-1)).toEqual({ kind: "progress", id: 1, revision: 0 });
+  });
+
+  it("leaves calls of the connection to reads and writes", () => {
+    for (let id = 1; id <= 65; id += 1) open(id);
+    expect(calls).toHaveLength(64);
+    expect(said).toMatchObject([{ id: 65, code: sessionNumberOf("RATE_LIMITED") }]);
+  });
+
+  it.each([
+    { status: "RESOURCE_EXHAUSTED", code: "RATE_LIMITED", says: "no" },
+    { status: "UNIMPLEMENTED", code: "UNIMPLEMENTED", says: 'needs its feature "watch"' },
+    { status: "INVALID_ARGUMENT", code: "INVALID_REQUEST", says: "no" },
+  ] as const)("ends one watch by $status, and no other", ({ status, code, says }) => {
+    open(1);
+    open(2).listener.ended({ code: CALL_STATUS[status], details: "no", metadata });
+    const message = expect.stringContaining(says);
+    expect(said).toMatchObject([{ kind: "canceled", id: 2, code: sessionNumberOf(code), message }]);
+    expect(ends).toEqual([]);
+    expect(calls[0]?.state).toBe("reading");
+  });
+
+  it("ends all watches with the node, so that they go on elsewhere", () => {
+    open(1);
+    const end = { code: CALL_STATUS.UNAVAILABLE, details: "closing", metadata };
+    open(2).listener.ended(end);
+    calls[0]?.listener.ended(end);
+    expect(ends).toEqual([{ kind: "lost", message: "a:1: UNAVAILABLE: closing" }]);
+    expect(calls[0]?.state).toBe("canceled");
+  });
+
+  it("reads on when there is room again, and not before", async () => {
+    const call = open(1);
+    await greeted(call);
+    watches.pause();
+    expect(call.state).toBe("paused");
+    const later = open(2);
+    await greeted(later);
+    expect(later.state).toBe("paused");
+    watches.resume();
+    expect([call.state, later.state]).toEqual(["reading", "reading"]);
+  });
+});

@@ -1,0 +1,161 @@
+import type { Clock } from "@d-engine/core";
+import type { CallEnd, CallStart, NodeChannel } from "@d-engine/rpc";
+import { CALL_STATUS, type CallStatus } from "@d-engine/rpc";
+import { beforeEach, describe, expect, it } from "vitest";
+import type { TransportAnswer } from "../protocol/client-transport.js";
+import { CODE_TRAILER, sessionNumberOf } from "../protocol/wire-errors.js";
+import { type ConnectOptions, resolveConnectOptions } from "./connect-options.js";
+import { NodeConnections } from "./node-connections.js";
+
+const address = "node:1";
+
+let nowMs: number;
+let isReachable: boolean;
+/** Calls that were made, by the name of their method. */
+let calls: string[];
+/** Connections that were closed. */
+let closed: number;
+let tokens: (string | undefined)[];
+/** How the node ends calls; those without a line are answered with nothing. */
+let ends: Readonly<Record<string, CallStatus>>;
+
+const clock: Clock = {
+  nowMs: () => nowMs,
+  wallMs: () => nowMs,
+  setTimer: () => ({ cancel: () => undefined }),
+  defer: (callback) => void Promise.resolve().then(callback),
+};
+
+const take = ({ path, headers }: CallStart): CallEnd => {
+  const method = path.slice(path.lastIndexOf("/") + 1);
+  calls.push(method);
+  tokens.push(headers?.authorization);
+  const status = ends[method] ?? "OK";
+  const code = status === "UNAUTHENTICATED" ? [`${sessionNumberOf(status)}`] : [];
+  const metadata = { get: (name: string) => (name === CODE_TRAILER ? code : []) };
+  return { code: CALL_STATUS[status], details: "", metadata };
+};
+
+const openChannel = (): NodeChannel => ({
+  get isUp() {
+    return isReachable;
+  },
+  becomesUp: async () => {
+    await Promise.resolve(); // it takes a while
+    return isReachable;
+  },
+  noConnection: async () => `${address}: nobody there`,
+  renew: () => undefined,
+  close: () => {
+    closed += 1;
+  },
+  ask: (call, _request, done) => {
+    const end = take(call);
+    clock.defer(() => done(end.code === CALL_STATUS.OK ? new Uint8Array(0) : end));
+    return () => undefined;
+  },
+  open: (call, listener) => {
+    const end = take(call);
+    clock.defer(() => listener.ended(end));
+    const nothing = (): void => undefined;
+    return { send: nothing, end: nothing, cancel: nothing, pause: nothing, resume: nothing };
+  },
+});
+
+const connectionsOf = (options: ConnectOptions): NodeConnections =>
+  new NodeConnections(resolveConnectOptions([address], options), {
+    openChannel,
+    clock,
+    random: { next: () => 0.5 },
+  });
+
+const read = (connections: NodeConnections): Promise<TransportAnswer> =>
+  connections.call<"read">(
+    address,
+    { kind: "read", keys: [], consistency: undefined },
+    { timeoutMs: 100 },
+  );
+
+beforeEach(() => {
+  nowMs = 0;
+  isReachable = true;
+  closed = 0;
+  calls = [];
+  tokens = [];
+  ends = { Session: "UNIMPLEMENTED" };
+});
+
+describe("NodeConnections", () => {
+  it("knows that nothing was sent where there is no connection", async () => {
+    isReachable = false;
+    const answer = await read(connectionsOf({}));
+    expect(answer).toEqual({
+      kind: "failed",
+      failure: { kind: "unreachable", message: "node:1: nobody there" },
+    });
+    expect(calls).toEqual([]);
+  });
+
+  it("asks for a session again after a minute where a node had none", async () => {
+    const connections = connectionsOf({ token: "abc" });
+    await read(connections);
+    await read(connections);
+    expect(calls).toEqual(["Session", "HandleClientRead", "HandleClientRead"]);
+    expect(new Set(tokens)).toEqual(new Set(["Bearer abc"]));
+    nowMs = 60_000;
+    await read(connections);
+    expect(calls.slice(3)).toEqual(["Session", "HandleClientRead"]);
+  });
+
+  it("tries a wrong password once a second", async () => {
+    ends = { HandleClientRead: "UNAUTHENTICATED", Authenticate: "UNAUTHENTICATED" };
+    const connections = connectionsOf({ user: "me", password: "wrong", session: false });
+    const passwords = (): number => calls.filter((method) => method === "Authenticate").length;
+    for (const [atMs, tried] of [
+      [0, 1],
+      [999, 1],
+      [1_000, 2],
+    ] as const) {
+      nowMs = atMs;
+      expect(await read(connections)).toMatchObject({ failure: { kind: "refused" } });
+      expect(passwords()).toBe(tried);
+    }
+  });
+
+  it("keeps the connection to a node that is a member no more until its calls are answered", async () => {
+    const connections = connectionsOf({ session: false });
+    const answer = read(connections);
+    connections.retain([]);
+    expect(closed).toBe(0);
+    await answer;
+    connections.retain([]);
+    expect(closed).toBe(1);
+  });
+
+  it("gives up connections that nobody uses for nodes at new addresses, and others not", async () => {
+    const connections = connectionsOf({ session: false });
+    const ask = (number: number) =>
+      connections.call<"metadata">(`node:${number}`, { kind: "metadata" }, { timeoutMs: 100 });
+    const underWay = Array.from({ length: 64 }, (_, at) => ask(at + 1));
+    expect(await ask(65)).toMatchObject({ failure: { kind: "unreachable" } });
+    await Promise.all(underWay);
+    expect(calls).toHaveLength(64);
+    await ask(66);
+    expect([calls.length, closed]).toEqual([65, 1]);
+  });
+
+  it("sends nothing for a caller that gave up while it connected", async () => {
+    const connections = connectionsOf({ session: false });
+    const caller = new AbortController();
+    isReachable = false;
+    const answer = connections.call<"read">(
+      address,
+      { kind: "read", keys: [], consistency: undefined },
+      { timeoutMs: 100, signal: caller.signal },
+    );
+    isReachable = true;
+    caller.abort();
+    expect(await answer).toMatchObject({ failure: { kind: "aborted" } });
+    expect(calls).toEqual([]);
+  });
+});

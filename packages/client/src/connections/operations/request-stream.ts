@@ -1,0 +1,121 @@
+import { encodeSessionRequest, type SessionOperation, type SessionWindow } from "@d-engine/codec";
+import type { CallEnd, CallListener, OpenCall, ReceivedHeaders } from "@d-engine/rpc";
+import { MESSAGE_PREFIX_BYTES } from "@d-engine/rpc/http2";
+import { isProxied, type RequestLimits } from "../request-limits.js";
+import type { SessionCall } from "./session-call.js";
+
+/** Starts one request of a session. `onHeaders` receives the response headers. */
+export type OpenSessionCall = (
+  listener: CallListener,
+  onHeaders: (headers: ReceivedHeaders) => void,
+) => OpenCall;
+
+export interface RequestStreamSetup {
+  readonly open: OpenSessionCall;
+  readonly limits: RequestLimits;
+  readonly onMessage: (stream: RequestStream, message: Uint8Array) => void;
+  readonly onEnd: (stream: RequestStream, end: CallEnd) => void;
+}
+
+/** Bytes of a request that operations leave free for pings and cancels. */
+const controlBytes = 16 * 1024;
+
+/** One HTTP/2 request of a session: the calls in flight on it, and how much of its limits is used. */
+export class RequestStream {
+  readonly unanswered = new Map<number, SessionCall>();
+  readonly openedMs: number;
+  /** As announced by the node. Admits nothing before the hello. */
+  window: SessionWindow = { operationsMax: 0, operationBytesMax: 0, messageBytesMax: 0 };
+  readonly #call: OpenCall;
+  readonly #ageMsMax: number;
+  /**
+   * Unlimited on a direct connection. Writes cannot overlap a switch of streams, so a limit there
+   * would leave large values only 1 MiB in flight, for no benefit.
+   */
+  #bytesMax = Number.POSITIVE_INFINITY;
+  #sentBytes = 0;
+  #isWritable = true;
+  #isOver = false;
+
+  constructor({ open, limits, onMessage, onEnd }: RequestStreamSetup, nowMs: number) {
+    this.openedMs = nowMs;
+    this.#ageMsMax = limits.ageMsMax;
+    const listener: CallListener = {
+      received: (message) => {
+        if (!this.#isOver) onMessage(this, message);
+      },
+      ended: (end) => {
+        if (this.#isOver) return;
+        this.#isOver = true;
+        this.#isWritable = false;
+        onEnd(this, end);
+      },
+    };
+    this.#call = open(listener, (headers) => {
+      if (isProxied(headers)) this.#bytesMax = limits.bytesMax;
+    });
+  }
+
+  /** Bytes of operations that fit into an unused request. */
+  get capacity(): number {
+    return this.#bytesMax - controlBytes - MESSAGE_PREFIX_BYTES;
+  }
+
+  /** Bytes of operations that fit into the next message. */
+  get freeBytes(): number {
+    return this.capacity - this.#sentBytes;
+  }
+
+  /** Whether a caller still waits for a result on this stream. */
+  get isAwaited(): boolean {
+    for (const call of this.unanswered.values()) if (call.open) return true;
+    return false;
+  }
+
+  /** True shortly before the stream is full, so that its successor is ready in time. */
+  isDue(nowMs: number): boolean {
+    return nowMs - this.openedMs >= this.#ageMsMax || this.freeBytes < this.capacity / 4;
+  }
+
+  /** The operations must fit into `freeBytes`. */
+  send(operations: readonly SessionOperation[]): void {
+    this.#write(encodeSessionRequest({ operations }));
+  }
+
+  ping(ping: number): void {
+    this.#writeIfFits(encodeSessionRequest({ operations: [], ping }));
+  }
+
+  /** Best effort: the node also ends each operation at its timeout. */
+  cancelOperations(ids: readonly number[]): void {
+    const operations = ids
+      .filter((id) => this.unanswered.has(id))
+      .map((target) => ({ kind: "cancel", target }) as const);
+    if (operations.length > 0) this.#writeIfFits(encodeSessionRequest({ operations }));
+  }
+
+  /** Half-closes the request. Idempotent. */
+  end(): void {
+    if (!this.#isWritable) return;
+    this.#isWritable = false;
+    this.#call.end();
+  }
+
+  /** Resets the request; nothing more is reported. Idempotent. */
+  cancel(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#isWritable = false;
+    this.#call.cancel();
+  }
+
+  #writeIfFits(message: Uint8Array): void {
+    const fits = this.#sentBytes + MESSAGE_PREFIX_BYTES + message.length <= this.#bytesMax;
+    if (fits && this.#isWritable) this.#write(message);
+  }
+
+  #write(message: Uint8Array): void {
+    this.#sentBytes += MESSAGE_PREFIX_BYTES + message.length;
+    this.#call.send(message);
+  }
+}

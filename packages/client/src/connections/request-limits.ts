@@ -1,0 +1,37 @@
+import type { ReceivedHeaders } from "@d-engine/rpc";
+
+/**
+ * When a long-lived request must be replaced, so that a proxy on the way does not cut it off.
+ * @internal
+ */
+export interface RequestLimits {
+  /** Bytes in the body of one request, gRPC framing included. Applies only behind a proxy. */
+  readonly bytesMax: number;
+  /** Age at which a request in use is replaced. Applies with or without a proxy. */
+  readonly ageMsMax: number;
+}
+
+/**
+ * Fits the defaults of common proxies: nginx allows a body of 1 MiB, Envoy 15 s for a request,
+ * and Traefik 60 s.
+ */
+export const PROXY_LIMITS: RequestLimits = Object.freeze({
+  bytesMax: 1024 * 1024,
+  ageMsMax: 10_000,
+});
+
+/** For the local socket, where there can be no proxy. */
+export const NO_LIMITS: RequestLimits = Object.freeze({
+  bytesMax: Number.POSITIVE_INFINITY,
+  ageMsMax: Number.POSITIVE_INFINITY,
+});
+
+/**
+ * Whether a response may have passed a proxy. A node sends none of these headers, and a proxy must
+ * add `date` to a response that lacks it (RFC 9110, section 6.6.1). HAProxy does not, but it does
+ * not limit the size of a request either. The gRPC library sends `date`, so nodes that use it count
+ * as proxied, which is safe.
+ */
+export function isProxied(headers: ReceivedHeaders): boolean {
+  return ["date", "server", "via"].some((name) => headers.get(name).length > 0);
+}

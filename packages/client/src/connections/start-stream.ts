@@ -1,0 +1,112 @@
+import { type EngineError, isEngineError } from "@d-engine/core";
+import { client, kvService } from "@d-engine/proto";
+import type { CallChannel, CallEnd, CallHeaders } from "@d-engine/rpc";
+import { CALL_STATUS, pathOf } from "@d-engine/rpc";
+import { failureOfStatus } from "../protocol/call-failure.js";
+import type {
+  TransportFailure,
+  TransportStreamInputs,
+  TransportStreamKind,
+  TransportStreamMessages,
+} from "../protocol/client-transport.js";
+import { decodeWatchOutputs, encodeWatchInput } from "../protocol/watch-wire.js";
+import { decodeMembershipSnapshot } from "../protocol/wire-messages.js";
+import type { InboundStream } from "./inbound-stream.js";
+
+/** How one kind of stream stands on the wire. */
+interface StreamForm<Kind extends TransportStreamKind> {
+  readonly path: string;
+  /** The one request of a stream that only the node sends in; `undefined`: both sides send. */
+  readonly request: Uint8Array | undefined;
+  encode(input: TransportStreamInputs[Kind]): Uint8Array;
+  /** What one message on the wire brings, in order. */
+  decode(body: Uint8Array): readonly TransportStreamMessages[Kind][];
+}
+
+const FORMS: { readonly [Kind in TransportStreamKind]: StreamForm<Kind> } = {
+  watchMembership: {
+    path: pathOf(client.RaftClientService.method.watchMembership),
+    request: new Uint8Array(0), // this client has no id
+    encode: (input) => input,
+    decode: (body) => [decodeMembershipSnapshot(body)],
+  },
+  watch: {
+    path: pathOf(kvService.KvService.method.watch),
+    request: undefined,
+    encode: encodeWatchInput,
+    decode: decodeWatchOutputs,
+  },
+};
+
+/** One stream from one node. */
+export interface StreamStart<Kind extends TransportStreamKind> {
+  readonly kind: Kind;
+  /** For messages. */
+  readonly address: string;
+  readonly headers: CallHeaders | undefined;
+  /** Looks at how the stream ended before its reader does. */
+  readonly review: (failure: TransportFailure) => Promise<TransportFailure>;
+  /** Feeds the stream in another way when the node does not know this one; `sent`: what it was told. */
+  readonly otherwise?: ((sent: readonly TransportStreamInputs[Kind][]) => void) | undefined;
+}
+
+/**
+ * Opens a stream on a channel that is up, and feeds `stream` from it. What the consumer does not
+ * take stays with the node: the channel reads on only when it is told to.
+ */
+export function startStream<Kind extends TransportStreamKind>(
+  channel: CallChannel,
+  { kind, address, headers, review, otherwise }: StreamStart<Kind>,
+  stream: InboundStream<TransportStreamMessages[Kind], TransportStreamInputs[Kind]>,
+): void {
+  if (stream.isOver) return;
+  const form: StreamForm<Kind> = FORMS[kind];
+  /** Until the node has answered. */
+  let sent: TransportStreamInputs[Kind][] | undefined = otherwise && [];
+  const call = channel.open(
+    { path: form.path, headers },
+    {
+      received: (body) => {
+        sent = undefined;
+        try {
+          const messages = form.decode(body);
+          for (const each of messages) stream.received(each, body.length / messages.length);
+        } catch (error) {
+          stream.ended(unreadable(address, error));
+          call.cancel();
+        }
+      },
+      ended: (end) => {
+        if (end.code === CALL_STATUS.UNIMPLEMENTED && sent !== undefined) {
+          otherwise?.(sent);
+          return;
+        }
+        void review(failureOf(address, end)).then((failure) => stream.ended(failure));
+      },
+    },
+  );
+  if (form.request !== undefined) {
+    call.send(form.request);
+    call.end();
+  }
+  stream.from({
+    send: (input) => {
+      sent?.push(input);
+      call.send(form.encode(input));
+    },
+    pause: () => call.pause(),
+    resume: () => call.resume(),
+    cancel: () => call.cancel(),
+  });
+}
+
+function failureOf(address: string, end: CallEnd): TransportFailure {
+  if (end.code !== CALL_STATUS.OK) return failureOfStatus(address, end);
+  return { kind: "lost", message: `${address}: the stream has ended` };
+}
+
+function unreadable(address: string, error: unknown): TransportFailure {
+  if (!isEngineError(error)) throw error;
+  const { code, message, cause }: EngineError = error;
+  return { kind: "refused", code, message: `${address}: ${message}`, cause };
+}

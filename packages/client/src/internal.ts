@@ -1,0 +1,74 @@
+/** Shared with the other d-engine packages. Not a public API: it may change in any release. */
+
+export { ADMIN_CALLS } from "./api/admin/admin-calls.js";
+export { type AuthPort, type AuthRequest, PortAuthAdmin } from "./api/admin/auth-admin.js";
+export { NO_CLUSTER_SECRET_WARNING } from "./api/admin/cluster-secret-warning.js";
+export { keyArgument } from "./api/argument-bytes.js";
+export {
+  checkOf,
+  type FieldChecks,
+  isAnything,
+  isArray,
+  isBoolean,
+  isBytes,
+  isFunction,
+  isNumber,
+  isObject,
+  isOneOf,
+  isOptions,
+  isSignal,
+  isText,
+  optional,
+} from "./api/arguments/checks.js";
+export { declareCall, declareOptions } from "./api/arguments/declare-call.js";
+export { nearest } from "./api/arguments/nearest.js";
+export { shownArgument } from "./api/arguments/shown-argument.js";
+export { type ChangeSource, Changes } from "./api/changes.js";
+export { CALL_CHECKS, type ClusterView, READ_CHECKS } from "./api/client-types.js";
+export { spanOf } from "./api/key-selection.js";
+export { AbstractKvClient } from "./api/kv/abstract-kv-client.js";
+export { CLIENT_CALLS } from "./api/kv/client-calls.js";
+export { checkPut, EncodingClient } from "./api/kv/encoding-client.js";
+export type { KvOutcome, KvWriteOutcome } from "./api/kv/kv-port.js";
+export { LeaseTime } from "./api/kv/lease-time.js";
+export type { RangeShape } from "./api/kv/range.js";
+export { RELEASE_TIMEOUT_MS } from "./api/kv/release.js";
+export type { TxnParts } from "./api/kv/txn-steps.js";
+export { endsWhileAnswered } from "./api/sessions/ends-while-answered.js";
+export { openSession } from "./api/sessions/open-session.js";
+export { systemClock } from "./api/system-clock.js";
+export { toBytes, toText } from "./api/to-bytes.js";
+export { strangeCharacter, userPem, userSecret, userText } from "./api/user-text.js";
+export { resolveConnectOptions } from "./connections/connect-options.js";
+export { nodeChannel, socketPorts } from "./connections/grpc-ports.js";
+export { InboundStream } from "./connections/inbound-stream.js";
+export { CLUSTER_HEADER, FOR_CLUSTER_HEADER, withinCluster } from "./connections/known-cluster.js";
+export { NodeConnections } from "./connections/node-connections.js";
+export { FOR_MEMBER_HEADER } from "./connections/reached-nodes.js";
+export { failureOfStatus } from "./protocol/call-failure.js";
+export type {
+  TransportAnswer,
+  TransportCallOptions,
+  TransportFailure,
+  TransportMethod,
+  TransportRequest,
+  TransportRequestOf,
+  TransportStreamKind,
+  TransportStreamOptions,
+  TransportStreamRequestOf,
+} from "./protocol/client-transport.js";
+export { leftOut } from "./protocol/watch-messages.js";
+export {
+  CODE_TRAILER,
+  formatLeaderTrailer,
+  LEADER_TRAILER,
+  parseLeaderTrailer,
+  RETRY_AFTER_TRAILER,
+  sessionNumberOf,
+  WIRE_ERRORS,
+} from "./protocol/wire-errors.js";
+export { additionOf, checkedId, promotionOf, removalOf } from "./remote/admin/admin-messages.js";
+export { connectAuthPort } from "./remote/admin/remote-auth.js";
+export { replaceMember } from "./remote/admin/replace-member.js";
+export { connectLazilyOver, connectOver } from "./remote/connect.js";
+export type { ClientPorts } from "./remote/remote-client.js";

@@ -1,0 +1,44 @@
+import { isIP } from "node:net";
+import { checkServerIdentity, type PeerCertificate } from "node:tls";
+import { parseHostPort } from "@d-engine/rpc";
+import type { TlsContext } from "@d-engine/rpc/http2";
+import type { ChannelCredentials } from "@grpc/grpc-js";
+import loadGrpcJs from "#load-grpc-js";
+
+/**
+ * What a channel is made with, so that it is as secure as asked.
+ * @internal
+ */
+export interface ChannelSecurity {
+  readonly credentials: ChannelCredentials;
+  /** Belong to those of the channel. */
+  readonly options: Readonly<Record<string, string>>;
+}
+
+const overrideKey = "grpc.ssl_target_name_override";
+/** Says nothing: TLS allows no address as the name of a server, and the gRPC library sends one. */
+const namelessServer = "node.invalid";
+
+/**
+ * For a channel to `address`, `host:port`.
+ * @internal
+ */
+export function channelSecurity(tls: TlsContext | undefined, address: string): ChannelSecurity {
+  const { credentials } = loadGrpcJs();
+  if (tls === undefined) return { credentials: credentials.createInsecure(), options: {} };
+  const { context, serverName } = tls;
+  const { host } = parseHostPort(address);
+  if (serverName === undefined && isIP(host) > 0) {
+    const judged = {
+      checkServerIdentity: (_: string, cert: PeerCertificate) => checkServerIdentity(host, cert),
+    };
+    return {
+      credentials: credentials.createFromSecureContext(context, judged),
+      options: { [overrideKey]: namelessServer },
+    };
+  }
+  return {
+    credentials: credentials.createFromSecureContext(context),
+    options: serverName === undefined ? {} : { [overrideKey]: serverName },
+  };
+}

@@ -1,0 +1,33 @@
+import type { CallChannel, CallStart } from "@d-engine/rpc";
+import { failureOfStatus } from "./call-failure.js";
+import type { TransportFailure } from "./client-transport.js";
+
+/** One request to one node. */
+export interface Question extends CallStart {
+  /** For messages. */
+  readonly address: string;
+  readonly body: Uint8Array;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Resolves to the bytes of the answer, or to why there is none. Never rejects. */
+export function askNode(
+  channel: CallChannel,
+  question: Question,
+): Promise<Uint8Array | TransportFailure> {
+  const { address, body, signal } = question;
+  return new Promise((resolve) => {
+    const onAbort = (): void => cancel();
+    const cancel = channel.ask(question, body, (answer) => {
+      signal?.removeEventListener("abort", onAbort);
+      if (answer instanceof Uint8Array) {
+        resolve(answer);
+        return;
+      }
+      const failure = failureOfStatus(address, answer, body.length);
+      const { message } = failure;
+      resolve(signal?.aborted === true ? { kind: "aborted", message } : failure);
+    });
+    signal?.addEventListener("abort", onAbort, { once: true });
+  });
+}

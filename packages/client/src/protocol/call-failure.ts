@@ -1,0 +1,97 @@
+import type { EngineErrorCode } from "@d-engine/core";
+import type { CallEnd, ReceivedHeaders } from "@d-engine/rpc";
+import { CALL_STATUS } from "@d-engine/rpc";
+import type { TransportFailure } from "./client-transport.js";
+import { describeEnd, httpStatusOf } from "./describe-end.js";
+import {
+  CODE_TRAILER,
+  engineCodeOfSessionNumber,
+  LEADER_TRAILER,
+  parseLeaderTrailer,
+  RETRY_AFTER_TRAILER,
+} from "./wire-errors.js";
+
+/**
+ * Statuses that say by themselves that nothing was executed. All others, UNAVAILABLE and INTERNAL
+ * above all, are also what a connection that breaks under way looks like.
+ */
+const REFUSALS: ReadonlyMap<number, EngineErrorCode> = new Map<number, EngineErrorCode>([
+  [CALL_STATUS.INVALID_ARGUMENT, "INVALID_REQUEST"],
+  [CALL_STATUS.FAILED_PRECONDITION, "NOT_LEADER"],
+  [CALL_STATUS.PERMISSION_DENIED, "CLUSTER_UNAVAILABLE"],
+  [CALL_STATUS.UNAUTHENTICATED, "INVALID_REQUEST"],
+  [CALL_STATUS.UNIMPLEMENTED, "UNIMPLEMENTED"],
+]);
+
+/**
+ * What the end of a call, and the trailers that came with it, say about its outcome. An error of the
+ * gRPC library is of this form too.
+ * `requestBytes`: of a call with one request, so that its being too large can be told from an answer
+ * that is, which comes after the deed.
+ * @internal
+ */
+export function failureOfStatus(
+  address: string,
+  error: CallEnd,
+  requestBytes?: number,
+): TransportFailure {
+  const message = describeEnd(address, error);
+  // Ours and the peer's deadline alike; the peer sends it for every write it cannot vouch for.
+  if (error.code === CALL_STATUS.DEADLINE_EXCEEDED) return { kind: "deadline", message };
+  const code =
+    engineCodeOfSessionNumber(numberOf(error.metadata, CODE_TRAILER)) ??
+    REFUSALS.get(error.code) ??
+    proxyRefusalOf(error, requestBytes);
+  if (code === undefined) {
+    const tooLarge = tooLargeOf(error, requestBytes);
+    if (tooLarge === undefined) return { kind: "lost", message };
+    return { kind: "refused", code: "INVALID_REQUEST", message: `${message}; ${tooLarge}` };
+  }
+  const retryAfterMs = numberOf(error.metadata, RETRY_AFTER_TRAILER);
+  return {
+    kind: "refused",
+    message,
+    code,
+    leader: parseLeaderTrailer(textOf(error.metadata, LEADER_TRAILER)),
+    retryAfterMs: Number.isFinite(retryAfterMs) ? retryAfterMs : undefined,
+  };
+}
+
+/**
+ * A proxy returns 413 and 429 before it has forwarded the whole request, so a call with one message
+ * had no effect. Earlier messages of a stream may have arrived. 502, 503 and 504 prove nothing: a
+ * proxy also returns them when the node fails after it has received the request.
+ */
+function proxyRefusalOf(end: CallEnd, requestBytes?: number): EngineErrorCode | undefined {
+  if (requestBytes === undefined) return undefined;
+  const status = httpStatusOf(end);
+  if (status === 413) return "INVALID_REQUEST";
+  return status === 429 ? "RATE_LIMITED" : undefined;
+}
+
+/**
+ * Where a node is out of room it says so by code; without one a message was too large, or the
+ * connection was broken off for taking too much, by which nothing is known of the call.
+ */
+function tooLargeOf({ code, details }: CallEnd, requestBytes?: number): string | undefined {
+  // The library for Rust uses the second.
+  if (code !== CALL_STATUS.RESOURCE_EXHAUSTED && code !== CALL_STATUS.OUT_OF_RANGE)
+    return undefined;
+  const found = TOO_LARGE.exec(details);
+  if (found === null) return undefined;
+  if (requestBytes !== undefined && Number(found[1]) !== requestBytes) return undefined;
+  return "ask for less at once, or raise requestBytesMax on all members";
+}
+
+/** As the libraries of gRPC for Node.js, and for Rust, say it of a request; of an answer the latter says "encoded". */
+const TOO_LARGE = /(?:larger than max \(|(?<!encoded message )length too large: found )(\d+)/;
+
+function numberOf(trailers: ReceivedHeaders | undefined, name: string): number {
+  const text = textOf(trailers, name);
+  return /^\d{1,9}$/.test(text) ? Number(text) : Number.NaN;
+}
+
+function textOf(trailers: ReceivedHeaders | undefined, name: string): string {
+  const value = trailers?.get(name)[0];
+  return typeof value === "string" ? value : ""; // all of ours are texts
+}

@@ -1,0 +1,35 @@
+import { isEngineError } from "@d-engine/core";
+import { client, cluster, kvService } from "@d-engine/proto";
+import { pathOf } from "@d-engine/rpc";
+import type {
+  TransportAnswer,
+  TransportFailure,
+  TransportMethod,
+  TransportRequest,
+} from "./client-transport.js";
+import { decodeAnswer } from "./wire-messages.js";
+
+/** The method that answers each request in a call of its own, without a session. */
+export const UNARY_PATHS: Readonly<Record<TransportMethod, string>> = {
+  write: pathOf(client.RaftClientService.method.handleClientWrite),
+  read: pathOf(client.RaftClientService.method.handleClientRead),
+  scan: pathOf(client.RaftClientService.method.handleClientScan),
+  query: pathOf(kvService.KvService.method.query),
+  metadata: pathOf(cluster.ClusterManagementService.method.getClusterMetadata),
+};
+
+/** What came of such a call: `answer` is what the node sent, or why nothing came. */
+export function unaryAnswer(
+  request: TransportRequest,
+  answer: Uint8Array | TransportFailure,
+): TransportAnswer {
+  if (!(answer instanceof Uint8Array)) return { kind: "failed", failure: answer };
+  try {
+    return { kind: "answered", result: decodeAnswer(request, answer) };
+  } catch (error) {
+    if (!isEngineError(error)) throw error;
+    const { code, message, leader, retryAfterMs, cause } = error;
+    const failure = { code, message, leader, retryAfterMs, cause };
+    return { kind: "failed", failure: { kind: "refused", ...failure } };
+  }
+}

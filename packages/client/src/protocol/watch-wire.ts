@@ -1,0 +1,88 @@
+import { decodeWatchAnswers, Slab, type WatchAnswer, type WatchedChange } from "@d-engine/codec";
+import { assertNever, EngineError } from "@d-engine/core";
+import { create, kvService, toBinary } from "@d-engine/proto";
+import type { WatchEvent } from "../api/watch-types.js";
+import type { WatchInput, WatchOutput } from "./watch-messages.js";
+
+/** Of the keys and values in events. */
+const copies = new Slab();
+
+export function encodeWatchInput(input: WatchInput): Uint8Array {
+  const schema = kvService.WatchStreamRequestSchema;
+  return toBinary(schema, create(schema, { request: requestOf(input) }));
+}
+
+function requestOf(input: WatchInput): kvService.WatchStreamRequest["request"] {
+  switch (input.kind) {
+    case "create": {
+      const { id, key, rangeEnd, startRevision, previous, noPut, noDelete } = input;
+      const value = create(kvService.WatchCreateSchema, {
+        id: BigInt(id),
+        key,
+        ...(rangeEnd === undefined ? {} : { rangeEnd }),
+        startRevision: BigInt(startRevision),
+        prevKv: previous,
+        noPut,
+        noDelete,
+        progress: true,
+        joined: true,
+      });
+      return { case: "create", value };
+    }
+    case "cancel":
+      return { case: "cancel", value: BigInt(input.id) };
+    case "progress":
+      return { case: "progress", value: BigInt(input.id) };
+    default:
+      return assertNever(input);
+  }
+}
+
+/**
+ * What one message says, in its order. Throws `INVALID_RESPONSE` for what cannot be read, an answer
+ * of a later version included.
+ */
+export function decodeWatchOutputs(body: Uint8Array): readonly WatchOutput[] {
+  const answers = decode(body);
+  // Of the bytes of a message that many watches share, each bears its part.
+  const bytes = Math.ceil(body.length / answers.length);
+  return answers.map((answer) => outputOf(answer, bytes));
+}
+
+function outputOf(answer: WatchAnswer, bytes: number): WatchOutput {
+  switch (answer.kind) {
+    case "created":
+    case "progress":
+      return answer;
+    case "canceled": {
+      const { compactRevision, ...rest } = answer;
+      return compactRevision === 0 ? rest : { ...rest, oldestRevision: compactRevision };
+    }
+    case "events": {
+      const { kind, id, changes, revision } = answer;
+      return { kind, id, events: changes.map(eventOf), revision, bytes };
+    }
+    case "unknown":
+      throw unreadable("an answer in a stream of watches says nothing");
+    default:
+      return assertNever(answer);
+  }
+}
+
+function decode(body: Uint8Array): readonly WatchAnswer[] {
+  try {
+    return decodeWatchAnswers(body, copies);
+  } catch (cause) {
+    throw unreadable(`${body.length} bytes are no answer of a stream of watches`, cause);
+  }
+}
+
+function eventOf({ deleted, pair: record, previous }: WatchedChange): WatchEvent {
+  const revision = record.modRevision;
+  if (deleted) return { kind: "delete", revision, key: record.key, previous };
+  return { kind: "put", revision, record, previous };
+}
+
+function unreadable(message: string, cause?: unknown): EngineError {
+  return new EngineError("INVALID_RESPONSE", message, { cause });
+}

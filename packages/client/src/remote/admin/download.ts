@@ -1,0 +1,108 @@
+import { type Clock, EngineError } from "@d-engine/core";
+import { admin } from "@d-engine/proto";
+import type { CallEnd, CallListener, OpenCall } from "@d-engine/rpc";
+import { CALL_STATUS, pathOf } from "@d-engine/rpc";
+import type { SnapshotOptions } from "../../api/admin/cluster-admin.js";
+import { InboundStream } from "../../connections/inbound-stream.js";
+import { failureOfStatus } from "../../protocol/call-failure.js";
+import { errorOfFailure } from "../../routing/retrying-caller.js";
+import type { AdminCaller } from "./admin-caller.js";
+import { decodePiece, encodeSnapshotRequest, infoOf } from "./admin-messages.js";
+
+/** Silence after which a download is given up; making the snapshot is a part of it. */
+const silenceMs = 120_000;
+
+/** A snapshot that is on its way. */
+export interface Download {
+  /** What the node says of the whole file. */
+  readonly checksum: string;
+  /** The file, in order. */
+  readonly pieces: AsyncIterable<Uint8Array>;
+  /** Breaks what is under way. Idempotent. */
+  end(): void;
+}
+
+/** Resolves when the node has its snapshot ready, and has said what it is. */
+export async function downloadFrom(
+  address: string,
+  caller: AdminCaller,
+  clock: Clock,
+  { consistency, timeoutMs, signal }: SnapshotOptions,
+): Promise<Download> {
+  const channel = await caller.connected(address, timeoutMs ?? silenceMs);
+  const headers = await caller.headers(address, timeoutMs ?? silenceMs);
+  const messages = new SnapshotMessages(address, clock, signal);
+  const path = pathOf(admin.AdminService.method.downloadSnapshot);
+  const call = channel.open({ path, headers, timeoutMs }, messages);
+  call.send(encodeSnapshotRequest(consistency === "eventual"));
+  call.end();
+  messages.from(call);
+  try {
+    const first = await messages.next();
+    if (first === undefined) {
+      throw new EngineError("INVALID_RESPONSE", `${address}: no snapshot was sent`);
+    }
+    const { checksum } = infoOf(decodePiece(first).snapshot);
+    return { checksum, pieces: dataOf(messages), end: () => messages.cancel() };
+  } catch (error) {
+    messages.cancel();
+    throw error;
+  }
+}
+
+async function* dataOf(messages: SnapshotMessages): AsyncGenerator<Uint8Array, void> {
+  for (;;) {
+    const message = await messages.next();
+    if (message === undefined) return;
+    yield decodePiece(message).data;
+  }
+}
+
+/** What the call brings, no faster than it is taken. */
+class SnapshotMessages implements CallListener {
+  readonly #address: string;
+  readonly #clock: Clock;
+  readonly #stream: InboundStream<Uint8Array>;
+  #call: OpenCall | undefined;
+  #isComplete = false;
+
+  constructor(address: string, clock: Clock, signal: AbortSignal | undefined) {
+    this.#address = address;
+    this.#clock = clock;
+    this.#stream = new InboundStream({ address, clock, timeoutMs: silenceMs, signal });
+  }
+
+  from(call: OpenCall): void {
+    this.#call = call;
+    this.#stream.from(call);
+  }
+
+  received(message: Uint8Array): void {
+    this.#stream.received(message, message.length);
+  }
+
+  ended(end: CallEnd): void {
+    this.#isComplete = end.code === CALL_STATUS.OK;
+    this.#stream.ended(failureOfStatus(this.#address, end));
+  }
+
+  /** `undefined` behind the last; throws when the call has failed, or nothing comes for a while. */
+  async next(): Promise<Uint8Array | undefined> {
+    const silence = this.#clock.setTimer(silenceMs, () => this.#giveUp());
+    const event = await this.#stream.next();
+    silence.cancel();
+    if (event.kind === "received") return event.message;
+    if (this.#isComplete) return undefined;
+    throw errorOfFailure(event.failure, "read");
+  }
+
+  cancel(): void {
+    this.#stream.cancel();
+  }
+
+  #giveUp(): void {
+    const message = `${this.#address}: no data of the snapshot arrived for ${silenceMs} ms`;
+    this.#stream.ended({ kind: "lost", message });
+    this.#call?.cancel();
+  }
+}

@@ -1,0 +1,225 @@
+import type { MembershipChange } from "@d-engine/core";
+import { admin, cluster } from "@d-engine/proto";
+import { pathOf } from "@d-engine/rpc";
+import { ADMIN_CALLS } from "../../api/admin/admin-calls.js";
+import type {
+  ChangeOptions,
+  ClusterAdmin,
+  ClusterMembers,
+  MembersChanged,
+  NewMember,
+  NodeReport,
+  ReplaceOptions,
+  SnapshotInfo,
+  SnapshotOptions,
+} from "../../api/admin/cluster-admin.js";
+import type { CallOptions } from "../../api/client-types.js";
+import {
+  type ConnectOptions,
+  type ResolvedConnectOptions,
+  resolveConnectOptions,
+} from "../../connections/connect-options.js";
+import type { ConnectionPorts } from "../../connections/connection-ports.js";
+import { clusterPorts } from "../../connections/grpc-ports.js";
+import { decodeAnswer, encodeRequest } from "../../protocol/wire-messages.js";
+import { leaderOf } from "../../routing/discovery.js";
+import type { Route } from "../../routing/leader-cache.js";
+import { AdminCaller } from "./admin-caller.js";
+import {
+  additionOf,
+  checkedId,
+  decodeChanged,
+  decodeSaved,
+  decodeStatus,
+  encodeChange,
+  encodeSnapshotRequest,
+  encodeTransfer,
+  promotionOf,
+  removalOf,
+} from "./admin-messages.js";
+import { sealedBackup } from "./backup.js";
+import { downloadFrom } from "./download.js";
+import { replaceMember } from "./replace-member.js";
+
+/**
+ * The administration of a cluster that is reached through any of its nodes. Nothing is asked
+ * before the first call.
+ *
+ * @throws EngineError `INVALID_ADDRESS` or `INVALID_REQUEST` for arguments that cannot be used
+ * @example
+ * await using admin = connectAdmin(["127.0.0.1:9081"]);
+ * await admin.transferLeadership(2);
+ */
+export function connectAdmin(
+  endpoints: readonly string[],
+  options: ConnectOptions = {},
+): ClusterAdmin {
+  const resolved = resolveConnectOptions(endpoints, options);
+  return new RemoteAdmin(resolved, clusterPorts(resolved));
+}
+
+class RemoteAdmin implements ClusterAdmin {
+  readonly #options: ResolvedConnectOptions;
+  readonly #ports: ConnectionPorts;
+  readonly #caller: AdminCaller;
+
+  constructor(options: ResolvedConnectOptions, ports: ConnectionPorts) {
+    this.#options = options;
+    this.#ports = ports;
+    this.#caller = new AdminCaller(options, ports);
+  }
+
+  async members(options?: CallOptions): Promise<ClusterMembers> {
+    ADMIN_CALLS.members(options);
+    const timeoutMs = options?.timeoutMs ?? this.#options.timeoutMs;
+    const { clock } = this.#ports;
+    const sinceMs = clock.nowMs();
+    const asked = this.#caller.cache.leader?.address;
+    const view = await this.#view(options);
+    const leader = leaderOf(view);
+    // Any node answers, but one that does not lead may not have applied the newest change yet: who
+    // has just added a member would not find it.
+    if (leader === undefined || leader.address === asked) return view;
+    const leftMs = timeoutMs - (clock.nowMs() - sinceMs);
+    return await this.#view({ ...options, timeoutMs: Math.max(1, leftMs) });
+  }
+
+  async #view(options?: CallOptions): Promise<ClusterMembers> {
+    const request = { kind: "metadata" } as const;
+    const view = await this.#caller.run(
+      {
+        operation: "read",
+        route: "leader",
+        path: pathOf(cluster.ClusterManagementService.method.getClusterMetadata),
+        body: encodeRequest(request),
+        decode: (body) => decodeAnswer(request, body) as ClusterMembers,
+      },
+      options,
+    );
+    this.#caller.cache.learn(view.members, leaderOf(view));
+    return view;
+  }
+
+  async status(options?: CallOptions): Promise<NodeReport> {
+    ADMIN_CALLS.status(options);
+    return await this.#status("any", options);
+  }
+
+  #status(route: Route, options?: CallOptions): Promise<NodeReport> {
+    return this.#caller.run(
+      {
+        operation: "read",
+        route,
+        path: pathOf(admin.AdminService.method.status),
+        body: new Uint8Array(0),
+        decode: decodeStatus,
+      },
+      options,
+    );
+  }
+
+  async addMember(member: NewMember, options?: ChangeOptions): Promise<MembersChanged> {
+    ADMIN_CALLS.member({ member });
+    ADMIN_CALLS.addMember(options);
+    return await this.#change(additionOf(member), options);
+  }
+
+  async removeMember(
+    ids: number | readonly number[],
+    options?: ChangeOptions,
+  ): Promise<MembersChanged> {
+    ADMIN_CALLS.removeMember(options);
+    return await this.#change(removalOf(ids), options);
+  }
+
+  async replaceMember(id: number, options?: ReplaceOptions): Promise<MembersChanged> {
+    ADMIN_CALLS.replaceMember(options);
+    const admin = {
+      members: (call?: CallOptions) => this.members(call),
+      addMember: (member: NewMember, call?: ChangeOptions) => this.addMember(member, call),
+      removeMember: (removed: number | readonly number[], call?: ChangeOptions) =>
+        this.removeMember(removed, call),
+      leaderStatus: (call: CallOptions) => this.#status("leader", call),
+      clock: this.#ports.clock,
+    };
+    return await replaceMember(admin, id, { timeoutMs: this.#options.timeoutMs, ...options });
+  }
+
+  async promoteMember(
+    ids: number | readonly number[],
+    options?: ChangeOptions,
+  ): Promise<MembersChanged> {
+    ADMIN_CALLS.promoteMember(options);
+    return await this.#change(promotionOf(ids), options);
+  }
+
+  async transferLeadership(id: number, options?: CallOptions): Promise<void> {
+    ADMIN_CALLS.transferLeadership(options);
+    await this.#caller.run(
+      {
+        operation: "write",
+        route: "leader",
+        path: pathOf(admin.AdminService.method.transferLeadership),
+        body: encodeTransfer(checkedId(id)),
+        decode: () => undefined,
+      },
+      options,
+    );
+  }
+
+  async saveSnapshot(options?: SnapshotOptions): Promise<SnapshotInfo> {
+    ADMIN_CALLS.saveSnapshot(options);
+    return await this.#caller.run(
+      {
+        operation: "read",
+        route: "any",
+        path: pathOf(admin.AdminService.method.saveSnapshot),
+        body: encodeSnapshotRequest(options?.consistency === "eventual"),
+        decode: decodeSaved,
+      },
+      options,
+    );
+  }
+
+  async *downloadSnapshot(given?: SnapshotOptions): AsyncGenerator<Uint8Array, void> {
+    ADMIN_CALLS.downloadSnapshot(given);
+    const options = given ?? {};
+    const { signal } = options;
+    signal?.throwIfAborted();
+    // Nothing was given out yet, so a node that lost its leader meanwhile is asked again.
+    const download = await this.#caller.retrying(
+      { operation: "read", route: "any" },
+      options,
+      (address) => downloadFrom(address, this.#caller, this.#ports.clock, options),
+    );
+    try {
+      yield* sealedBackup(download.pieces, download.checksum);
+    } catch (error) {
+      signal?.throwIfAborted();
+      throw error;
+    } finally {
+      download.end();
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#caller.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #change(change: MembershipChange, options: ChangeOptions = {}): Promise<MembersChanged> {
+    return this.#caller.run(
+      {
+        operation: "write",
+        route: "leader",
+        path: pathOf(cluster.ClusterManagementService.method.updateClusterConf),
+        body: encodeChange(change, options.version),
+        decode: decodeChanged,
+      },
+      { timeoutMs: this.#options.timeoutMs, ...options },
+    );
+  }
+}

@@ -1,0 +1,55 @@
+import { auth, create, fromBinary, toBinary } from "@d-engine/proto";
+import { pathOf } from "@d-engine/rpc";
+import { type AuthAdmin, type AuthPort, PortAuthAdmin } from "../../api/admin/auth-admin.js";
+import { type ConnectOptions, resolveConnectOptions } from "../../connections/connect-options.js";
+import { clusterPorts } from "../../connections/grpc-ports.js";
+import { AdminCaller } from "./admin-caller.js";
+
+/**
+ * The users and roles of a cluster that is reached through any of its nodes. Nothing is asked before
+ * the first call.
+ *
+ * @throws EngineError `INVALID_ADDRESS` or `INVALID_REQUEST` for arguments that cannot be used
+ * @example
+ * await using auth = connectAuth(["127.0.0.1:9081"], { user: "root", password });
+ * await auth.addRole("readers");
+ * await auth.grantPermission("readers", "read", { prefix: "config/" });
+ */
+export function connectAuth(endpoints: readonly string[], options: ConnectOptions = {}): AuthAdmin {
+  return new PortAuthAdmin(connectAuthPort(endpoints, options));
+}
+
+/**
+ * What `connectAuth` stands on.
+ * @internal
+ */
+export function connectAuthPort(endpoints: readonly string[], options: ConnectOptions): AuthPort {
+  const resolved = resolveConnectOptions(endpoints, options);
+  const caller = new AdminCaller(resolved, clusterPorts(resolved));
+  const { change, describe } = auth.AuthService.method;
+  return {
+    change: (request, options) =>
+      caller.run(
+        {
+          operation: "write",
+          route: "leader",
+          path: pathOf(change),
+          body: toBinary(auth.ChangeRequestSchema, create(auth.ChangeRequestSchema, request)),
+          decode: (body) => fromBinary(auth.ChangeResponseSchema, body),
+        },
+        options,
+      ),
+    describe: (options) =>
+      caller.run(
+        {
+          operation: "read",
+          route: "leader",
+          path: pathOf(describe),
+          body: new Uint8Array(0),
+          decode: (body) => fromBinary(auth.DescribeResponseSchema, body),
+        },
+        options,
+      ),
+    close: async () => caller.close(),
+  };
+}

@@ -1,0 +1,63 @@
+import { expect, it } from "vitest";
+import { VirtualClock } from "../../../node/src/driver/testing/virtual-clock.js";
+import type { ClientTransport } from "../protocol/client-transport.js";
+import { LeaderCache } from "./leader-cache.js";
+import { RetryingCaller } from "./retrying-caller.js";
+
+it("tries calls without a bound for a few seconds more when the client is closed", async () => {
+  const clock = new VirtualClock();
+  const failure = { kind: "unreachable", message: "nobody is there" } as const;
+  const transport = {
+    call: async () => ({ kind: "failed", failure }),
+  } as unknown as ClientTransport;
+  const caller = new RetryingCaller({
+    transport,
+    cache: new LeaderCache(["a:1"], 0),
+    clock,
+    random: { next: () => 0.5 },
+    timeoutMs: Number.POSITIVE_INFINITY,
+    callsInFlightMax: 10,
+  });
+  const ended: unknown[] = [];
+  const operation = { kind: "read", route: "any", request: { kind: "metadata" } } as const;
+  caller.run(operation).catch((error: unknown) => ended.push(error));
+  await clock.advance(60_000);
+  void caller.drain().then(() => ended.push("drained"));
+  await clock.advance(4_000);
+  expect(ended).toEqual([]);
+  await clock.advance(2_000);
+  expect(ended).toMatchObject(["drained", { code: "CONNECTION_TIMEOUT" }]);
+});
+
+it.each([
+  { name: "four times a second", timeoutMs: 5_000, attemptsMs: [0, 250, 500], attempts: 5 },
+  { name: "in time for its deadline", timeoutMs: 200, attemptsMs: [0, 100, 150], attempts: 4 },
+])("tries a call only $name while it expects to be told of a node", async (given) => {
+  const clock = new VirtualClock();
+  const beganMs = clock.nowMs();
+  const attemptsMs: number[] = [];
+  const call = async () => {
+    attemptsMs.push(clock.nowMs() - beganMs);
+    return { kind: "failed", failure: { kind: "unreachable", message: "nobody is there" } };
+  };
+  const caller = new RetryingCaller({
+    transport: { call } as unknown as ClientTransport,
+    cache: new LeaderCache(["unix:node"], 0),
+    clock,
+    random: { next: () => 0 },
+    timeoutMs: given.timeoutMs,
+    callsInFlightMax: 10,
+  });
+  caller.expectRetry();
+  const operation = { kind: "read", route: "any", request: { kind: "metadata" } } as const;
+  const ended = caller.run(operation).catch((error: unknown) => error);
+  await clock.advance(given.attemptsMs.at(-1)! + 1);
+  expect(attemptsMs).toEqual(given.attemptsMs);
+  caller.retryNow();
+  await clock.advance(1);
+  expect(attemptsMs).toHaveLength(4);
+  await clock.advance(20);
+  expect(attemptsMs.length).toBe(given.attempts);
+  await clock.advance(given.timeoutMs);
+  expect(await ended).toMatchObject({ code: "CONNECTION_TIMEOUT", outcome: "rejected" });
+});

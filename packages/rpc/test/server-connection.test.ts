@@ -1,0 +1,267 @@
+import { once } from "node:events";
+import { type AddressInfo, createServer, type Server } from "node:net";
+import { setImmediate as turn } from "node:timers/promises";
+import fc from "fast-check";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import {
+  callHeaders,
+  FRAME,
+  frame,
+  headerBlock,
+  PREFACE,
+  RawSocket,
+} from "../../server/test/raw-socket.js";
+import { FrameReader } from "../src/http2/frame-reader.js";
+import type { Http2Stream } from "../src/http2/http2-stream.js";
+import { ServerConnection } from "../src/server/server-connection.js";
+
+const endHeaders = 4;
+const endStream = 1;
+const padded = 8;
+const withPriority = 32;
+
+interface Frame {
+  readonly type: number;
+  readonly flags: number;
+  readonly stream: number;
+  readonly payload: Buffer;
+}
+
+let server: Server;
+let connection: ServerConnection;
+const streams: Http2Stream[] = [];
+/** What arrived on each stream, and its end. */
+let received: Map<number, string>;
+const sockets: RawSocket[] = [];
+
+beforeEach(async () => {
+  received = new Map();
+  server = createServer((socket) => {
+    connection = new ServerConnection(socket, {
+      streamsMax: 10,
+      headerBytesMax: 16_384,
+      isOpenEnded: () => true,
+      receivesMuch: () => undefined,
+      lingering: () => 0,
+      closed: () => undefined,
+      onError: (error) => expect.unreachable(String(error)),
+      onFlood: () => undefined,
+      opened: (stream, headers) => {
+        streams.push(stream);
+        // Connections of earlier tests may end later.
+        const told = received;
+        const note = (text: string): void => {
+          told.set(stream.id, (told.get(stream.id) ?? headers.path) + text);
+        };
+        return {
+          received: (part, isLast) => {
+            note(part.toString() + (isLast ? "." : ""));
+            stream.read(part.length);
+          },
+          expired: () => note(" expired"),
+          broken: () => note(" broken"),
+        };
+      },
+    });
+  });
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+});
+
+afterEach(async () => {
+  for (const socket of sockets.splice(0)) socket.close();
+  await new Promise((resolve) => server.close(resolve));
+  streams.length = 0;
+});
+
+/** A client that has said which windows it has, and the frames that come to it. */
+async function client(
+  settings: Buffer = Buffer.alloc(0),
+): Promise<{ socket: RawSocket; frames: Frame[] }> {
+  const socket = await RawSocket.open(`127.0.0.1:${(server.address() as AddressInfo).port}`);
+  sockets.push(socket);
+  const frames: Frame[] = [];
+  const reader = new FrameReader((type, flags, stream, payload) => {
+    frames.push({ type, flags, stream, payload });
+  });
+  socket.socket.on("data", (bytes: Buffer) => reader.push(bytes));
+  socket.send(PREFACE, frame(FRAME.SETTINGS, 0, 0, settings), frame(FRAME.SETTINGS, 1, 0));
+  return { socket, frames };
+}
+
+function number(value: number): Buffer {
+  const bytes = Buffer.alloc(4);
+  bytes.writeUInt32BE(value);
+  return bytes;
+}
+
+/** One that takes so many bytes with its prefix. */
+const message = (bytes: number): Buffer => Buffer.alloc(bytes - 5);
+const initialWindow = (bytes: number): Buffer => Buffer.concat([Buffer.of(0, 4), number(bytes)]);
+const dataOf = (frames: readonly Frame[], stream?: number): readonly number[] =>
+  frames
+    .filter(({ type, stream: of }) => type === FRAME.DATA && (stream ?? of) === of)
+    .map(({ payload }) => payload.length);
+
+describe("requests", () => {
+  it("arrive whole, whatever pieces they come in", async () => {
+    const block = callHeaders("/p");
+    const conversation = Buffer.concat([
+      PREFACE,
+      frame(FRAME.SETTINGS, 0, 0),
+      frame(FRAME.SETTINGS, 1, 0),
+      frame(FRAME.HEADERS, endHeaders, 1, block),
+      frame(FRAME.DATA, 0, 1, Buffer.from("ab")),
+      // Headers in three frames, behind a priority and padding.
+      frame(
+        FRAME.HEADERS,
+        padded | withPriority,
+        3,
+        Buffer.concat([Buffer.of(2, 0, 0, 0, 0, 9), block.subarray(0, 9), Buffer.of(0, 0)]),
+      ),
+      frame(FRAME.CONTINUATION, 0, 3, block.subarray(9, 10)),
+      frame(FRAME.CONTINUATION, endHeaders, 3, block.subarray(10)),
+      // A type that nobody knows means nothing.
+      frame(99, 255, 0, Buffer.from("?")),
+      frame(FRAME.DATA, padded, 1, Buffer.from("\u0003cd000")),
+      frame(FRAME.DATA, endStream, 3, Buffer.from("x")),
+      // Headers behind a request end it.
+      frame(FRAME.HEADERS, endHeaders | endStream, 1, headerBlock({ trailer: "1" })),
+    ]);
+    const cuts = fc.uniqueArray(fc.integer({ min: 1, max: conversation.length - 1 }), {
+      maxLength: 12,
+    });
+    await fc.assert(
+      fc.asyncProperty(cuts, async (at) => {
+        received = new Map();
+        const socket = await RawSocket.open(`127.0.0.1:${(server.address() as AddressInfo).port}`);
+        let from = 0;
+        for (const to of [...at.sort((a, b) => a - b), conversation.length]) {
+          socket.send(conversation.subarray(from, to));
+          from = to;
+          await new Promise(setImmediate);
+        }
+        await expect
+          .poll(() => [...received], { interval: 1 })
+          .toEqual([
+            [1, "/pabcd."],
+            [3, "/px."],
+          ]);
+        socket.close();
+        await expect.poll(() => received.get(3), { interval: 1 }).toBe("/px. broken");
+      }),
+      { numRuns: 60 },
+    );
+  });
+
+  it("that are broken off are told of, and more of them is passed over", async () => {
+    const { socket } = await client();
+    socket.send(
+      frame(FRAME.HEADERS, endHeaders, 1, callHeaders("/a")),
+      frame(FRAME.RST_STREAM, 0, 1, number(8)),
+      frame(FRAME.DATA, 0, 1, Buffer.from("late")),
+      frame(FRAME.HEADERS, endHeaders | endStream, 3, callHeaders("/b")),
+    );
+    await expect.poll(() => received.get(3)).toBe("/b.");
+    expect(received.get(1)).toBe("/a broken");
+  });
+});
+
+it("who breaks off calls by the thousand loses the connection (scenario 78)", async () => {
+  const { socket, frames } = await client();
+  for (let stream = 1; stream <= 2 * 1_100; stream += 2) {
+    socket.send(
+      frame(FRAME.HEADERS, endHeaders, stream, callHeaders("/r")),
+      frame(FRAME.RST_STREAM, 0, stream, number(8)),
+    );
+  }
+  await socket.closed;
+  const goodbye = frames.find(({ type }) => type === FRAME.GOAWAY);
+  expect(goodbye?.payload.subarray(8).toString()).toBe("too many streams were reset at once");
+  expect(received.size).toBeGreaterThan(1_000);
+  expect(received.size).toBeLessThan(1_100);
+});
+
+it("lets the answer to a ping wait for the next write only if the ping follows data", async () => {
+  const { socket, frames } = await client();
+  socket.send(frame(FRAME.HEADERS, endHeaders | endStream, 1, callHeaders("/w")));
+  await expect.poll(() => streams.length).toBe(1);
+  streams[0]?.send([message(7)]);
+  await expect.poll(() => dataOf(frames)).toEqual([7]);
+  vi.useFakeTimers({ toFake: ["setTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const waitingAfterPing = async (): Promise<number> => {
+    socket.send(frame(FRAME.PING, 0, 0, Buffer.alloc(8)));
+    await once(connection.socket, "data");
+    await turn();
+    return connection.writer.waitingBytes;
+  };
+  expect(await waitingAfterPing()).toBe(17);
+  expect(await waitingAfterPing()).toBe(0);
+});
+
+describe("answers", () => {
+  it("keep to the window of their stream, and hold up no other", async () => {
+    const { socket, frames } = await client(initialWindow(10));
+    for (const stream of [1, 3]) {
+      socket.send(frame(FRAME.HEADERS, endHeaders | endStream, stream, callHeaders("/w")));
+    }
+    await expect.poll(() => streams.length).toBe(2);
+    streams[0]?.send([message(25)]);
+    streams[0]?.end([["grpc-status", "0"]]);
+    streams[1]?.send([message(7)]);
+    streams[1]?.end([["grpc-status", "0"]]);
+    await expect.poll(() => received.size && dataOf(frames, 3)).toEqual([7]);
+    expect(dataOf(frames, 1)).toEqual([10]);
+    socket.send(frame(FRAME.WINDOW_UPDATE, 0, 1, number(3)));
+    await expect.poll(() => dataOf(frames, 1)).toEqual([10, 3]);
+    // A larger initial window holds for streams that are open, too.
+    socket.send(frame(FRAME.SETTINGS, 0, 0, initialWindow(14)));
+    await expect.poll(() => dataOf(frames, 1)).toEqual([10, 3, 4]);
+    // So does a smaller one: two bytes less than nothing.
+    socket.send(frame(FRAME.SETTINGS, 0, 0, initialWindow(12)));
+    socket.send(
+      frame(FRAME.WINDOW_UPDATE, 0, 1, number(2)),
+      frame(FRAME.PING, 0, 0, Buffer.alloc(8)),
+    );
+    await expect.poll(() => frames.some(({ type }) => type === FRAME.PING)).toBe(true);
+    expect(dataOf(frames, 1)).toEqual([10, 3, 4]);
+    socket.send(frame(FRAME.WINDOW_UPDATE, 0, 1, number(100)));
+    await expect.poll(() => dataOf(frames, 1)).toEqual([10, 3, 4, 8]);
+    await expect
+      .poll(() => frames.filter(({ flags, type }) => type === FRAME.HEADERS && flags === 5).length)
+      .toBe(2);
+  });
+
+  it("keep to the window of the connection, and share it in turns", async () => {
+    const { socket, frames } = await client(initialWindow(1_000_000));
+    for (const stream of [1, 3]) {
+      socket.send(frame(FRAME.HEADERS, endHeaders | endStream, stream, callHeaders("/w")));
+    }
+    await expect.poll(() => streams.length).toBe(2);
+    for (const stream of streams) stream.send([message(50_000)]);
+    await expect.poll(() => dataOf(frames).reduce((sum, bytes) => sum + bytes, 0)).toBe(65_535);
+    // Nothing waited yet when the first began.
+    const order = frames.filter(({ type }) => type === FRAME.DATA).map(({ stream }) => stream);
+    expect(order.slice(-2).sort()).toEqual([1, 3]);
+    socket.send(frame(FRAME.WINDOW_UPDATE, 0, 0, number(100_000)));
+    await expect.poll(() => dataOf(frames).reduce((sum, bytes) => sum + bytes, 0)).toBe(100_000);
+    expect(Math.max(...dataOf(frames))).toBe(16_384);
+  });
+
+  it("under way are finished when the connection is to end, and nothing new is begun", async () => {
+    const { socket, frames } = await client();
+    socket.send(frame(FRAME.HEADERS, endHeaders | endStream, 1, callHeaders("/old")));
+    await expect.poll(() => streams.length).toBe(1);
+    connection.drain();
+    await expect
+      .poll(() => frames.find(({ type }) => type === FRAME.GOAWAY)?.payload)
+      .toEqual(Buffer.concat([number(1), number(0)]));
+    socket.send(frame(FRAME.HEADERS, endHeaders | endStream, 3, callHeaders("/new")));
+    socket.send(frame(FRAME.PING, 0, 0, Buffer.alloc(8)));
+    await expect.poll(() => frames.some(({ type }) => type === FRAME.PING)).toBe(true);
+    expect([...received]).toEqual([[1, "/old."]]);
+    streams[0]?.end([["grpc-status", "0"]]);
+    await socket.closed;
+    expect(frames.at(-1)).toMatchObject({ type: FRAME.HEADERS, stream: 1, flags: 5 });
+  });
+});
