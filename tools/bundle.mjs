@@ -10,7 +10,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 
-const packages = join(dirname(dirname(fileURLToPath(import.meta.url))), "packages");
+const packages = join(join(dirname(fileURLToPath(import.meta.url)), "..", ".."), "packages");
 
 /** Joins the modules of every package in which some are newer than what was made of them. */
 export async function bundlePackages() {

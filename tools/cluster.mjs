@@ -28,7 +28,7 @@ if (!Number.isInteger(basePort) || basePort < 1 || basePort > 65_535 - nodeCount
 }
 
 await ensureBuiltOrExit();
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
 const main = join(root, "packages", "d-engine", "bin", "d-engine.js");
 const ids = Array.from({ length: nodeCount }, (_, at) => at + 1);
 /** @param {number} id */

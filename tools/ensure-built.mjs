@@ -14,7 +14,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { bundlePackages } from "./bundle.mjs";
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
 
 /** Tells what `npm ci` starts, `prepare` of this checkout, that we have started npm. */
 const installing = "D_ENGINE_INSTALLING";

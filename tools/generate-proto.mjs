@@ -21,7 +21,7 @@ import {
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
 const sources = join(root, "packages", "proto", "proto");
 const committed = join(root, "packages", "proto", "src", "gen");
 const buf = join(root, "node_modules", "@bufbuild", "buf", "bin", "buf");

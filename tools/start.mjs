@@ -10,7 +10,7 @@ const parentCheckMs = 500;
 
 await ensureBuiltOrExit();
 endWithParent();
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
 const main = join(root, "packages", "d-engine", "bin", "d-engine.js");
 process.argv.splice(1, 1, main, "start");
 await import(pathToFileURL(main).href);

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { listPaths, readText } from "./tidy/checkout.js";
 
-const root = join(import.meta.dirname, "..");
+const root = join(import.meta.dirname, "..", "..");
 
 /** Of each test file the groups that vitest finds it in. */
 function groupsOfFiles(): Map<string, string[]> {

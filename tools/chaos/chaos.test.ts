@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { FAULT_NAMES } from "./faults/fault-deck.js";
 import { type ChaosOptions, type ChaosReport, runChaos } from "./run-chaos.js";
 
-const root = join(import.meta.dirname, "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..");
 
 let folder: string;
 

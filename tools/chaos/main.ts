@@ -104,7 +104,7 @@ async function main(settings: NonNullable<ReturnType<typeof parse>>): Promise<nu
   console.error(`seed ${settings.seed}`);
   const report = await runChaos({
     ...settings,
-    root: join(dirname(fileURLToPath(import.meta.url)), "..", "..", ".."),
+    root: join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..", ".."),
     folder: join(resolve(settings.dir), `seed-${settings.seed}-pid-${process.pid}`),
     history: settings.history,
     progress: (line) => console.error(line),

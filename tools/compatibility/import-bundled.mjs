@@ -12,7 +12,7 @@ import { build } from "rolldown";
  */
 export async function importBundled(input) {
   // Inside the checkout, so that packages resolve by name.
-  const parent = join(import.meta.dirname, "..", "..", ".tmp");
+  const parent = join(import.meta.dirname, "..", "..", "..", ".tmp");
   mkdirSync(parent, { recursive: true });
   const folder = mkdtempSync(join(parent, "bundle-"));
   try {

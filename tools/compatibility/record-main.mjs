@@ -15,7 +15,7 @@ if (release === undefined || rest.length > 0) {
   process.exit(2);
 }
 
-const root = join(import.meta.dirname, "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..");
 process.chdir(root);
 await ensureBuiltOrExit([".", "tools/compatibility/stored-data"]);
 // Needs the bundler, which a fresh clone has only now.

@@ -72,7 +72,7 @@ async function main({ json, dir, ...settings }: Settings): Promise<number> {
   console.error(`seed ${settings.seed}`);
   const report = await runCrashTest({
     ...settings,
-    root: join(dirname(fileURLToPath(import.meta.url)), "..", "..", ".."),
+    root: join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..", ".."),
     folder: join(resolve(dir), `seed-${settings.seed}-pid-${process.pid}`),
     progress: (line) => console.error(line),
   });

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { runClient, tellSkipped } from "./foreign-client.js";
 import { ThreeNodes } from "./three-nodes.js";
 
-const root = join(import.meta.dirname, "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..");
 const sources = join(import.meta.dirname, "etcd");
 
 const python = ["python3", "/usr/bin/python3"].find(

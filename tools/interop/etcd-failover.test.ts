@@ -8,7 +8,7 @@ import { expect, it } from "vitest";
 import { EtcdChannel } from "../../packages/etcd/test/etcd-channel.js";
 import { ThreeNodes } from "./three-nodes.js";
 
-const root = join(import.meta.dirname, "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..");
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const writersAtEach = 3;
 

@@ -7,7 +7,7 @@ import { checkWire } from "./check-wire.js";
 import { isOnPath, runClient, runTool, tellSkipped } from "./foreign-client.js";
 import { ThreeNodes } from "./three-nodes.js";
 
-const root = join(import.meta.dirname, "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..");
 const protoRoot = join(root, "packages/proto/proto");
 /** Where Debian installs the sources of Go packages; nothing is downloaded. */
 const systemGoPath = "/usr/share/gocode";

@@ -9,7 +9,7 @@ import { tellSkipped } from "./foreign-client.js";
 import { type Answer, ApiServer } from "./kubernetes/api-server.js";
 import { ThreeNodes } from "./three-nodes.js";
 
-const root = join(import.meta.dirname, "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..");
 const program = join(root, ".tmp/interop-kubernetes/apiserver");
 const isThere = existsSync(program);
 if (!isThere)

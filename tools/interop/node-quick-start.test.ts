@@ -6,7 +6,7 @@ import { loadSync } from "@grpc/proto-loader";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ThreeNodes } from "./three-nodes.js";
 
-const root = join(import.meta.dirname, "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..");
 const attemptsMax = 3;
 const callTimeoutMs = 5_000;
 

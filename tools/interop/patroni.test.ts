@@ -15,7 +15,7 @@ import { freePort } from "../../packages/server/test/free-port.js";
 import { isOnPath, tellSkipped } from "./foreign-client.js";
 import { ThreeNodes } from "./three-nodes.js";
 
-const root = join(import.meta.dirname, "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..");
 const programs = ["17", "16", "15", "14"]
   .map((version) => `/usr/lib/postgresql/${version}/bin`)
   .find((folder) => existsSync(folder));

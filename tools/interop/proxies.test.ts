@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { connectOver, NodeConnections, resolveConnectOptions } from "@d-engine/client/internal";
 import { isEngineError } from "@d-engine/core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { grpcPorts, nodeChannel } from "../../packages/client/src/connections/grpc-ports.js";
+import { grpcPorts, nodeChannel } from "../../packages/client/src/connections/default-ports.js";
 import { withinCluster } from "../../packages/client/src/connections/known-cluster.js";
 import { throughReached } from "../../packages/client/src/connections/reached-nodes.js";
 import {
@@ -18,7 +18,7 @@ import { tellSkipped } from "./foreign-client.js";
 import { PROXY_PATH, type ProxyProgram, ReverseProxy } from "./reverse-proxy.js";
 import { ThreeNodes } from "./three-nodes.js";
 
-const root = join(import.meta.dirname, "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..");
 const patient = {
   timeoutMs: 30_000,
   readyTimeoutMs: 30_000,

@@ -8,7 +8,7 @@ import { checkWire } from "./check-wire.js";
 import { isOnPath, runClient, runTool, tellSkipped } from "./foreign-client.js";
 import { ThreeNodes } from "./three-nodes.js";
 
-const root = join(import.meta.dirname, "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..");
 const protoRoot = join(root, "packages/proto/proto");
 const sources = ["error", "common", "client/client_api", "server/storage", "server/cluster"];
 

@@ -6,7 +6,7 @@ import { Authority, hasOpenssl } from "../../packages/server/test/certificates.j
 import { checkWire } from "./check-wire.js";
 import { tellSkipped } from "./foreign-client.js";
 
-const root = join(import.meta.dirname, "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..");
 const program = join(root, ".tmp/interop-rust/debug/interop");
 const isThere = existsSync(program);
 if (!isThere) tellSkipped("Rust", "`npm run interop:rust` compiles it, which takes minutes");

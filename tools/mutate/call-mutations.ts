@@ -223,10 +223,10 @@ const made: readonly Mutation[] = [
   {
     name: "process-let-go-by-one-of-two",
     breaks: "a program does not exit while it awaits an answer",
-    file: `${node}/clients/keep-alive.ts`,
+    file: `${node}/clients/process-ref.ts`,
     find: "if (!held) return;",
     replace: "",
-    tests: [`${server}/keep-alive.test.ts`],
+    tests: [`${server}/process-ref.test.ts`],
   },
   {
     name: "connection-closed-under-its-calls",

@@ -35,7 +35,7 @@ export const limitMutations: readonly Mutation[] = [
   {
     name: "unread-answers-not-counted",
     breaks: "unsentBytesMax",
-    file: `${wire}/answer-room.ts`,
+    file: `${wire}/response-budget.ts`,
     find: "if (unread + answerBytes > unsentBytesMax) {",
     replace: "if (unread + answerBytes < 0) {",
     tests: limits,
@@ -43,7 +43,7 @@ export const limitMutations: readonly Mutation[] = [
   {
     name: "pings-for-free",
     breaks: "idlePingsMax",
-    file: "packages/rpc/src/server/upkeep.ts",
+    file: "packages/rpc/src/server/connection-monitor.ts",
     find: "nowMs) > idlePingsMax) {",
     replace: "nowMs) > 1_000_000 * idlePingsMax) {",
     tests: limits,
@@ -51,7 +51,7 @@ export const limitMutations: readonly Mutation[] = [
   {
     name: "pings-counted-while-answered",
     breaks: "who measures a line by pings loses it",
-    file: "packages/rpc/src/server/upkeep.ts",
+    file: "packages/rpc/src/server/connection-monitor.ts",
     find: "if (connection.answered === seen.answered) seen",
     replace: "seen",
     tests: limits,
@@ -139,7 +139,7 @@ export const limitMutations: readonly Mutation[] = [
   {
     name: "command-that-no-follower-can-be-sent",
     breaks: "what is in the log can be replicated",
-    file: "packages/node/src/driver/intake.ts",
+    file: "packages/node/src/driver/writes/admission-control.ts",
     find: "this.#checkSize(bytes);",
     replace: "",
     tests: ["packages/d-engine/src/port-limits.test.ts"],

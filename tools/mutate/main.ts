@@ -122,7 +122,7 @@ async function main(settings: Settings): Promise<number> {
     for (const { name, breaks } of settings.mutations) console.log(`${name.padEnd(36)} ${breaks}`);
     return 0;
   }
-  const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..");
+  const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..", "..");
   const copy = new TreeCopy(root);
   const interrupted = (): void => process.exit(130);
   process.once("SIGINT", interrupted).once("SIGTERM", interrupted);

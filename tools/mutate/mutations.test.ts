@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { applyMutation, type Mutation } from "./mutation.js";
 import { MUTATIONS } from "./mutations.js";
 
-const root = join(import.meta.dirname, "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..");
 
 describe.each(MUTATIONS)("the mutation $name", (mutation) => {
   it("finds its text exactly once in the present tree", () => {

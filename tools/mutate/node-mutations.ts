@@ -16,7 +16,7 @@ const drivers: readonly Mutation[] = [
   {
     name: "applies-beyond-known-commit",
     breaks: "I5, R8",
-    file: `${driver}/recovery.ts`,
+    file: `${driver}/recovery/recovery.ts`,
     find: "Math.max(storage.log.recovered.commitIndex, held) as LogIndex;",
     replace: "last.index;",
     tests: [driver],
@@ -24,18 +24,18 @@ const drivers: readonly Mutation[] = [
   {
     name: "write-acknowledged-at-append",
     breaks: "I7, C1",
-    file: `${driver}/proposal-queue.ts`,
+    file: `${driver}/writes/proposal-queue.ts`,
     find: "const { waiters, earliestMs, sinceMs } = batch;",
     replace:
       "const { waiters, earliestMs, sinceMs } = batch;\n" +
       "    const early = { succeeded: true, revision: 0, existed: false } as Result;\n" +
       "    for (const waiter of waiters) waiter.complete(early);",
-    tests: [`${driver}/proposal-queue.test.ts`],
+    tests: [`${driver}/writes/proposal-queue.test.ts`],
   },
   {
     name: "timeout-in-log-says-rejected",
     breaks: "C2, C3",
-    file: `${driver}/proposal-queue.ts`,
+    file: `${driver}/writes/proposal-queue.ts`,
     find: '"OUTCOME_UNKNOWN",\n    "timed out after',
     replace: '"CLUSTER_UNAVAILABLE",\n    "timed out after',
     tests: [`${driver}/driver-writes.test.ts`, `${driver}/driver-cluster.test.ts`],
@@ -43,10 +43,10 @@ const drivers: readonly Mutation[] = [
   {
     name: "another-terms-entry-acknowledges",
     breaks: "C1, scenario 24",
-    file: `${driver}/proposal-queue.ts`,
+    file: `${driver}/writes/proposal-queue.ts`,
     find: "while (batch !== undefined && isOverwritten(batch, entry)) {",
     replace: "while (batch !== undefined && entry.index < 0) {",
-    tests: [`${driver}/proposal-queue.test.ts`],
+    tests: [`${driver}/writes/proposal-queue.test.ts`],
   },
   {
     name: "failed-node-says-rejected",
@@ -59,7 +59,7 @@ const drivers: readonly Mutation[] = [
   {
     name: "lease-checked-before-the-value",
     breaks: "R1, I10, scenario 38",
-    file: `${driver}/reads.ts`,
+    file: `${driver}/reads/reads.ts`,
     find: 'const value = serve();\n    if (level === "eventual") {\n      counters.readsEventual += 1;\n    } else {\n      if (!this.#leaseHolds()) return undefined;',
     replace:
       'const holds = this.#leaseHolds();\n    const value = serve();\n    if (level === "eventual") {\n      counters.readsEventual += 1;\n    } else {\n      if (!holds) return undefined;',
@@ -68,30 +68,30 @@ const drivers: readonly Mutation[] = [
   {
     name: "read-served-before-applied",
     breaks: "I10, scenario 40",
-    file: `${driver}/read-queue.ts`,
+    file: `${driver}/reads/read-queue.ts`,
     find: "if (index <= applied) {",
     replace: "if (index >= 0) {",
-    tests: [`${driver}/read-queue.test.ts`],
+    tests: [`${driver}/reads/read-queue.test.ts`],
   },
   {
     name: "read-joins-asked-batch",
     breaks: "I10: the index may be older than the read",
-    file: `${driver}/read-queue.ts`,
+    file: `${driver}/reads/read-queue.ts`,
     find: "this.#asked.set(requestId, this.#open);\n    this.#open = newBatch();",
     replace:
       "this.#asked.set(requestId, this.#open);\n" +
       "    const open = this.#open;\n" +
       "    queueMicrotask(() => {\n" +
       "      if (this.#open === open) this.#open = newBatch();\n    });",
-    tests: [`${driver}/read-queue.test.ts`],
+    tests: [`${driver}/reads/read-queue.test.ts`],
   },
   {
     name: "rejected-write-proposed",
     breaks: "C3: timed out in the queue, told as rejected, and applied",
-    file: `${driver}/proposal-queue.ts`,
+    file: `${driver}/writes/proposal-queue.ts`,
     find: "const wanted = batch.waiters.every(isOpen) ? batch : withoutClosed(batch);",
     replace: "const wanted = batch;",
-    tests: [`${driver}/proposal-queue.test.ts`],
+    tests: [`${driver}/writes/proposal-queue.test.ts`],
   },
   {
     name: "closing-node-says-rejected",

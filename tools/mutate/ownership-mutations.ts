@@ -12,7 +12,7 @@ export const ownershipMutations: readonly Mutation[] = [
   {
     name: "guest-writes-without-a-session",
     breaks: "by default, a host that dies leaves no write of a guest unknown",
-    file: "packages/d-engine/src/shared/shared-place.ts",
+    file: "packages/d-engine/src/shared/host-election.ts",
     find: "config.exactlyOnce ?? true",
     replace: "config.exactlyOnce ?? false",
     tests: writes,

@@ -147,7 +147,7 @@ export const portMutations: readonly Mutation[] = [
   {
     name: "greeting-discloses-instance-ids",
     breaks: "a stranger learns no instance id",
-    file: `${node}/members/founding.ts`,
+    file: `${node}/members/cluster-bootstrap.ts`,
     find: "this.#isStranger(from) ? maskedGreeting(greeting) : greeting",
     replace: "greeting",
     tests: [`${server}/auth/member-services.test.ts`],

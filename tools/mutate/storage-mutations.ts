@@ -227,7 +227,7 @@ export const storageMutations: readonly Mutation[] = [
   {
     name: "repair-skips-uncommitted-entries",
     breaks: "R8: repair finds nothing, and a lone node stops on its last entry",
-    file: "packages/node/src/driver/trial-start.ts",
+    file: "packages/node/src/driver/recovery/trial-start.ts",
     find: "applyEntry(stateMachine, applied, entry);",
     replace: "stateMachine.skip(entry.index);",
     tests: ["packages/server/src/repair"],

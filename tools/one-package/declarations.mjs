@@ -28,7 +28,7 @@ import { referencesIn } from "./references.mjs";
 
 /**
  * Where a name comes from: another file or library, or else this file.
- * @typedef {{ specifier: string | undefined, name: string, typeOnly: boolean }} Link
+ * @typedef {{ specifier: string | undefined, name: string, typeOnly: boolean, comment?: string }} Link
  */
 
 /**
@@ -64,7 +64,7 @@ export class Declarations {
   /**
    * All names that a file offers.
    * @param {string} path
-   * @returns {Map<string, { target: Target, typeOnly: boolean }>}
+   * @returns {Map<string, { target: Target, typeOnly: boolean, comment?: string | undefined }>}
    */
   exportsOf(path) {
     return new Map([...this.#namesOf(path)].map((name) => [name, this.#exportedBy(path, name)]));
@@ -147,12 +147,12 @@ export class Declarations {
   /**
    * @param {string} path
    * @param {string} name
-   * @returns {{ target: Target, typeOnly: boolean }}
+   * @returns {{ target: Target, typeOnly: boolean, comment?: string | undefined }}
    */
   #exportedBy(path, name) {
     const { exported, stars } = this.#file(path);
     const link = exported.get(name);
-    if (link !== undefined) return this.#follow(path, link);
+    if (link !== undefined) return { ...this.#follow(path, link), comment: link.comment };
     const star = stars.find((other) => this.#namesOf(this.#own(path, other)).has(name));
     if (star === undefined) throw new Error(`${path} does not export ${name}`);
     return this.#exportedBy(this.#own(path, star), name);
@@ -211,9 +211,13 @@ function readStatement(file, statement) {
     if (statement.exported === null) file.stars.push(specifier);
     else file.exported.set(statement.exported.name, { specifier, name: "*", typeOnly: false });
   } else if (statement.type === "ExportNamedDeclaration" && statement.declaration === null) {
-    for (const { local, exported, exportKind } of statement.specifiers) {
+    let previousEnd = statement.start;
+    for (const { local, exported, exportKind, start, end } of statement.specifiers) {
+      // A comment on a re-exported name marks it as deprecated.
+      const comment = /\/\*\*.*\*\//s.exec(file.text.slice(previousEnd, start))?.[0] ?? "";
+      previousEnd = end;
       const typeOnly = statement.exportKind === "type" || exportKind === "type";
-      file.exported.set(exported.name, { specifier, name: local.name, typeOnly });
+      file.exported.set(exported.name, { specifier, name: local.name, typeOnly, comment });
     }
   } else {
     for (const name of namesDeclaredBy(statement.declaration ?? statement)) {

@@ -5,13 +5,13 @@
  * alike. So each class is there once.
  */
 import { cpSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { isBuiltin } from "node:module";
+import { createRequire, isBuiltin } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { entriesOf, packageName, peersOf, typesOf } from "./manifests.mjs";
 
 const here = dirname(fileURLToPath(import.meta.url));
-const root = dirname(dirname(here));
+const root = join(here, "..", "..", "..");
 const packages = join(root, "packages");
 const main = join(packages, "d-engine");
 const lib = join(root, "lib");
@@ -49,12 +49,13 @@ async function joinModules(isForeign) {
   const own = {
     cli: join(main, "lib/cli.js"),
     "engine-worker": join(main, "lib/engine-worker.js"),
+    "grpc-js": createRequire(join(packages, "client", "package.json")).resolve("@grpc/grpc-js"),
   };
   const { output } = await build({
     input: { ...entriesOf(main, "default"), ...own },
     external: isForeign,
     platform: "node",
-    plugins: [withEtcd],
+    plugins: [withEtcd, lazyGrpcJs],
     output: {
       dir: lib,
       format: "cjs",
@@ -76,6 +77,13 @@ const withEtcd = {
     code.includes("etcdPackage")
       ? code.replace(/import\(\s*(?:\/\*.*?\*\/\s*)?etcdPackage\s*\)/, 'import("@d-engine/etcd")')
       : undefined,
+};
+
+/** Keeps the gRPC library in a file of its own, which only the client's deprecated exports load. */
+const lazyGrpcJs = {
+  name: "lazy-grpc-js",
+  /** @param {string} source */
+  resolveId: (source) => (source === "@grpc/grpc-js" ? { id: "../grpc-js.cjs", external: true } : null),
 };
 
 /** The files of the page that operators open, where `imports` of the manifest expect them. */

@@ -42,8 +42,8 @@ export function joinTypes(entries, ownFile) {
   }
   for (const [entry, path] of Object.entries(entries)) {
     const file = /** @type {Output} */ (files.get(entry));
-    for (const [name, { target, typeOnly }] of declarations.exportsOf(path)) {
-      file.export(use(file, target), name, typeOnly);
+    for (const [name, { target, typeOnly, comment }] of declarations.exportsOf(path)) {
+      file.export(use(file, target), name, typeOnly, comment);
     }
   }
   return new Map([...files].map(([name, file]) => [name, file.text()]));
@@ -133,9 +133,9 @@ class Output {
     this.#declarations.push(comment === "" ? declared : `${comment}\n${declared}`);
   }
 
-  /** @param {string} name @param {string} [as] @param {boolean} [typeOnly] */
-  export(name, as = name, typeOnly = false) {
-    this.#exports.push(`${typeOnly ? "type " : ""}${renamed(name, as)}`);
+  /** @param {string} name @param {string} [as] @param {boolean} [typeOnly] @param {string} [comment] */
+  export(name, as = name, typeOnly = false, comment = "") {
+    this.#exports.push(`${comment && `${comment} `}${typeOnly ? "type " : ""}${renamed(name, as)}`);
   }
 
   text() {

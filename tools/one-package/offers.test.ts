@@ -3,7 +3,7 @@ import { basename, join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { readManifest } from "./manifests.mjs";
 
-const root = join(import.meta.dirname, "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..");
 const ours = join(root, "packages");
 const [all, main, adapters] = [root, join(ours, "d-engine"), join(ours, "adapters")].map(
   readManifest,

@@ -7,7 +7,7 @@ import { describe, expect, it, type TestContext } from "vitest";
 import { NODE_MAJORS, nodeBinary } from "./node-binary.mjs";
 
 const MIB = 2 ** 20;
-const root = join(import.meta.dirname, "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..");
 const program = join(import.meta.dirname, "fill-store-main.mjs");
 const timeoutMs = 240_000; // includes the first download of Node.js
 

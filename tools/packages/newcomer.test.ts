@@ -16,7 +16,7 @@ import { userTools } from "./user-tools.js";
  * Somebody who has never seen d-engine pastes the blocks of the README into a terminal, in order.
  */
 
-const root = join(import.meta.dirname, "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..");
 const timeoutMs = 900_000; // an installation from a git URL builds everything
 
 /** Without the settings of whoever runs this, and interactive: `#` means less to zsh there. */

@@ -9,7 +9,7 @@ import { freePort } from "../../packages/server/test/free-port.js";
 import { runTool } from "./run-tool.js";
 import { userEnvironment } from "./user-environment.js";
 
-const root = join(import.meta.dirname, "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..");
 const env = { ...userEnvironment(), NEXT_TELEMETRY_DISABLED: "1", CLEANUP: "* * * * * *" };
 const next = "node_modules/next/dist/bin/next";
 

@@ -19,7 +19,7 @@ import { runTool } from "./run-tool.js";
 import { userEnvironment } from "./user-environment.js";
 import { userTools } from "./user-tools.js";
 
-const root = join(import.meta.dirname, "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..");
 const timeoutMs = 600_000; // others may need the machine, too
 /** What the README says of the package. */
 const [megabytesMax, roundsOfEach] = [5, 10];

@@ -13,7 +13,7 @@ import { PackageRegistry } from "./package-registry.js";
 import { runTool } from "./run-tool.js";
 import { UserProject } from "./user-project.js";
 
-const root = join(import.meta.dirname, "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..");
 const timeoutMs = 600_000; // others may need the machine, too
 
 let folder: string;

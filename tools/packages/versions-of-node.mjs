@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { NODE_MAJORS, nodeBinary } from "./node-binary.mjs";
 
-const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
+const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..");
 /** Everything that meets the platform: files, sockets, streams, timers, processes. */
 const broad = ["packages/storage", "packages/client", "packages/server", "packages/d-engine"];
 

@@ -7,7 +7,7 @@ import { ExampleHost, type Outcome } from "./example-host.js";
 import { installCommands, Shell } from "./shell.js";
 
 /** Within the checkout, so that the examples find the packages as a user's program would. */
-const root = join(import.meta.dirname, "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..");
 const cli = join(root, "packages/d-engine/bin/d-engine.js");
 /** Where readers are told to find a node. */
 const shownAddress = "127.0.0.1:9081";

@@ -4,7 +4,7 @@ import { namesFor } from "../bundle.mjs";
 import type { Manifest } from "./import-rules.js";
 import { type SourceFile, sourceFile } from "./source.js";
 
-const root = join(import.meta.dirname, "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..");
 
 /** What is not ours, not source, or generated. */
 const skipped: ReadonlySet<string> = new Set(

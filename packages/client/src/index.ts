@@ -5,7 +5,7 @@
 
 export type { EngineErrorCode, LeaderHint, NodeId, Outcome } from "@d-engine/core";
 export { EngineError, isEngineError } from "@d-engine/core";
-export { type ClientTls, type TlsVersion, tlsSourceOf } from "@d-engine/rpc/http2";
+export type { ClientTls, TlsVersion } from "@d-engine/rpc/http2";
 export type { AuthAdmin, AuthDescription, AuthRole, AuthUser } from "./api/admin/auth-admin.js";
 export type {
   ChangeOptions,
@@ -105,6 +105,7 @@ export {
   /** @deprecated */ socketPlace,
   /** @deprecated */ type TlsContext,
   /** @deprecated */ tlsContextOf,
+  /** @deprecated */ tlsSourceOf,
   /** @deprecated */ WINDOW_BYTES,
 } from "@d-engine/rpc/http2";
 export { /** @deprecated */ ADMIN_CALLS } from "./api/admin/admin-calls.js";
@@ -185,7 +186,7 @@ export type { /** @deprecated */ ConnectionPorts } from "./connections/connectio
 export {
   /** @deprecated */ nodeChannel,
   /** @deprecated */ socketPorts,
-} from "./connections/grpc-ports.js";
+} from "./connections/default-ports.js";
 export { /** @deprecated */ InboundStream } from "./connections/inbound-stream.js";
 export {
   /** @deprecated */ CLUSTER_HEADER,

@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { startGrpcServer } from "../../server/src/wire/grpc-server.js";
 import { freePort } from "../../server/test/free-port.js";
 import { MapNode, sharedState } from "../../server/test/map-node.js";
-import { nodeChannel, socketPorts } from "../src/connections/grpc-ports.js";
+import { nodeChannel, socketPorts } from "../src/connections/default-ports.js";
 import { isProxied, NO_LIMITS } from "../src/connections/request-limits.js";
 
 const options = { answerBytesMax: 1_000 };

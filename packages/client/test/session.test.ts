@@ -9,7 +9,7 @@ import { newPortMetrics } from "../../server/src/wire/port-metrics.js";
 import { freePort } from "../../server/test/free-port.js";
 import { startLibraryServer } from "../../server/test/library-server.js";
 import { startTestServer, type TestServer } from "../../server/test/test-server.js";
-import { grpcPorts } from "../src/connections/grpc-ports.js";
+import { grpcPorts } from "../src/connections/default-ports.js";
 import { NodeConnections } from "../src/connections/node-connections.js";
 import {
   CONNECT_DEFAULTS,

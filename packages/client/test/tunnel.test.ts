@@ -11,7 +11,7 @@ import {
 } from "../../server/test/map-node.js";
 import { resolveConnectOptions } from "../src/connections/connect-options.js";
 import type { ConnectionPorts } from "../src/connections/connection-ports.js";
-import { grpcPorts } from "../src/connections/grpc-ports.js";
+import { grpcPorts } from "../src/connections/default-ports.js";
 import { withinCluster } from "../src/connections/known-cluster.js";
 import { NodeConnections } from "../src/connections/node-connections.js";
 import { throughReached } from "../src/connections/reached-nodes.js";

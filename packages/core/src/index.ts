@@ -104,6 +104,9 @@ export { descendsFrom, startAfter, withLineage } from "./start-lineage.js";
 export type { RaftNodeSetup } from "./state.js";
 export type { PeerStatus, RaftStatus } from "./status.js";
 export { kindOfGiven, nameOfThrown } from "./thrown.js";
+export { Backoff, type BackoffPolicy, backoffMs } from "./timing/backoff.js";
+export { abortable, sleep } from "./timing/sleep.js";
+export { TokenBucket } from "./timing/token-bucket.js";
 export {
   countWork,
   stepsDone,

@@ -1,14 +1,14 @@
-import type { Driver, KeepAlive } from "@d-engine/server";
+import type { Driver, ProcessRef } from "@d-engine/server";
 
 type Node = Pick<Driver<unknown>, "isIdle" | "settled" | "closed">;
 
-const nodes = new Map<Node, Pick<KeepAlive, "during">>();
+const nodes = new Map<Node, Pick<ProcessRef, "during">>();
 
 /**
  * Keeps this process until the calls of `node` are answered, which alone its timers and files would not.
  * It is asked when nothing else keeps the process, so the calls themselves cost nothing.
  */
-export function keepWhileAwaited(node: Node, keepAlive: Pick<KeepAlive, "during">): void {
+export function keepWhileAwaited(node: Node, keepAlive: Pick<ProcessRef, "during">): void {
   if (nodes.size === 0) process.on("beforeExit", keepAwaited);
   nodes.set(node, keepAlive);
   void node.closed.then(() => {

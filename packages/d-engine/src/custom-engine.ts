@@ -13,7 +13,7 @@ import {
   type Driver,
   type EngineSettingsInput,
   guardedHooks,
-  KeepAlive,
+  ProcessRef,
   resolveSettings,
   type StartHooks,
   startNode,
@@ -56,7 +56,7 @@ export class CustomEngine<Result> extends EngineHandle<Result> {
 
   /** The same as `EmbeddedEngine.startCustom`. */
   static start<Result>(parts: CustomEngineParts<Result>): Promise<CustomEngine<Result>> {
-    return new KeepAlive().during(CustomEngine.#start(parts));
+    return new ProcessRef().during(CustomEngine.#start(parts));
   }
 
   static async #start<Result>(parts: CustomEngineParts<Result>): Promise<CustomEngine<Result>> {

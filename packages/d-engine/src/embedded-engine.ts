@@ -8,11 +8,11 @@ import {
   type ForwardingClient,
   type GrpcServer,
   guardedHooks,
-  KeepAlive,
   type LocalNode,
   nodeClient,
   type OpenLocalPort,
   openLocalPort,
+  ProcessRef,
   resolveSettings,
   type StartedKvNode,
   type StartHooks,
@@ -97,7 +97,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
     config: string | EngineConfig,
     settings?: Omit<EngineConfig, "dataDir">,
   ): Promise<EmbeddedEngine> {
-    return new KeepAlive().during(EmbeddedEngine.#start(config, settings));
+    return new ProcessRef().during(EmbeddedEngine.#start(config, settings));
   }
 
   static async #start(

@@ -4,9 +4,9 @@ import { isEngineError, type NodeIdentity } from "@d-engine/core";
 import {
   type Driver,
   type DriverMetrics,
-  KeepAlive,
   membershipSource,
   type NodeState,
+  ProcessRef,
 } from "@d-engine/server";
 import { keepWhileAwaited } from "./awaited-nodes.js";
 import { type WaitReadyOptions, waitReady } from "./wait-ready.js";
@@ -15,7 +15,7 @@ import { type WaitReadyOptions, waitReady } from "./wait-ready.js";
 export abstract class EngineHandle<Result> implements AsyncDisposable {
   readonly #driver: Driver<Result>;
   /** Of calls that wait for what only the engine brings about. */
-  protected readonly keepAlive = new KeepAlive();
+  protected readonly keepAlive = new ProcessRef();
 
   protected constructor(driver: Driver<Result>) {
     this.#driver = driver;

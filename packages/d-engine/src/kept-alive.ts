@@ -1,4 +1,4 @@
-import type { KeepAlive } from "@d-engine/server";
+import type { ProcessRef } from "@d-engine/server";
 
 type Call = (...args: unknown[]) => unknown;
 
@@ -6,7 +6,7 @@ type Call = (...args: unknown[]) => unknown;
  * `target` with calls, and streams, that keep the process until they are answered. What a node does by
  * itself does not: its timers and files would let a program end that awaits nothing else.
  */
-export function keptAlive<T extends object>(target: T, keepAlive: KeepAlive): T {
+export function keptAlive<T extends object>(target: T, keepAlive: ProcessRef): T {
   const kept = new Map<unknown, Call>();
   const proxy: T = new Proxy(target, {
     get(_, name) {
@@ -27,7 +27,7 @@ export function keptAlive<T extends object>(target: T, keepAlive: KeepAlive): T 
   return proxy;
 }
 
-function during(result: unknown, keepAlive: KeepAlive): unknown {
+function during(result: unknown, keepAlive: ProcessRef): unknown {
   if (result instanceof Promise) return keepAlive.during(result);
   const isStream = typeof result === "object" && result !== null && Symbol.asyncIterator in result;
   return isStream ? keptAlive(result, keepAlive) : result;

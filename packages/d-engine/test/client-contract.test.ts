@@ -5,7 +5,7 @@ import { MessageChannel } from "node:worker_threads";
 import { connect, type EngineClient, type Watch, type WatchEvent } from "@d-engine/client";
 import { ThreadClient, ThreadLink } from "@d-engine/server";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { SharedPlace } from "../src/shared/shared-place.js";
+import { HostElection } from "../src/shared/host-election.js";
 import { ReplacedHost } from "./replaced-host.js";
 import { type ThreeEngines, threeEngines } from "./three-engines.js";
 
@@ -15,7 +15,7 @@ import { type ThreeEngines, threeEngines } from "./three-engines.js";
  */
 
 const roots: string[] = [];
-const places: SharedPlace[] = [];
+const places: HostElection[] = [];
 let replaced: ReplacedHost | undefined;
 let cluster: ThreeEngines;
 
@@ -42,7 +42,7 @@ const kinds: { readonly name: string; readonly make: () => Promise<EngineClient>
     make: async () => {
       const follower = await cluster.follower();
       const directory = roots[follower.identity.nodeId - 1]!;
-      const place = await SharedPlace.open({ dataDir: directory, mayHost: false });
+      const place = await HostElection.open({ dataDir: directory, mayHost: false });
       places.push(place);
       return place.client();
     },

@@ -21,7 +21,7 @@ import {
 } from "@d-engine/coordination";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { resolveConnectOptions } from "../../client/src/connections/connect-options.js";
-import { grpcPorts } from "../../client/src/connections/grpc-ports.js";
+import { grpcPorts } from "../../client/src/connections/default-ports.js";
 import { NodeConnections } from "../../client/src/connections/node-connections.js";
 import { connectOver } from "../../client/src/remote/connect.js";
 import { freePort } from "../../server/test/free-port.js";

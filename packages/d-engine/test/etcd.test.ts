@@ -1,3 +1,4 @@
+import { tlsSourceOf } from "@d-engine/rpc/http2";
 import { execFile, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
@@ -6,7 +7,6 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { tlsSourceOf } from "@d-engine/client";
 import { nodeChannel } from "@d-engine/client/internal";
 import { Cluster } from "@d-engine/proto/etcd";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";

@@ -1,13 +1,13 @@
 import type { EngineClient } from "@d-engine/client";
 import { EmbeddedEngine } from "../src/index.js";
-import { SharedPlace } from "../src/shared/shared-place.js";
+import { HostElection } from "../src/shared/host-election.js";
 
 /** A guest of a directory whose host ends, and is followed by another, each time after so many calls. */
 export class ReplacedHost implements AsyncDisposable {
   readonly #directory: string;
   readonly #callsMax: number;
   #host: Promise<EmbeddedEngine>;
-  #place: SharedPlace | undefined;
+  #place: HostElection | undefined;
   #calls = 0;
   replacements = 0;
 
@@ -19,7 +19,7 @@ export class ReplacedHost implements AsyncDisposable {
 
   async client(): Promise<EngineClient> {
     await this.#host;
-    this.#place ??= await SharedPlace.open({ dataDir: this.#directory, mayHost: false });
+    this.#place ??= await HostElection.open({ dataDir: this.#directory, mayHost: false });
     return new Proxy(this.#place.client(), {
       get: (client, name) => {
         const value: unknown = Reflect.get(client, name, client);

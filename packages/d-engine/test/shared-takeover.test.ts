@@ -8,8 +8,8 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { smallDisk } from "../../server/test/small-disk.js";
 import { formatCheckedJson } from "../../storage/src/directory/checked-json.js";
 import { EmbeddedEngine, SharedEngine } from "../src/index.js";
+import { HostElection } from "../src/shared/host-election.js";
 import { placePorts } from "../src/shared/place-ports.js";
-import { SharedPlace } from "../src/shared/shared-place.js";
 import { ended, SharedProcesses } from "./shared-processes.js";
 
 function newDirectory(): string {
@@ -73,7 +73,7 @@ describe("the next host of a shared directory", () => {
       steps.push("start");
       return placePorts.startEngine(...given);
     };
-    const place = await SharedPlace.open({ dataDir }, { ...placePorts, startEngine });
+    const place = await HostElection.open({ dataDir }, { ...placePorts, startEngine });
     onTestFinished(() => place.close());
     await place.client().put("key", "value");
     steps.length = 0;

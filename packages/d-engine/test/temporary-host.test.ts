@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { runCli } from "../src/cli/run-cli.js";
 import { EmbeddedEngine } from "../src/index.js";
-import { SharedPlace } from "../src/shared/shared-place.js";
+import { HostElection } from "../src/shared/host-election.js";
 import { capture } from "./captured-io.js";
 import { filesIn, scratchFolder } from "./engine-processes.js";
 
@@ -26,7 +26,7 @@ describe.skipIf(process.platform === "win32")("a command that hosts a directory"
         .filter((line) => /^(log|snapshots)/.test(line));
     const before = sizes();
 
-    const place = await SharedPlace.open({ dataDir, isTemporary: true });
+    const place = await HostElection.open({ dataDir, isTemporary: true });
     const engine = place.engine as EmbeddedEngine;
     // Compaction is decided in the same tick that logs the time.
     await expect.poll(() => engine.metrics().timeEntries).toBeGreaterThan(1);
@@ -39,7 +39,7 @@ describe.skipIf(process.platform === "win32")("a command that hosts a directory"
   it("makes no snapshot, and so purges nothing, however long the log is", async () => {
     const dataDir = scratchFolder();
     await (await EmbeddedEngine.start(dataDir, { segmentBytes: 4 * 1024 * 1024 })).close();
-    const place = await SharedPlace.open({ dataDir, isTemporary: true, snapshotEntries: 1 });
+    const place = await HostElection.open({ dataDir, isTemporary: true, snapshotEntries: 1 });
     const engine = place.engine as EmbeddedEngine;
     await engine.client().grantLease(600_000, { keepAlive: false });
     await expect.poll(() => engine.metrics().timeEntries).toBeGreaterThan(1);

@@ -5,31 +5,41 @@
 export { EmbeddedClient } from "./clients/embedded-client.js";
 export { ForwardingClient, mayBeForwarded } from "./clients/forwarding-client.js";
 export { ForwardingNode } from "./clients/forwarding-node.js";
-export { KeepAlive } from "./clients/keep-alive.js";
-export { AppliedConfiguration } from "./driver/applied-configuration.js";
+export {
+  ProcessRef,
+  /** @deprecated Use `ProcessRef`. */
+  ProcessRef as KeepAlive,
+} from "./clients/process-ref.js";
 export { applyEntry } from "./driver/apply-pipeline.js";
 export type { StampSource } from "./driver/cluster-time.js";
 export type { Health } from "./driver/condition/health.js";
 export { Driver } from "./driver/driver.js";
 export type { DriverSetup } from "./driver/driver-setup.js";
 export { Fifo } from "./driver/fifo.js";
-export type { LatencyReadings } from "./driver/latencies.js";
-export type { HistogramReading } from "./driver/latency-histogram.js";
-export type { LeaderListener } from "./driver/leader-tracker.js";
-export { LeaseFeed } from "./driver/lease-feed.js";
+export type { LeaderListener } from "./driver/leadership/leader-tracker.js";
 export type { NodeState } from "./driver/lifecycle.js";
-export type { MembershipListener } from "./driver/membership-feed.js";
-export type { DriverMetrics } from "./driver/metrics.js";
+export { AppliedConfiguration } from "./driver/membership/applied-configuration.js";
+export type { MembershipListener } from "./driver/membership/membership-feed.js";
+export { isOpaque, isSystemCommand, wrapOpaque } from "./driver/membership/system-command.js";
+export type { LatencyReadings } from "./driver/metrics/latencies.js";
+export type { HistogramReading } from "./driver/metrics/latency-histogram.js";
+export type { DriverMetrics } from "./driver/metrics/metrics.js";
 export { NullTransport } from "./driver/null-transport.js";
 export type { DriverObserver } from "./driver/observer.js";
 export type { DriverOptions } from "./driver/options.js";
 export { DRIVER_DEFAULTS } from "./driver/options.js";
+export { LeaseFeed } from "./driver/reads/lease-feed.js";
+export {
+  ReadYielder,
+  /** @deprecated Use `ReadYielder`. */
+  ReadYielder as TurnPace,
+} from "./driver/reads/read-yielder.js";
+export { StoredDamage } from "./driver/recovery/stored-damage.js";
+export type { TrialStart } from "./driver/recovery/trial-start.js";
+export { trialStart } from "./driver/recovery/trial-start.js";
+export type { DeadlineOptions, MembershipChangeOptions } from "./driver/request-options.js";
 export { loadNewestSnapshot } from "./driver/snapshots/load-newest-snapshot.js";
-export { StoredDamage } from "./driver/stored-damage.js";
-export type { TrialStart } from "./driver/trial-start.js";
-export { trialStart } from "./driver/trial-start.js";
 export { TurnBudget } from "./driver/turn-budget.js";
-export { TurnPace } from "./driver/turn-pace.js";
 export type { PendingInstance, PlaceSetup } from "./joining/find-place.js";
 export { findPlace } from "./joining/find-place.js";
 export type { Connect } from "./joining/join-caller.js";
@@ -37,6 +47,7 @@ export type { JoinAs, Joined, JoinOptions } from "./joining/join-cluster.js";
 export { joinCluster } from "./joining/join-cluster.js";
 export type { AdminNode } from "./kv-node/admin-node.js";
 export { saveFreshSnapshot } from "./kv-node/admin-node.js";
+export { queryAnswerBytes } from "./kv-node/answer-bytes.js";
 export type { Caller } from "./kv-node/caller.js";
 export {
   ANONYMOUS,
@@ -51,11 +62,9 @@ export { FEATURE_LEVEL } from "./kv-node/feature-gate.js";
 export { KvNode } from "./kv-node/kv-node.js";
 export { kvStamps } from "./kv-node/kv-stamps.js";
 export type {
-  DeadlineOptions,
   LocalMembership,
   LocalNode,
   LocalNodeStatus,
-  MembershipChangeOptions,
   QueryRequestOptions,
   ReadRequestOptions,
   WatchRequestOptions,
@@ -63,8 +72,12 @@ export type {
 } from "./kv-node/local-node.js";
 export { membershipSnapshotOf, membershipSource } from "./kv-node/membership-source.js";
 export type { AuthOptions } from "./kv-node/node-auth.js";
+export {
+  ClusterBootstrap,
+  /** @deprecated Use `ClusterBootstrap`. */
+  ClusterBootstrap as Founding,
+} from "./members/cluster-bootstrap.js";
 export { FeatureLevels } from "./members/feature-levels.js";
-export { Founding } from "./members/founding.js";
 export { greeter } from "./members/greeter.js";
 export type { InstanceDirectory, PeerIdentity } from "./members/handshake.js";
 export { identityHeaders, NO_INSTANCES, readIdentity, refusePeer } from "./members/handshake.js";
@@ -77,11 +90,14 @@ export { PeerAdmission } from "./members/peer-admission.js";
 export { PeerLinks } from "./members/peer-links.js";
 export type { PeerProof, Proven } from "./members/peer-proof.js";
 export { PeerWarnings } from "./members/peer-warnings.js";
-export { RoomKeeper } from "./members/room-keeper.js";
+export {
+  QuotaSync,
+  /** @deprecated Use `QuotaSync`. */
+  QuotaSync as RoomKeeper,
+} from "./members/quota-sync.js";
 export { snapshotMetadata } from "./members/snapshot-metadata.js";
 export type { Member, MemberSetup, PeerWay, PeerWayParts } from "./members/start-member.js";
 export { startMember } from "./members/start-member.js";
-export { isOpaque, isSystemCommand, wrapOpaque } from "./members/system-command.js";
 export { readSystemRecord } from "./members/system-records.js";
 export { SystemStateMachine } from "./members/system-state-machine.js";
 export type { OwnAddress } from "./services/cluster-view.js";
@@ -90,7 +106,6 @@ export type { InstanceRecords } from "./services/join-cluster.js";
 export type { SharedStreams } from "./services/member-services.js";
 export { MemberServices } from "./services/member-services.js";
 export { unimplemented } from "./services/unimplemented.js";
-export { queryAnswerBytes } from "./streams/answer-bytes.js";
 export type { ServedEnd } from "./streams/call-end.js";
 export { endOf, leaderTrailers } from "./streams/call-end.js";
 export type { CallPassing } from "./streams/call-passing.js";

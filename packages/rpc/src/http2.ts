@@ -32,7 +32,7 @@ export {
 } from "./http2/message-reader.js";
 export type { HeaderField } from "./http2/static-table.js";
 export { WINDOW_BYTES } from "./http2/windows.js";
+export { type ConnectionLimits, ConnectionMonitor } from "./server/connection-monitor.js";
 export { GRPC_ONLY, startsHttp1 } from "./server/preface.js";
 export { RequestHeaders } from "./server/request-headers.js";
 export { ServerConnection } from "./server/server-connection.js";
-export { type Bounds, Upkeep } from "./server/upkeep.js";

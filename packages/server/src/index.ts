@@ -39,7 +39,6 @@ export type {
   WriteOutcome,
 } from "./driver.js";
 export { Driver, KvNode, kvStamps, silentLogger } from "./driver.js";
-export { KeepAlive } from "./keep-alive.js";
 export type { GuestLink } from "./local/guest-link.js";
 export { openGuestLink } from "./local/guest-link.js";
 export type { OpenLocalPort } from "./local/open-local-port.js";
@@ -62,6 +61,11 @@ export type { EngineSettings, EngineSettingsInput, ResolvedSettings } from "./op
 export { ENGINE_DEFAULTS, resolveSettings } from "./options.js";
 export type { PullSnapshotOptions } from "./peers/snapshot-puller.js";
 export { pullSnapshot } from "./peers/snapshot-puller.js";
+export {
+  ProcessRef,
+  /** @deprecated Use `ProcessRef`. */
+  ProcessRef as KeepAlive,
+} from "./process-ref.js";
 export type { Repaired } from "./repair/data-repair.js";
 export { DataRepair } from "./repair/data-repair.js";
 export type {

@@ -1,6 +1,6 @@
 import { EngineError, type Logger, type RecoveryProgress, silentLogger } from "@d-engine/core";
 import { KvStateMachine, StoreRoom } from "@d-engine/kv";
-import { KvNode, kvStamps, type LeaseFeed, type Member, RoomKeeper } from "@d-engine/node";
+import { KvNode, kvStamps, type LeaseFeed, type Member, QuotaSync } from "@d-engine/node";
 import { type LogCounters, nodeClock, nodeFileStorage } from "@d-engine/storage";
 import { naming, OwnedDirectory } from "@d-engine/storage/internal";
 import { Attempts } from "./auth/attempts.js";
@@ -133,7 +133,7 @@ async function openKvNode(
 
 function keepRoom({ node, peers, logger }: Pick<StartedKvNode, "node" | "peers" | "logger">): void {
   const { driver, store } = node;
-  const keeper = new RoomKeeper({
+  const keeper = new QuotaSync({
     self: driver.identity.nodeId,
     store,
     configuration: () => driver.status().configuration,

@@ -26,10 +26,10 @@ import { settingsThatDisagree } from "./bootstrap/stored-identity.js";
 import { findFirstPlace } from "./join/first-place.js";
 import { beginsEmpty, pullFirstSnapshot } from "./join/first-snapshot.js";
 import { replaceEmptyDirectory } from "./join/replace-directory.js";
-import { KeepAlive } from "./keep-alive.js";
 import { Diagnostics } from "./observability/diagnostics.js";
 import type { JoinSettings, ResolvedSettings } from "./options.js";
 import { PeerTransport } from "./peers/peer-transport.js";
+import { ProcessRef } from "./process-ref.js";
 import { loggingHandshakes } from "./security/handshake-log.js";
 import { NodeSecurity } from "./security/node-security.js";
 import { systemRandom } from "./system-random.js";
@@ -119,7 +119,7 @@ async function startSecured<Result>(
 ): Promise<StartedNode<Result>> {
   const { settings, onProgress, signal } = setup;
   // Between two attempts to join, or to pull, nothing else keeps the process running.
-  const storage = await new KeepAlive().during(openStorage(setup, security, logger));
+  const storage = await new ProcessRef().during(openStorage(setup, security, logger));
   const { raft, driver: options, storage: files, ports } = settings;
   const sizes = messageSizes({ ...raft, ...options, ...files, ...ports });
   const { appendBytesMax, snapshotChunkBytes, commandBytesMax, peerQueueBytesMax } = sizes;
@@ -265,7 +265,7 @@ async function askToJoin<Result>(
   const who = { nodeId, address, joinAs, instanceId, hasLostDirectory };
   const ports = { clock: nodeClock, logger, signal, ...waysToJoin(security) };
   // Between two attempts there is nothing else that would keep the process alive.
-  return await new KeepAlive().during(joinCluster({ ...who, endpoints, timeoutMs, ...ports }));
+  return await new ProcessRef().during(joinCluster({ ...who, endpoints, timeoutMs, ...ports }));
 }
 
 /** How this node reaches others, and what both sides prove to know. */

@@ -5,7 +5,7 @@ import { pathOf } from "@d-engine/rpc";
 import type { ServerDuplexStream, ServerUnaryCall, sendUnaryData } from "@grpc/grpc-js";
 import { Metadata, Server, ServerCredentials } from "@grpc/grpc-js";
 import { Callers } from "../src/auth/callers.js";
-import { callerGone } from "../src/wire/answer-room.js";
+import { callerGone } from "../src/wire/response-budget.js";
 import { freePort } from "./free-port.js";
 
 type Stream = ServerDuplexStream<Buffer, Uint8Array>;

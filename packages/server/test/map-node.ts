@@ -1,3 +1,4 @@
+import { type DeadlineOptions, type MembershipChangeOptions } from "../../node/src/driver/request-options.js";
 import type { KeyValue } from "@d-engine/client";
 import { decodeKvQuery, type KvQuery, type KvQueryResult } from "@d-engine/codec";
 import {
@@ -17,13 +18,11 @@ import {
 import { KvStateMachine } from "@d-engine/kv";
 import { client, fromBinary } from "@d-engine/proto";
 import { type Health, judgeHealth } from "../../node/src/driver/condition/health.js";
-import type { MembershipListener } from "../../node/src/driver/membership-feed.js";
+import type { MembershipListener } from "../../node/src/driver/membership/membership-feed.js";
 import type {
-  DeadlineOptions,
   LocalMembership,
   LocalNode,
   LocalNodeStatus,
-  MembershipChangeOptions,
   ReadRequestOptions,
   WatchRequestOptions,
   WriteOutcome,

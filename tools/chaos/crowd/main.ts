@@ -63,7 +63,7 @@ await runProgram({
   help,
   parse,
   main: async ({ json, ...settings }) => {
-    const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..", "..");
+    const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..", "..", "..");
     const progress = (line: string) => console.error(line);
     const report = await runCrowd({ ...settings, root, progress });
     if (json) console.log(JSON.stringify(report));

@@ -44,7 +44,7 @@ async function main({
   const folder = join(resolve(dir), `directories-${seed}-pid-${process.pid}`);
   await mkdir(join(folder, "other"), { recursive: true });
   const report = await runLostDirectories({
-    root: join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..", ".."),
+    root: join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..", "..", ".."),
     folder,
     seed,
     strikes,

@@ -82,7 +82,7 @@ async function main(settings: NonNullable<ReturnType<typeof parse>>): Promise<nu
   const report = await runFailover({
     ...settings,
     writersPerClient: 2,
-    root: join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..", ".."),
+    root: join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..", "..", ".."),
     folder: join(resolve(settings.dir), `failover-${settings.seed}-pid-${process.pid}`),
     progress: (line) => console.error(line),
   });

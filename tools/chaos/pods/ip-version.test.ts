@@ -9,7 +9,7 @@ import { compiled } from "../clients/site.js";
 import { isolated, whyNoPods } from "./enter.js";
 import type { IpVersionRun } from "./ip-version-main.js";
 
-const root = join(import.meta.dirname, "..", "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..", "..");
 const dockerfile = readFileSync(join(root, "deploy", "Dockerfile"), "utf8");
 const why = whyNoPods();
 

@@ -33,7 +33,7 @@ Options:
 Exit codes: 0 nothing found, 1 a promise was broken, 2 wrong arguments or a machine that cannot do it.`;
 
 const usual: readonly PodAct[] = ["failover", "rolling", "together"];
-const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..", "..");
+const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..", "..", "..");
 const noFirstRelease = `this clone does not have ${FIRST_RELEASE}, as a whole one has (git fetch --unshallow)`;
 
 function parse() {

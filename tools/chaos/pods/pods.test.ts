@@ -20,7 +20,7 @@ it("pods are replaced under load, with and without volumes, in turn and together
   const told: string[] = [];
   const { violations } = await runPods({
     acts: ["failover", "rolling", "empty", "together"],
-    root: join(import.meta.dirname, "..", "..", ".."),
+    root: join(import.meta.dirname, "..", "..", "..", ".."),
     folder: mkdtempSync(join(tmpdir(), "d-engine-pods-")),
     seed: randomInt(2 ** 31),
     progress: (line) => told.push(line),

@@ -9,7 +9,7 @@ import { JudgedLoad } from "../clients/judged-load.js";
 import type { Host } from "../network/host.js";
 import { ProxyNetwork } from "../network/proxy-network.js";
 
-const root = join(import.meta.dirname, "..", "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..", "..");
 const pollMs = 20;
 
 /** Several nodes as processes with a network between them that can be cut. For one test. */

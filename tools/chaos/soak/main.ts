@@ -63,7 +63,7 @@ function run({ out, ...settings }: Settings): Promise<readonly SoakLine[]> {
   console.error(`seed ${settings.seed}`);
   return runSoak({
     ...settings,
-    root: join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..", ".."),
+    root: join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..", "..", ".."),
     folder: join(out, `data-${settings.seed}-pid-${process.pid}`),
     record: join(out, "soak.jsonl"),
     electionTimeoutMs: 1_000,

@@ -12,7 +12,7 @@ it("a soak of seconds keeps every promise, and records and draws all that it mea
   try {
     const record = join(out, "soak.jsonl");
     const lines = await runSoak({
-      root: join(import.meta.dirname, "..", "..", ".."),
+      root: join(import.meta.dirname, "..", "..", "..", ".."),
       folder: join(out, "data"),
       record,
       minutes: 0.08,

@@ -65,7 +65,7 @@ function print({ violations, ...figures }: VersionsReport): void {
 
 async function main(settings: NonNullable<ReturnType<typeof parse>>): Promise<number> {
   const { old, folder, json, mayBeMissing, ...asked } = settings;
-  const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..", "..");
+  const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..", "..", "..");
   const commit = await commitOf(old, root).catch((error: Error) => {
     if (!mayBeMissing) throw error;
     console.log(`two versions in one cluster skipped: this clone does not have ${old}, which a`);

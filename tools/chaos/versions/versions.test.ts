@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 import { preload } from "../preload.js";
 import { runVersions } from "./run-versions.js";
 
-const root = join(import.meta.dirname, "..", "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..", "..");
 
 /** Makes this build take itself for one of the level before: one of its modules does. */
 const lowerLevel = [

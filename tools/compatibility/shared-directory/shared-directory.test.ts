@@ -10,7 +10,7 @@ import { AppProcess } from "./app-process.js";
 // Processes of a release and of this checkout use one data directory. These tests use only the public
 // API and the command line and never look into the directory, so they hold for any design of its lock.
 
-const root = join(import.meta.dirname, "..", "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..", "..");
 /** The first run installs and compiles the release. */
 const buildTimeoutMs = 600_000;
 const locked = { code: "DATA_DIR_LOCKED" };

@@ -4,7 +4,7 @@ import { promisify } from "node:util";
 import type { ListGroup } from "./lists-main.js";
 import type { SurfaceLists } from "./read-lists.js";
 
-const root = join(import.meta.dirname, "..", "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..", "..");
 
 /**
  * The lists of this checkout, as it was built. By a process of its own: vitest would load the sources of the

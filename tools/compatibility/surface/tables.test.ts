@@ -7,7 +7,7 @@ import type { SurfaceLists } from "./read-lists.js";
 import { readToday } from "./read-today.js";
 import { REMOVED_ON_PURPOSE } from "./removed-on-purpose.js";
 
-const root = join(import.meta.dirname, "..", "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..", "..");
 const released = join(import.meta.dirname, "released");
 
 // Needs no node. What is built is looked at, as users meet it: build first.

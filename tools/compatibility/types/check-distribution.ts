@@ -15,7 +15,7 @@ import { findMissingValues } from "./exported-values.js";
 import type { Finding } from "./finding.js";
 import type { Distribution } from "./freeze/entries.js";
 
-const root = join(import.meta.dirname, "..", "..", "..");
+const root = join(import.meta.dirname, "..", "..", "..", "..");
 
 /** The folder of frozen programs; a release that lacked the distribution has none. */
 export function frozenFolder(version: string, distribution: Distribution): string {

@@ -1,4 +1,4 @@
-import type { EngineError, EngineErrorCode } from "@d-engine/core";
+import { backoffMs, type EngineError, type EngineErrorCode } from "@d-engine/core";
 
 /** A read may be repeated whenever; a write only when the last attempt surely had no effect. */
 export type OperationKind = "read" | "write";
@@ -94,9 +94,8 @@ function pauseMs({ error, attempt, random }: FailedAttempt, redirect: boolean): 
   if (redirect && attempt === 1 && error.leader !== undefined && error.leader.address !== "") {
     return 0;
   }
-  const doublings = Math.min(attempt - 1, 16);
-  const ceiling = Math.min(RETRY_PAUSE_MAX_MS, RETRY_PAUSE_FIRST_MS * 2 ** doublings);
+  const policy = { firstMs: RETRY_PAUSE_FIRST_MS, maxMs: RETRY_PAUSE_MAX_MS };
   // Spread too: callers that were refused together must not all come back together.
   const askedMs = (error.retryAfterMs ?? 0) * (1 + random / 2);
-  return Math.max(askedMs, ceiling / 2 + (ceiling / 2) * random);
+  return Math.max(askedMs, backoffMs(policy, attempt - 1, random));
 }

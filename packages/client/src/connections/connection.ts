@@ -16,10 +16,10 @@ import type { NodeWay } from "./contract/own-services.js";
 import { startWatches, type WatchInbound } from "./contract/start-watches.js";
 import { UnaryCalls } from "./contract/unary-calls.js";
 import { type Credentials, headersOf, lacksToken } from "./credentials.js";
-import { DeadEnd } from "./dead-end.js";
 import type { InboundStream } from "./inbound-stream.js";
 import { SessionLink } from "./operations/session-link.js";
 import { PROXY_LIMITS } from "./request-limits.js";
+import { StaleConnectionDetector } from "./stale-connection-detector.js";
 import { startStream } from "./start-stream.js";
 
 /**
@@ -59,7 +59,7 @@ export class Connection {
   readonly #channel: NodeChannel;
   readonly #way: NodeWay;
   readonly #unaryCalls: UnaryCalls;
-  readonly #deadEnd = new DeadEnd();
+  readonly #deadEnd = new StaleConnectionDetector();
   #callsInFlight = 0;
 
   constructor(address: string, options: ConnectionOptions, ports: ConnectionPorts) {

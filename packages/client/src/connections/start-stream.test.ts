@@ -3,7 +3,7 @@ import { pathOf } from "@d-engine/rpc";
 import { Server, ServerCredentials, type ServerDuplexStream, status } from "@grpc/grpc-js";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { CONNECT_DEFAULTS } from "./connect-options.js";
-import { grpcPorts } from "./grpc-ports.js";
+import { grpcPorts } from "./default-ports.js";
 import { NodeConnections } from "./node-connections.js";
 
 type Call = ServerDuplexStream<Buffer, Buffer>;

@@ -1,5 +1,5 @@
 import { type ConnectOptions, resolveConnectOptions } from "../connections/connect-options.js";
-import { clusterPorts } from "../connections/grpc-ports.js";
+import { clusterPorts } from "../connections/default-ports.js";
 import { NodeConnections } from "../connections/node-connections.js";
 import { errorOfFailure } from "../routing/retrying-caller.js";
 import { type ClientPorts, RemoteClient } from "./remote-client.js";

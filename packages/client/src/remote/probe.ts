@@ -2,7 +2,7 @@ import { parseEndpoints } from "@d-engine/rpc";
 import { tlsSourceOf } from "@d-engine/rpc/http2";
 import type { CallOptions, ClusterView } from "../api/client-types.js";
 import { CONNECT_DEFAULTS, type ConnectOptions } from "../connections/connect-options.js";
-import { grpcPorts } from "../connections/grpc-ports.js";
+import { grpcPorts } from "../connections/default-ports.js";
 import { NodeConnections } from "../connections/node-connections.js";
 
 /** What one node says of the cluster, or why it says nothing. */

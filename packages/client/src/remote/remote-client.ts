@@ -34,7 +34,7 @@ import { checkConsistency } from "../protocol/wire-messages.js";
 import { discoverCluster, leaderOf } from "../routing/discovery.js";
 import type { Route } from "../routing/leader-cache.js";
 import { LeaderCache } from "../routing/leader-cache.js";
-import { MemberLook } from "../routing/member-look.js";
+import { MemberRefresh } from "../routing/member-refresh.js";
 import { RetryingCaller } from "../routing/retrying-caller.js";
 import { RemoteMembership } from "./remote-membership.js";
 import { ClientWatches } from "./watch/client-watches.js";
@@ -61,7 +61,7 @@ export class RemoteClient extends EncodingClient implements EngineClient {
   readonly #options: ResolvedConnectOptions;
   readonly #ports: ClientPorts;
   readonly #cache: LeaderCache;
-  readonly #look: MemberLook;
+  readonly #look: MemberRefresh;
   readonly #caller: RetryingCaller;
   readonly #watches: ClientWatches;
   readonly #closing = new AbortController();
@@ -74,7 +74,7 @@ export class RemoteClient extends EncodingClient implements EngineClient {
     this.#ports = ports;
     this.#cache = new LeaderCache(options.endpoints, ports.random.next());
     const { timeoutMs } = options;
-    const look = new MemberLook({
+    const look = new MemberRefresh({
       isWhole: () => this.#cache.isWhole(this.#isConnected),
       ask: () => this.#refreshQuietly(),
     });

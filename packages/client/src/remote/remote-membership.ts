@@ -1,5 +1,4 @@
-import { type Clock, EngineError, type Random, type Timer } from "@d-engine/core";
-import { pause } from "../api/abortable.js";
+import { type Clock, EngineError, type Random, sleep, type Timer } from "@d-engine/core";
 import type { ChangeSource } from "../api/changes.js";
 import type { MembershipSnapshot } from "../api/client-types.js";
 import type {
@@ -83,7 +82,7 @@ export class RemoteMembership implements ChangeSource<MembershipSnapshot | undef
         this.#fail(failure);
         return;
       }
-      await pause(clock, pauseMs, signal).catch(() => undefined);
+      await sleep(clock, pauseMs, { signal }).catch(() => undefined);
     }
   }
 

@@ -1,5 +1,4 @@
-import { type Clock, EngineError, type Random } from "@d-engine/core";
-import { abortable, pause } from "../api/abortable.js";
+import { abortable, type Clock, EngineError, type Random, sleep } from "@d-engine/core";
 import type { ClusterView } from "../api/client-types.js";
 import type { ClientTransport } from "../protocol/client-transport.js";
 import type { KnownNode } from "./leader-cache.js";
@@ -84,7 +83,7 @@ async function askUntilReady(
       throw new Error(isTimeout && earlier !== "" ? `${earlier}, and then ${reason}` : reason);
     }
     if (!isTimeout) earlier = reason;
-    await pause(options.clock, pauseMs, signal);
+    await sleep(options.clock, pauseMs, { signal });
   }
 }
 

@@ -1,5 +1,12 @@
-import { assertNever, type Clock, checkTimeout, EngineError, type Random } from "@d-engine/core";
-import { abortable, pause } from "../api/abortable.js";
+import {
+  abortable,
+  assertNever,
+  type Clock,
+  checkTimeout,
+  EngineError,
+  type Random,
+  sleep,
+} from "@d-engine/core";
 import type { CallOptions } from "../api/client-types.js";
 import { decideRetry, type OperationKind } from "../api/retry.js";
 import type {
@@ -195,7 +202,7 @@ export class RetryingCaller {
     const isCheap = failure.kind === "unreachable" && address.startsWith("unix:");
     const { delayMs } = decision;
     // An overload is waited out; every other pause ends when it is known who serves.
-    if (error.code === "RATE_LIMITED") await pause(clock, delayMs, signal);
+    if (error.code === "RATE_LIMITED") await sleep(clock, delayMs, { signal });
     else if (delayMs > 0) await this.#leaderSearch.wait(delayMs, signal, isCheap, remainingMs);
   }
 

@@ -1,4 +1,4 @@
-import { EngineError } from "@d-engine/core";
+import { EngineError, TokenBucket } from "@d-engine/core";
 
 /** Token bucket: burst size and refill rate. */
 const callsMax = 60;
@@ -8,27 +8,21 @@ const streamsMax = 32;
 /** Limits the total load that all open pages can put on the node. */
 export class CallBudget {
   readonly #nowMs: () => number;
-  #left = callsMax;
-  #sinceMs: number;
+  readonly #calls: TokenBucket;
   #streams = 0;
 
   /** `nowMs` must be a monotonic clock. */
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs;
-    this.#sinceMs = nowMs();
+    this.#calls = new TokenBucket({ perSecond: callsPerSecond, capacity: callsMax }, nowMs());
   }
 
   /** @throws EngineError `RATE_LIMITED` */
   takeCall(): void {
-    const nowMs = this.#nowMs();
-    const regained = ((nowMs - this.#sinceMs) * callsPerSecond) / 1_000;
-    this.#left = Math.min(callsMax, this.#left + regained);
-    this.#sinceMs = nowMs;
-    if (this.#left < 1) {
+    if (!this.#calls.tryTake(1, this.#nowMs())) {
       const message = `the console accepts ${callsPerSecond} calls per second; try again in a second`;
       throw new EngineError("RATE_LIMITED", message, { retryAfterMs: 1_000 });
     }
-    this.#left -= 1;
   }
 
   /** Counts a stream as open until `ended` aborts. */

@@ -1,7 +1,8 @@
 import { EngineError, isEngineError, type RemoteClient } from "@d-engine/client";
+import { systemClock } from "@d-engine/client/internal";
+import { sleep } from "@d-engine/core";
 import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
-import { pause } from "./pause.js";
 import { escaped, jsonBytes } from "./printable.js";
 import { type RemoteOptions, withClient } from "./remote-options.js";
 import { untilStopped } from "./until-stopped.js";
@@ -87,7 +88,7 @@ export async function keepLeaseAlive(
             else io.out(`kept lease ${id} alive for ${ttlMs} ms\n`);
             if (options.once) return EXIT.ok;
             const nextMs = sentMs + ttlMs * renewShare - performance.now();
-            await pause(Math.max(0, nextMs), signal);
+            await sleep(systemClock, Math.max(0, nextMs), { signal });
             ({ ttlMs, sentMs } = await renewInTime(client, id, sentMs + ttlMs, signal));
           }
         },
@@ -124,7 +125,7 @@ async function renewInTime(
     } catch (error) {
       const isOver = performance.now() >= endMs || isEngineError(error, "LEASE_NOT_FOUND");
       if (isOver || !isEngineError(error)) throw error;
-      await pause((endMs - startMs) * repeatShare, signal);
+      await sleep(systemClock, (endMs - startMs) * repeatShare, { signal });
     }
   }
 }

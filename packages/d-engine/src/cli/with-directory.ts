@@ -8,7 +8,7 @@ import {
   openGuestDirectory,
   storageError,
 } from "@d-engine/server/internal";
-import { SharedPlace } from "../shared/shared-place.js";
+import { HostElection } from "../shared/host-election.js";
 
 /**
  * Runs `use` with the endpoint of the engine that has a data directory open. If there is none, this process
@@ -22,9 +22,9 @@ export async function withDirectory<Result>(
   // Keeps the endpoint valid for a client that outlives the place.
   const directory = await openStoreDirectory(dataDir);
   const lost = new AbortController();
-  let place: SharedPlace | undefined;
+  let place: HostElection | undefined;
   try {
-    place = await SharedPlace.open({ dataDir, isTemporary: true });
+    place = await HostElection.open({ dataDir, isTemporary: true });
     void place.closed.then((error) => error && lost.abort(error));
     return await use(directory.link.endpoint, lost.signal);
   } catch (error) {
@@ -48,7 +48,7 @@ export async function openStoreDirectory(dataDir: string): Promise<GuestDirector
 }
 
 /** Replaces a timeout by its cause, where the directory shows one. */
-function explained(error: unknown, place: SharedPlace, dataDir: string): unknown {
+function explained(error: unknown, place: HostElection, dataDir: string): unknown {
   if (!isEngineError(error)) return error;
   const { code, outcome } = error;
   if (place.isLost() || place.failure !== undefined) {

@@ -3,12 +3,12 @@ import { resolve } from "node:path";
 import type { EngineClient, LeaderInfo } from "@d-engine/client";
 import { Changes } from "@d-engine/client/internal";
 import { EngineError, type Term } from "@d-engine/core";
-import { KeepAlive } from "@d-engine/server";
+import { ProcessRef } from "@d-engine/server";
 import type { EngineConfig } from "../embedded-engine.js";
 import { startConfigOf } from "../start-config.js";
 import type { WaitReadyOptions } from "../wait-ready.js";
+import { HostElection } from "./host-election.js";
 import type { HostInfo } from "./host-source.js";
-import { SharedPlace } from "./shared-place.js";
 
 /** The settings of an `EmbeddedEngine`, and which role this process may take. */
 export interface SharedConfig extends EngineConfig {
@@ -42,12 +42,12 @@ export interface SharedConfig extends EngineConfig {
  * await engine.client().put("greeting", "hello");
  */
 export class SharedEngine implements AsyncDisposable {
-  readonly #place: SharedPlace;
-  readonly #keepAlive = new KeepAlive();
+  readonly #place: HostElection;
+  readonly #keepAlive = new ProcessRef();
   readonly #leave: () => Promise<void>;
   #closed: Promise<void> | undefined;
 
-  private constructor(place: SharedPlace, leave: () => Promise<void>) {
+  private constructor(place: HostElection, leave: () => Promise<void>) {
     this.#place = place;
     this.#leave = leave;
   }
@@ -74,7 +74,7 @@ export class SharedEngine implements AsyncDisposable {
     // The directory may have been replaced a moment ago.
     if (use?.opened?.isLost()) use = undefined;
     if (use === undefined || use.isOver) {
-      const opened = SharedPlace.open(given);
+      const opened = HostElection.open(given);
       const made: Use = { place: opened, users: 0, isOver: false };
       use = made;
       places.set(name, made);
@@ -164,8 +164,8 @@ export class SharedEngine implements AsyncDisposable {
 
 /** One engine of a directory in a process, however often its modules were loaded. */
 interface Use {
-  readonly place: Promise<SharedPlace>;
-  opened?: SharedPlace;
+  readonly place: Promise<HostElection>;
+  opened?: HostElection;
   users: number;
   isOver: boolean;
 }

@@ -1,4 +1,4 @@
-import type { Logger } from "@d-engine/core";
+import { type Logger, sleep } from "@d-engine/core";
 import { type LockHolder, lockHolder } from "@d-engine/server";
 import type { GuestDirectory } from "@d-engine/server/internal";
 import type { HostInfo, HostSource } from "./host-source.js";
@@ -46,7 +46,7 @@ export class SilentHost {
     const { lockDirectory, system } = this.#setup.directory;
     let holder = await lockHolder(lockDirectory, system);
     if (holder !== undefined && holder.silentMs < silentMs) {
-      await this.#pause(silentMs - holder.silentMs);
+      await sleep(this.#setup.directory.system.clock, silentMs - holder.silentMs, { ref: false });
       holder = await lockHolder(lockDirectory, system);
     }
     if (host.current !== info || holder?.pid !== info.pid || holder.silentMs < silentMs) return;
@@ -70,12 +70,6 @@ export class SilentHost {
     } finally {
       await client.close();
     }
-  }
-
-  #pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      this.#setup.directory.system.clock.setTimer(delayMs, resolve);
-    });
   }
 }
 

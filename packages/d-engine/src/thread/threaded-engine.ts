@@ -4,8 +4,8 @@ import { type ChangeSource, Changes } from "@d-engine/client/internal";
 import { EngineError, type NodeIdentity } from "@d-engine/core";
 import {
   guardedLogger,
-  KeepAlive,
   type NodeState,
+  ProcessRef,
   ThreadClient,
   ThreadLink,
 } from "@d-engine/server";
@@ -40,7 +40,7 @@ export interface ThreadedConfig extends Omit<EngineConfig, "onProgress"> {
 export class ThreadedEngine implements AsyncDisposable {
   readonly #started: StartedWorker;
   readonly #link: ThreadLink;
-  readonly #keepAlive = new KeepAlive();
+  readonly #keepAlive = new ProcessRef();
   readonly #leaseEnd = new EngineFailure();
   /**
    * Resolves when the thread has ended, with the error that ended it, if there was one. Never

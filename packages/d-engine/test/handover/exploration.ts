@@ -1,6 +1,6 @@
 import { isEngineError } from "@d-engine/core";
 import { localPortName } from "@d-engine/server/internal";
-import { SharedPlace } from "../../src/shared/shared-place.js";
+import { HostElection } from "../../src/shared/host-election.js";
 import {
   type Counter,
   type ModelEngine,
@@ -31,7 +31,7 @@ export interface World {
 interface User {
   readonly process: ModelProcess;
   readonly guest: ModelGuest;
-  place: SharedPlace | undefined;
+  place: HostElection | undefined;
   added: number;
   isOver: boolean;
 }
@@ -143,7 +143,7 @@ export class Exploration {
   async #use(user: User): Promise<void> {
     const { process } = user;
     try {
-      const place = await SharedPlace.open({ dataDir }, modelPorts(process, this.log));
+      const place = await HostElection.open({ dataDir }, modelPorts(process, this.log));
       user.place = place;
       while (!this.#isStopped && !place.isClosed) {
         await this.#add(user, place);
@@ -159,7 +159,7 @@ export class Exploration {
     user.isOver = true;
   }
 
-  async #add(user: User, place: SharedPlace): Promise<void> {
+  async #add(user: User, place: HostElection): Promise<void> {
     const hosted = place.hosted as unknown as Counter | undefined;
     const count = await (hosted ?? user.guest).add().catch(() => undefined);
     if (count === undefined) return;

@@ -26,10 +26,10 @@ import { type Clock, EngineError, type NodeId } from "@d-engine/core";
 import type { KvStateMachine, WriteOutcome } from "@d-engine/kv";
 import type { KvNode } from "../kv-node/kv-node.js";
 import { membershipSource } from "../kv-node/membership-source.js";
+import { BackpressureQueue } from "./backpressure-queue.js";
 import { EmbeddedWatch, type EmbeddedWatchOwner } from "./embedded-watch.js";
-import { KeepAlive } from "./keep-alive.js";
 import { LongTasks } from "./long-tasks.js";
-import { WaitingLine } from "./waiting-line.js";
+import { ProcessRef } from "./process-ref.js";
 
 /**
  * The client of an engine in the same process: no copy of a request but the one into the log, no
@@ -46,18 +46,18 @@ export class EmbeddedClient extends EncodingClient {
   readonly #node: KvNode;
   readonly #watches = new Set<EmbeddedWatch>();
   readonly #copies = new Slab();
-  readonly #keepAlive: KeepAlive;
+  readonly #keepAlive: ProcessRef;
   readonly #closing = new AbortController();
   readonly #watchOwner: EmbeddedWatchOwner;
-  readonly #writes: WaitingLine;
-  readonly #reads: WaitingLine;
+  readonly #writes: BackpressureQueue;
+  readonly #reads: BackpressureQueue;
   #closed = false;
 
   constructor(node: KvNode) {
     super();
     this.#node = node;
     this.clock = node.driver.time.clock;
-    this.#keepAlive = new KeepAlive(this.clock);
+    this.#keepAlive = new ProcessRef(this.clock);
     const { counters, options } = node.driver;
     const crowdedBytes = options.pendingProposalBytesMax / 4;
     const line = {
@@ -69,11 +69,11 @@ export class EmbeddedClient extends EncodingClient {
       retryAfterMs: options.retryAfterMs,
       ...waitingBounds,
     };
-    this.#writes = new WaitingLine({
+    this.#writes = new BackpressureQueue({
       ...line,
       isCrowded: () => node.driver.metrics().pendingProposalBytes > crowdedBytes,
     });
-    this.#reads = new WaitingLine({ ...line, isCrowded: () => false });
+    this.#reads = new BackpressureQueue({ ...line, isCrowded: () => false });
     this.#watchOwner = {
       keepAlive: this.#keepAlive,
       tasks: new LongTasks(this.clock),

@@ -4,8 +4,8 @@ import { type KeySpan, stringToKey } from "@d-engine/codec";
 import { countWork, EngineError, isEngineError } from "@d-engine/core";
 import { type KvEvent, type KvRecord, recordValue, visibleLease } from "@d-engine/kv";
 import type { LocalWatch, WatchSpec } from "../watch/local-watch.js";
-import type { KeepAlive } from "./keep-alive.js";
 import type { LongTasks } from "./long-tasks.js";
+import type { ProcessRef } from "./process-ref.js";
 
 /** What the watches of one client need of it. */
 export interface EmbeddedWatchOwner {
@@ -14,7 +14,7 @@ export interface EmbeddedWatchOwner {
   /** The copy belongs to the user. */
   copy(value: Uint8Array): Uint8Array;
   ended(watch: EmbeddedWatch): void;
-  readonly keepAlive: KeepAlive;
+  readonly keepAlive: ProcessRef;
   readonly tasks: LongTasks;
 }
 

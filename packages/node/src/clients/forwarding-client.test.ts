@@ -2,7 +2,7 @@ import type { ReadOptions } from "@d-engine/client";
 import type { EncodingClient } from "@d-engine/client/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { MemberPlaces } from "../driver/member-places.js";
+import { MemberPlaces } from "../driver/membership/member-places.js";
 import { follow } from "../driver/testing/outcome.js";
 import { type Cluster, type RunningKvNode, startCluster } from "../driver/testing/start-kv-node.js";
 import { EmbeddedClient } from "./embedded-client.js";

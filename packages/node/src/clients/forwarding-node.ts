@@ -3,9 +3,9 @@ import type { EncodingClient } from "@d-engine/client/internal";
 import { decodeKvQuery, type KvQuery, type KvQueryResult } from "@d-engine/codec";
 import type { Clock, LeaderHint, NodeIdentity } from "@d-engine/core";
 import type { Health } from "../driver/condition/health.js";
+import type { DeadlineOptions } from "../driver/request-options.js";
 import type { KvNode } from "../kv-node/kv-node.js";
 import type {
-  DeadlineOptions,
   LocalMembership,
   LocalNode,
   LocalNodeStatus,

@@ -7,8 +7,8 @@ import {
   type Term,
 } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { AppliedConfiguration } from "./applied-configuration.js";
 import { ApplyPipeline } from "./apply-pipeline.js";
+import { AppliedConfiguration } from "./membership/applied-configuration.js";
 import { VirtualClock } from "./testing/virtual-clock.js";
 
 describe("ApplyPipeline", () => {

@@ -6,8 +6,8 @@ import {
   type LogIndex,
   type StateMachine,
 } from "@d-engine/core";
-import type { AppliedConfiguration } from "./applied-configuration.js";
 import { Fifo } from "./fifo.js";
+import type { AppliedConfiguration } from "./membership/applied-configuration.js";
 
 /** Nothing is left; there is more; or the last part of a long entry was done. */
 type StretchEnd = "all" | "more" | "long entry";

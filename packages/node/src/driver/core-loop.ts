@@ -19,21 +19,21 @@ import {
   type StateMachine,
   type Transport,
 } from "@d-engine/core";
-import type { AppliedConfiguration } from "./applied-configuration.js";
 import { ApplyPipeline } from "./apply-pipeline.js";
 import type { ClusterTime } from "./cluster-time.js";
 import { DiskRoom } from "./condition/disk-room.js";
 import { outdatedDirectory } from "./driver-errors.js";
 import { HeldMessages } from "./held-messages.js";
-import type { Latencies } from "./latencies.js";
-import type { LeaderSilence } from "./leader-silence.js";
-import type { LeaseFeed } from "./lease-feed.js";
+import type { LeaderSilence } from "./leadership/leader-silence.js";
 import { Mailbox } from "./mailbox.js";
-import type { Counters, DriverMetrics } from "./metrics.js";
+import type { AppliedConfiguration } from "./membership/applied-configuration.js";
+import type { BootstrapGate } from "./membership/bootstrap-gate.js";
+import type { ReachableMembers } from "./membership/reachable-members.js";
+import type { Latencies } from "./metrics/latencies.js";
+import type { Counters, DriverMetrics } from "./metrics/metrics.js";
 import { type DriverObserver, SLOW_WRITE_MS } from "./observer.js";
-import type { ReachableMembers } from "./reachable-members.js";
-import { entryFailure } from "./stored-damage.js";
-import type { TakingPart } from "./taking-part.js";
+import type { LeaseFeed } from "./reads/lease-feed.js";
+import { entryFailure } from "./recovery/stored-damage.js";
 
 export interface CoreLoopSetup<Result> {
   readonly node: RaftNode;
@@ -52,7 +52,7 @@ export interface CoreLoopSetup<Result> {
   readonly lease?: LeaseFeed | undefined;
   readonly applySliceMs: number;
   readonly heldMessagesMax: number;
-  readonly takingPart: TakingPart;
+  readonly takingPart: BootstrapGate;
   readonly onLostLog?: ((peer: NodeId) => void) | undefined;
   readonly onLogged?: ((entries: readonly Entry[]) => void) | undefined;
   readonly events: CoreLoopEvents<Result>;

@@ -3,20 +3,20 @@ import { ClusterTime } from "./cluster-time.js";
 import { NodeCondition } from "./condition/node-condition.js";
 import { CoreLoop } from "./core-loop.js";
 import { type DriverSetup, nodeOf } from "./driver-setup.js";
-import { Latencies } from "./latencies.js";
-import { LeaderSilence } from "./leader-silence.js";
-import { LeaderTracker } from "./leader-tracker.js";
-import { Leadership, leaderHintOf } from "./leadership.js";
+import { LeaderSilence } from "./leadership/leader-silence.js";
+import { LeaderTracker } from "./leadership/leader-tracker.js";
+import { Leadership, leaderHintOf } from "./leadership/leadership.js";
 import { Lifecycle } from "./lifecycle.js";
-import { MemberPlaces } from "./member-places.js";
-import { Membership } from "./membership.js";
-import { Counters } from "./metrics.js";
+import { type BootstrapGate, TAKES_PART } from "./membership/bootstrap-gate.js";
+import { MemberPlaces } from "./membership/member-places.js";
+import { Membership } from "./membership/membership.js";
+import { ReachableMembers } from "./membership/reachable-members.js";
+import { Latencies } from "./metrics/latencies.js";
+import { Counters } from "./metrics/metrics.js";
 import { NodeEvents } from "./node-events.js";
-import { ReachableMembers } from "./reachable-members.js";
-import type { Recovered } from "./recovery.js";
+import type { Recovered } from "./recovery/recovery.js";
 import { Requests } from "./requests.js";
 import { Snapshots } from "./snapshots/snapshots.js";
-import { TAKES_PART, type TakingPart } from "./taking-part.js";
 import { TickFeed } from "./tick-feed.js";
 
 /**
@@ -40,7 +40,7 @@ export class DriverParts<Result> {
   readonly snapshots: Snapshots;
   readonly leadership: Leadership;
   readonly lifecycle: Lifecycle;
-  readonly takingPart: TakingPart;
+  readonly takingPart: BootstrapGate;
   readonly places: MemberPlaces;
 
   constructor(setup: DriverSetup<Result>, recovered: Recovered) {

@@ -12,12 +12,12 @@ import {
   type Transport,
 } from "@d-engine/core";
 import type { StampSource } from "./cluster-time.js";
-import type { LeaseFeed } from "./lease-feed.js";
-import type { AnnouncedPlaces, PlaceRecords } from "./member-places.js";
+import type { BootstrapGate } from "./membership/bootstrap-gate.js";
+import type { AnnouncedPlaces, PlaceRecords } from "./membership/member-places.js";
 import type { DriverObserver } from "./observer.js";
 import type { DriverOptions } from "./options.js";
-import type { Recovered } from "./recovery.js";
-import type { TakingPart } from "./taking-part.js";
+import type { LeaseFeed } from "./reads/lease-feed.js";
+import type { Recovered } from "./recovery/recovery.js";
 
 /** What a node runs on. */
 export interface DriverSetup<Result> {
@@ -32,7 +32,7 @@ export interface DriverSetup<Result> {
   /** What members say of it before that is recorded. @defaultValue nothing */
   readonly announcedPlaces?: AnnouncedPlaces | undefined;
   /** @defaultValue nothing keeps the node from taking part */
-  readonly takingPart?: TakingPart | undefined;
+  readonly takingPart?: BootstrapGate | undefined;
   /** Told of the entries that recovery has found behind what is applied, and of all that are appended. */
   readonly onLogged?: ((entries: readonly Entry[]) => void) | undefined;
   readonly clock: Clock;

@@ -1,40 +1,40 @@
-import type {
-  LeaderHint,
-  LogStore,
-  Member,
-  MembershipChange,
-  MembershipConfiguration,
-  NodeId,
-  NodeIdentity,
-  RaftStatus,
-  SnapshotFile,
-  SnapshotLabel,
+import {
+  abortable,
+  type LeaderHint,
+  type LogStore,
+  type Member,
+  type MembershipChange,
+  type MembershipConfiguration,
+  type NodeId,
+  type NodeIdentity,
+  type RaftStatus,
+  type SnapshotFile,
+  type SnapshotLabel,
 } from "@d-engine/core";
-import type {
-  DeadlineOptions,
-  MembershipChangeOptions,
-  ReadRequestOptions,
-} from "../kv-node/local-node.js";
-import { abortable } from "./abortable.js";
 import type { ClusterTime } from "./cluster-time.js";
 import type { NodeCondition } from "./condition/node-condition.js";
 import { DriverParts } from "./driver-parts.js";
 import type { DriverSetup } from "./driver-setup.js";
-import type { Admission } from "./intake.js";
-import type { Latencies } from "./latencies.js";
-import type { LeaderSilence } from "./leader-silence.js";
-import type { LeaderTracker } from "./leader-tracker.js";
-import { leaderHintOf } from "./leadership.js";
+import type { LeaderSilence } from "./leadership/leader-silence.js";
+import type { LeaderTracker } from "./leadership/leader-tracker.js";
+import { leaderHintOf } from "./leadership/leadership.js";
+import { ReadyLeader } from "./leadership/ready-leader.js";
+import { handOver, successorOf } from "./leadership/successor.js";
 import type { Lifecycle, NodeState } from "./lifecycle.js";
-import type { MembershipListener } from "./membership-feed.js";
-import type { Counters, DriverMetrics } from "./metrics.js";
+import type { MembershipListener } from "./membership/membership-feed.js";
+import type { Latencies } from "./metrics/latencies.js";
+import type { Counters, DriverMetrics } from "./metrics/metrics.js";
 import type { DriverOptions } from "./options.js";
-import type { LocalLevel, Serve } from "./reads.js";
-import { ReadyLeader } from "./ready-leader.js";
-import { recover } from "./recovery.js";
+import type { LocalLevel, Serve } from "./reads/reads.js";
+import { recover } from "./recovery/recovery.js";
+import type {
+  DeadlineOptions,
+  DriverReadOptions,
+  MembershipChangeOptions,
+} from "./request-options.js";
 import type { ProposalOptions, Requests } from "./requests.js";
-import { handOver, successorOf } from "./successor.js";
 import type { TickFeed } from "./tick-feed.js";
+import type { Admission } from "./writes/admission-control.js";
 
 /**
  * A running node: the core, its log, its state machine and its callers. Knows its surroundings by
@@ -180,7 +180,8 @@ export class Driver<Result> {
     const { clock } = this.time;
     const timeoutMs = options?.timeoutMs ?? this.options.requestTimeoutMs;
     const deadlineMs = clock.nowMs() + timeoutMs;
-    await abortable(options?.signal, () => this.#parts.takingPart.whenTakingCommands(timeoutMs));
+    options?.signal?.throwIfAborted();
+    await abortable(this.#parts.takingPart.whenTakingCommands(timeoutMs), options?.signal);
     return { ...options, timeoutMs: Math.max(1, deadlineMs - clock.nowMs()) };
   }
 
@@ -225,7 +226,7 @@ export class Driver<Result> {
    * resolves with its value. `serve` must be synchronous; what would keep the event loop for long
    * returns a `LongRead` of a view, which goes on in later turns.
    */
-  read<T>(serve: Serve<T>, options?: ReadRequestOptions): Promise<T> {
+  read<T>(serve: Serve<T>, options?: DriverReadOptions): Promise<T> {
     return this.#requests.read(serve, options, false);
   }
 
@@ -233,7 +234,7 @@ export class Driver<Result> {
    * The same when the event loop has time for it: many that ask at once do not keep it from anything
    * else. `serve` may be called after this has returned, at every level.
    */
-  readInTurn<T>(serve: Serve<T>, options?: ReadRequestOptions): Promise<T> {
+  readInTurn<T>(serve: Serve<T>, options?: DriverReadOptions): Promise<T> {
     return this.#requests.read(serve, options, true);
   }
 
@@ -292,7 +293,8 @@ export class Driver<Result> {
    */
   async saveSnapshot(options: Pick<DeadlineOptions, "signal"> = {}): Promise<SnapshotLabel> {
     this.checkServing();
-    return abortable(options.signal, () => this.#parts.snapshots.save());
+    options.signal?.throwIfAborted();
+    return abortable(this.#parts.snapshots.save(), options.signal);
   }
 
   /** Opens the newest snapshot, or one made as by `saveSnapshot`; it stays until it is closed. */

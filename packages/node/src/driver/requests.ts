@@ -16,12 +16,6 @@ import {
   type RequestId,
   type StateMachine,
 } from "@d-engine/core";
-import type {
-  DeadlineOptions,
-  MembershipChangeOptions,
-  ReadRequestOptions,
-} from "../kv-node/local-node.js";
-import type { AppliedConfiguration } from "./applied-configuration.js";
 import {
   diskFull,
   notServing,
@@ -29,15 +23,21 @@ import {
   stopped,
   stoppedWhileProposed,
 } from "./driver-errors.js";
-import { Gathering } from "./gathering.js";
-import { type Admission, Intake, type IntakeSetup } from "./intake.js";
-import type { Latencies, WaitTimer } from "./latencies.js";
-import { MembershipChanges } from "./membership-changes.js";
-import type { DriverMetrics } from "./metrics.js";
-import { isManyReaders } from "./proposal-pace.js";
-import { type ProposalOutcomes, ProposalQueue } from "./proposal-queue.js";
-import { type LocalLevel, Reads, type Serve } from "./reads.js";
-import { Transfers } from "./transfers.js";
+import { Transfers } from "./leadership/transfers.js";
+import type { AppliedConfiguration } from "./membership/applied-configuration.js";
+import { MembershipChanges } from "./membership/membership-changes.js";
+import type { Latencies, WaitTimer } from "./metrics/latencies.js";
+import type { DriverMetrics } from "./metrics/metrics.js";
+import { type LocalLevel, Reads, type Serve } from "./reads/reads.js";
+import type {
+  DeadlineOptions,
+  DriverReadOptions,
+  MembershipChangeOptions,
+} from "./request-options.js";
+import { type Admission, AdmissionControl, type IntakeSetup } from "./writes/admission-control.js";
+import { BatchLinger } from "./writes/batch-linger.js";
+import { isManyReaders } from "./writes/proposal-pace.js";
+import { type ProposalOutcomes, ProposalQueue } from "./writes/proposal-queue.js";
 
 export interface RequestsSetup<Result> extends IntakeSetup {
   readonly node: RaftNode;
@@ -67,13 +67,13 @@ export interface ProposalOptions extends DeadlineOptions {
  * result, a refusal, its deadline or the end of the node. Every call ends exactly once (C2, L2).
  *
  * What arrives within one turn of the event loop goes to the core together. The writes of a busy cluster
- * gather for longer (`Gathering`), for two ticks at most.
+ * gather for longer (`BatchLinger`), for two ticks at most.
  */
 export class Requests<Result> {
   readonly #setup: RequestsSetup<Result>;
-  readonly #intake: Intake;
+  readonly #intake: AdmissionControl;
   readonly #proposals: ProposalQueue<Result>;
-  readonly #gathering: Gathering;
+  readonly #gathering: BatchLinger;
   readonly #reads: Reads;
   readonly #transfers = new Transfers();
   readonly #changes = new MembershipChanges();
@@ -97,13 +97,13 @@ export class Requests<Result> {
       ended: (tookMs, count) => latencies.write.observe(tookMs, count),
     };
     this.#proposals = new ProposalQueue({ entriesMax, bytesMax }, timer);
-    this.#gathering = new Gathering({
+    this.#gathering = new BatchLinger({
       ...setup,
       queued: () => this.#proposals.openEntries,
       unanswered: () => this.#proposals.gauge.count,
       onExpired: () => this.flush(),
     });
-    this.#intake = new Intake(setup, this.#proposals.gauge);
+    this.#intake = new AdmissionControl(setup, this.#proposals.gauge);
     this.#reads = new Reads({ ...setup, gathered: () => this.#scheduleReads() });
   }
 
@@ -196,7 +196,7 @@ export class Requests<Result> {
   }
 
   /** As `Driver.read`, or if it is `patient` as `Driver.readInTurn`. */
-  read<T>(serve: Serve<T>, options: ReadRequestOptions | undefined, patient: boolean): Promise<T> {
+  read<T>(serve: Serve<T>, options: DriverReadOptions | undefined, patient: boolean): Promise<T> {
     try {
       return this.#reads.read(serve, options, this.#timeoutMs(options), patient);
     } catch (error) {

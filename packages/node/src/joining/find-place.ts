@@ -1,4 +1,5 @@
 import {
+  Backoff,
   type CancelSignal,
   type Clock,
   type DirectoryStart,
@@ -7,9 +8,9 @@ import {
   isEngineError,
   type Logger,
   type NodeIdentity,
+  sleep,
   type Term,
 } from "@d-engine/core";
-import { abortable } from "../driver/abortable.js";
 import { firstOthers } from "../members/first-others.js";
 import { maskedInstanceId } from "../members/instance-mask.js";
 import {
@@ -65,7 +66,7 @@ const attemptMs = 12_000;
 /**
  * Asks the other first members what they know of this node, whose log is empty. Where the cluster has data and
  * the node has to join, it waits until the leader takes it in, however long that is. Resolves to `undefined` when
- * there is nothing to join: the node starts as it is, and greets the others again (`Founding`).
+ * there is nothing to join: the node starts as it is, and greets the others again (`ClusterBootstrap`).
  *
  * @throws EngineError `NODE_REPLACED` when the leader refuses it for a reason that does not pass by itself
  */
@@ -74,7 +75,9 @@ export async function findPlace(setup: PlaceSetup): Promise<Joined | undefined> 
   let place: Place | undefined;
   let told = "";
   let refusedSinceMs: number | undefined;
-  for (let pauseMs = pauseFirstMs; ; pauseMs = Math.min(2 * pauseMs, pauseMaxMs)) {
+  const backoff = new Backoff({ firstMs: pauseFirstMs, maxMs: pauseMaxMs });
+  for (;;) {
+    const pauseMs = backoff.nextMs();
     signal?.throwIfAborted();
     const newest = await newestGreeting(setup);
     const instanceId = await pending.known();
@@ -98,7 +101,7 @@ export async function findPlace(setup: PlaceSetup): Promise<Joined | undefined> 
       logger.warn(`this node is empty, and waits to be taken in by its cluster: ${attempt.why}`);
       told = attempt.why;
     }
-    await abortable(signal, () => new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve)));
+    await sleep(clock, pauseMs, { signal, ref: false });
   }
 }
 

@@ -10,6 +10,7 @@ import {
   type NodeId,
   type NodeIdentity,
   nodeId,
+  sleep,
 } from "@d-engine/core";
 import { cluster, common, create, toBinary } from "@d-engine/proto";
 import type { PeerProof } from "../members/peer-proof.js";
@@ -87,7 +88,7 @@ export async function joinCluster(given: JoinOptions): Promise<Joined> {
     }
     if (why !== told) logger.info(`joining, asking again: ${why}`);
     told = why;
-    await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve));
+    await sleep(clock, pauseMs, { ref: false });
   }
 }
 

@@ -6,7 +6,8 @@ import type {
   SnapshotFile,
   SnapshotLabel,
 } from "@d-engine/core";
-import type { DeadlineOptions, LocalNode } from "./local-node.js";
+import type { DeadlineOptions } from "../driver/request-options.js";
+import type { LocalNode } from "./local-node.js";
 
 /** What one node can do for operators, without forwarding: a `Driver` is one. */
 export interface AdminNode {

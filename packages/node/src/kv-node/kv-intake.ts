@@ -2,7 +2,7 @@ import { appendStamp, decodeWriteCommand, Slab, withIdentity } from "@d-engine/c
 import { EngineError, type LeaderHint } from "@d-engine/core";
 import type { CommandDemands, KvStateMachine } from "@d-engine/kv";
 import type { ClusterTime } from "../driver/cluster-time.js";
-import type { Admission } from "../driver/intake.js";
+import type { Admission } from "../driver/writes/admission-control.js";
 import { accessOf, type Caller, identityOf, throwDenial } from "./caller.js";
 import {
   AUTH_LEVEL,

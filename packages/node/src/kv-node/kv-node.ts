@@ -23,15 +23,13 @@ import {
 import { type Health, judgeHealth } from "../driver/condition/health.js";
 import type { Driver } from "../driver/driver.js";
 import { notServing } from "../driver/driver-errors.js";
-import { LongRead } from "../driver/pending-read.js";
-import type { MemberGuard } from "../members/member-guard.js";
+import { LongRead } from "../driver/reads/pending-read.js";
 import type { LocalWatch, WatchSpec } from "../watch/local-watch.js";
 import { WATCH_DEFAULTS, type WatchBounds } from "../watch/watch-bounds.js";
 import { WatchHub, type WatchMetrics } from "../watch/watch-hub.js";
 import { accessOf, type Caller, LOCAL_IDENTITY, throwDenial } from "./caller.js";
 import { AUTH_LEVEL, type FeatureGate, KV_COMMANDS_LEVEL, openGate } from "./feature-gate.js";
 import { KvIntake, type KvProposal } from "./kv-intake.js";
-import { KvKeeper } from "./kv-keeper.js";
 import type {
   LocalMembership,
   LocalNode,
@@ -43,8 +41,16 @@ import type {
   WriteRequestOptions,
 } from "./local-node.js";
 import { type Scanned, scanAll } from "./long-answers.js";
+import { MaintenanceProposer } from "./maintenance-proposer.js";
 import { type NodeAuth, StoreAuth } from "./node-auth.js";
 import type { UpkeepCommand } from "./timed-store.js";
+
+/** The part of `MemberGuard` that follows the state of authentication. */
+export interface AuthGuard {
+  readonly lacksClusterSecret: boolean;
+  /** Called when authentication is enabled or disabled. */
+  review(): void;
+}
 
 /** The key-value operations of one node: a driver, the store that it feeds and keeps, its watches. */
 export class KvNode implements LocalNode {
@@ -56,7 +62,7 @@ export class KvNode implements LocalNode {
   readonly #upkeep = new Slab();
   readonly #watches: WatchHub;
   readonly #startedMs: number;
-  readonly #guard: MemberGuard | undefined;
+  readonly #guard: AuthGuard | undefined;
 
   /**
    * The driver was started over the store, and with its stamps (`kvStamps`). `features` knows the
@@ -68,7 +74,7 @@ export class KvNode implements LocalNode {
     store: KvStateMachine,
     features: FeatureGate = openGate,
     watchBounds: WatchBounds = WATCH_DEFAULTS,
-    guard?: MemberGuard,
+    guard?: AuthGuard,
   ) {
     invariant(driver.time.follows, "a driver of a key-value store needs its stamps");
     this.driver = driver;
@@ -76,7 +82,7 @@ export class KvNode implements LocalNode {
     this.#guard = guard;
     this.#startedMs = driver.time.clock.nowMs();
     this.#intake = new KvIntake(driver, store, features);
-    const keeper = new KvKeeper({
+    const keeper = new MaintenanceProposer({
       store,
       time: driver.time,
       clock: driver.time.clock,

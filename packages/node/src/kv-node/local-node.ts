@@ -1,4 +1,4 @@
-import type { Consistency, KeyValue } from "@d-engine/client";
+import type { KeyValue } from "@d-engine/client";
 import type { KvQuery, KvQueryResult } from "@d-engine/codec";
 import type {
   CancelSignal,
@@ -14,7 +14,12 @@ import type {
 } from "@d-engine/core";
 import type { WriteOutcome } from "@d-engine/kv";
 import type { Health } from "../driver/condition/health.js";
-import type { MembershipListener } from "../driver/membership-feed.js";
+import type { MembershipListener } from "../driver/membership/membership-feed.js";
+import type {
+  DeadlineOptions,
+  DriverReadOptions,
+  MembershipChangeOptions,
+} from "../driver/request-options.js";
 import type { LocalWatch, WatchSpec } from "../watch/local-watch.js";
 import type { Caller } from "./caller.js";
 import type { NodeAuth } from "./node-auth.js";
@@ -55,21 +60,6 @@ export interface LocalNodeStatus {
   readonly lacksClusterSecret?: boolean;
 }
 
-export interface DeadlineOptions {
-  /** An `AbortSignal`, or as much of one as is needed. */
-  readonly signal?: CancelSignal | undefined;
-  /** Milliseconds from now. */
-  readonly timeoutMs?: number | undefined;
-}
-
-export interface MembershipChangeOptions extends DeadlineOptions {
-  /**
-   * The index of the configuration entry that the caller has seen: with another one in effect the
-   * change is refused with `VERSION_CONFLICT`. `undefined` takes any.
-   */
-  readonly version?: LogIndex | undefined;
-}
-
 export interface WriteRequestOptions extends DeadlineOptions {
   /** @defaultValue the program that the node runs in */
   readonly caller?: Caller | undefined;
@@ -82,9 +72,7 @@ export interface WatchRequestOptions {
   readonly signal?: CancelSignal | undefined;
 }
 
-export interface ReadRequestOptions extends DeadlineOptions {
-  /** `undefined`: the node's default policy. */
-  readonly consistency?: Consistency | undefined;
+export interface ReadRequestOptions extends DriverReadOptions {
   /** As in `WriteRequestOptions`. */
   readonly caller?: Caller | undefined;
 }

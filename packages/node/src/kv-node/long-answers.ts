@@ -1,6 +1,6 @@
 import type { KvStateMachine } from "@d-engine/kv";
-import { LongRead } from "../driver/pending-read.js";
-import { AnswerBytes } from "../streams/answer-bytes.js";
+import { LongRead } from "../driver/reads/pending-read.js";
+import { AnswerBytes } from "./answer-bytes.js";
 
 /** Keys that are read in one part: about a millisecond of work. */
 const PART = 1_000;

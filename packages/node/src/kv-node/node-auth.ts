@@ -1,7 +1,7 @@
 import { type AuthCommand, encodeKvWrite, Slab } from "@d-engine/codec";
 import { type AuthState, deniedRoot, type KvStateMachine } from "@d-engine/kv";
+import type { DeadlineOptions } from "../driver/request-options.js";
 import { accessOf, type Caller, throwDenial } from "./caller.js";
-import type { DeadlineOptions } from "./local-node.js";
 
 export interface AuthOptions extends DeadlineOptions {
   /** `undefined`: the program that the node runs in. */

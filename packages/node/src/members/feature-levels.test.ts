@@ -7,9 +7,9 @@ import {
 } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { silentLogger } from "../../../core/src/ports/logger.js";
+import { decodeSystemCommand, type SystemCommand } from "../driver/membership/system-command.js";
 import { KV_COMMANDS_LEVEL } from "../kv-node/feature-gate.js";
 import { FeatureLevels } from "./feature-levels.js";
-import { decodeSystemCommand, type SystemCommand } from "./system-command.js";
 
 /** The leader of three, which has heard this from the others. */
 function leaderOfThree(announced: Readonly<Record<number, number>>) {

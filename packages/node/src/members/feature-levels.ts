@@ -5,8 +5,8 @@ import {
   type MembershipConfiguration,
   type NodeId,
 } from "@d-engine/core";
+import { encodeSystemCommand } from "../driver/membership/system-command.js";
 import { FEATURE_LEVEL, type FeatureGate } from "../kv-node/feature-gate.js";
-import { encodeSystemCommand } from "./system-command.js";
 
 export interface FeatureLevelsSetup {
   readonly self: NodeId;

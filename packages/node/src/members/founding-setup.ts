@@ -1,9 +1,9 @@
 import type { Clock, Logger, NodeId, NodeIdentity } from "@d-engine/core";
 import type { InstanceDirectory } from "./handshake.js";
+import type { IncarnationTracker } from "./incarnation-tracker.js";
 import type { Greet } from "./introduction.js";
 import type { MemberGuard } from "./member-guard.js";
 import type { GivenAddress } from "./member-search.js";
-import type { MetStarts } from "./met-starts.js";
 import type { PeerProof } from "./peer-proof.js";
 
 export interface FoundingSetup {
@@ -16,7 +16,7 @@ export interface FoundingSetup {
   readonly mayReplace?: boolean | undefined;
   readonly applied: FoundingState;
   /** Which starts of the members' data directories were met. */
-  readonly starts: MetStarts;
+  readonly starts: IncarnationTracker;
   readonly greet: Greet;
   readonly secret?: PeerProof | undefined;
   readonly guard?: Pick<MemberGuard, "isActive"> | undefined;

@@ -7,10 +7,10 @@ import {
 } from "@d-engine/core";
 import type { MemorySize } from "@d-engine/kv";
 import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
+import type { Place } from "../driver/membership/system-command.js";
 import { roomOf, textOfRoom } from "./announced-room.js";
 import { shortInstanceId } from "./instance-mask.js";
 import { placeHeaders, readPlace } from "./member-place.js";
-import type { Place } from "./system-command.js";
 
 /** Who a node says it is, on every connection between nodes (rule R13). */
 export interface PeerIdentity extends Partial<Place> {

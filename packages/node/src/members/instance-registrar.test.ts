@@ -1,8 +1,8 @@
 import { type Entry, type LogIndex, nodeId, silentLogger, type Term } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { LeaderTracker } from "../driver/leader-tracker.js";
+import { LeaderTracker } from "../driver/leadership/leader-tracker.js";
+import { decodeSystemCommand } from "../driver/membership/system-command.js";
 import { InstanceRegistrar } from "./instance-registrar.js";
-import { decodeSystemCommand } from "./system-command.js";
 
 const directoryOf = (id: number) => ({ nodeId: nodeId(id), instanceId: String(id).repeat(32) });
 

@@ -6,11 +6,11 @@ import {
   type LogIndex,
   type NodeId,
 } from "@d-engine/core";
-import type { LeaderTracker } from "../driver/leader-tracker.js";
+import type { LeaderTracker } from "../driver/leadership/leader-tracker.js";
+import { encodeSystemCommand } from "../driver/membership/system-command.js";
 import type { LocalNodeStatus } from "../kv-node/local-node.js";
 import type { InstanceDirectory, PeerIdentity } from "./handshake.js";
 import type { Succession } from "./succession.js";
-import { encodeSystemCommand } from "./system-command.js";
 
 export interface InstanceRegistrarSetup {
   readonly self: PeerIdentity;

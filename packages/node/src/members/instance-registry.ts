@@ -1,5 +1,5 @@
 import type { LogIndex, MembershipConfiguration, NodeId } from "@d-engine/core";
-import type { Place } from "./system-command.js";
+import type { Place } from "../driver/membership/system-command.js";
 
 /** The data directory that a node id had when it was removed from the cluster. */
 export interface Removal {

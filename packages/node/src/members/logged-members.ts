@@ -1,5 +1,5 @@
 import type { Entry, LogIndex, NodeId } from "@d-engine/core";
-import { decodeSystemCommand, isSystemCommand } from "./system-command.js";
+import { decodeSystemCommand, isSystemCommand } from "../driver/membership/system-command.js";
 
 /**
  * What the log says of a cluster that is being founded, committed or not: whether a client has written

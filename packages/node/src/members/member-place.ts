@@ -1,5 +1,5 @@
 import { type CallHeaders, parseHostPort, type ReceivedHeaders } from "@d-engine/rpc";
-import type { Place } from "./system-command.js";
+import type { Place } from "../driver/membership/system-command.js";
 
 const addressKey = "x-d-engine-address";
 const zoneKey = "x-d-engine-zone";

@@ -1,9 +1,9 @@
 import { LOG_ORIGIN, type LogIndex, type NodeId, nodeId, type Term } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
 import { VirtualClock } from "../driver/testing/virtual-clock.js";
+import { IncarnationTracker } from "./incarnation-tracker.js";
 import { encodeGreeting, type Introduction } from "./introduction.js";
 import { MemberSearch } from "./member-search.js";
-import { MetStarts } from "./met-starts.js";
 
 const [one, two, three] = [nodeId(1), nodeId(2), nodeId(3)];
 const clusterId = "c".repeat(32);
@@ -35,7 +35,7 @@ beforeEach(() => {
     addresses: [{ id: two, address: "b:1" }, { id: three, address: "c:1" }, { address: "any:1" }],
     introduction: () => member(one, { address: "a:1" }),
     directory: { lastApplied: 9 as LogIndex, instanceOf: instance },
-    starts: new MetStarts(undefined),
+    starts: new IncarnationTracker(undefined),
     greet: async (address) => {
       greeted.push(address);
       const from = answering.get(address);

@@ -1,5 +1,13 @@
-import type { Clock, Member, NodeId, NodeIdentity, Random } from "@d-engine/core";
+import {
+  type Clock,
+  type Member,
+  type NodeId,
+  type NodeIdentity,
+  type Random,
+  sleep,
+} from "@d-engine/core";
 import { type InstanceDirectory, refusePeer } from "./handshake.js";
+import type { IncarnationTracker } from "./incarnation-tracker.js";
 import {
   decodeGreeting,
   encodeGreetRequest,
@@ -9,7 +17,6 @@ import {
   type Introduction,
 } from "./introduction.js";
 import { isSameAddress } from "./member-place.js";
-import type { MetStarts } from "./met-starts.js";
 import type { PeerProof } from "./peer-proof.js";
 
 /** An address in the settings of this start, and the member that is said to be there, if one is named. */
@@ -24,7 +31,7 @@ export interface MemberSearchSetup {
   /** What this node says of itself. */
   readonly introduction: () => Introduction;
   readonly directory: InstanceDirectory;
-  readonly starts: MetStarts;
+  readonly starts: IncarnationTracker;
   readonly greet: Greet;
   readonly secret?: PeerProof | undefined;
   /** A member has answered, and is reached there. */
@@ -91,9 +98,7 @@ export class MemberSearch {
 
   #pause(): Promise<void> {
     const { clock, random, electionTimeoutMs } = this.#setup;
-    return new Promise((resolve) => {
-      clock.setTimer((random.next() * electionTimeoutMs) / 2, resolve);
-    });
+    return sleep(clock, (random.next() * electionTimeoutMs) / 2, { ref: false });
   }
 
   /** Resolves to the answer, if a member has given it. */

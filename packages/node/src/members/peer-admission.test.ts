@@ -4,7 +4,7 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { silentLogger } from "../../../core/src/ports/logger.js";
 import { received } from "../../../server/src/peers/testing/received-headers.js";
 import type { PeerIdentity } from "./handshake.js";
-import { MetStarts } from "./met-starts.js";
+import { IncarnationTracker } from "./incarnation-tracker.js";
 import { PeerAdmission, type PeerAdmissionOptions } from "./peer-admission.js";
 import type { PeerProof } from "./peer-proof.js";
 
@@ -163,7 +163,7 @@ describe("PeerAdmission", () => {
   it("tells a member that its data directory was set back, which believes it", () => {
     const records = new Map<NodeId, KnownStart>();
     const startsOf = (count: number, nonce: string) =>
-      new MetStarts({
+      new IncarnationTracker({
         own: { count, nonce },
         of: (id) => records.get(id),
         remember: (id, start) => records.set(id, start),

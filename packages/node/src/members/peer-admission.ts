@@ -1,6 +1,7 @@
 import type { DirectoryStart, Logger, LogIndex, NodeId } from "@d-engine/core";
 import type { MemorySize } from "@d-engine/kv";
 import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
+import type { Place } from "../driver/membership/system-command.js";
 import { StatusError } from "../streams/served-call.js";
 import {
   formerHeaders,
@@ -18,11 +19,10 @@ import {
   removalHeaders,
   removedReason,
 } from "./handshake.js";
+import type { IncarnationTracker } from "./incarnation-tracker.js";
 import type { MemberGuard } from "./member-guard.js";
-import type { MetStarts } from "./met-starts.js";
 import type { PeerProof } from "./peer-proof.js";
 import { PeerWarnings } from "./peer-warnings.js";
-import type { Place } from "./system-command.js";
 
 /** What came of a look at the other side of a connection. */
 export type Admission = { readonly peer: PeerIdentity } | Refused;
@@ -47,7 +47,7 @@ export interface PeerAdmissionOptions {
   /** A member showed itself and nothing speaks against it; called at every connection. */
   readonly onContact: (peer: PeerIdentity) => void;
   /** Which starts of the members' data directories were met. */
-  readonly starts?: MetStarts | undefined;
+  readonly starts?: IncarnationTracker | undefined;
   /** Connects to the member anew: who answers at its address is the one that counts. */
   readonly reconnect?: ((peer: NodeId) => void) | undefined;
   /** The member has called, and says that it is reached here. */

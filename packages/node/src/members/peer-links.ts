@@ -1,5 +1,5 @@
 import type { NodeId } from "@d-engine/core";
-import { PeerPlace } from "./peer-place.js";
+import { PeerAddresses } from "./peer-addresses.js";
 
 /** What leads to one peer at one address. */
 export interface PeerLinkLike {
@@ -37,7 +37,7 @@ export class PeerLinks<Way extends PeerLinkLike> {
   /** Removed peers, in the order in which they left. */
   readonly #former = new Set<NodeId>();
   /** Of both. */
-  readonly #places = new Map<NodeId, PeerPlace>();
+  readonly #places = new Map<NodeId, PeerAddresses>();
   readonly #links = new Map<NodeId, Link<Way>>();
 
   constructor(options: PeerLinksOptions<Way>) {
@@ -61,7 +61,7 @@ export class PeerLinks<Way extends PeerLinkLike> {
     for (const id of this.#members.keys()) if (!next.has(id)) this.#remember(id);
     for (const [id, address] of next) {
       const place = this.#places.get(id);
-      if (place === undefined) this.#places.set(id, new PeerPlace(address));
+      if (place === undefined) this.#places.set(id, new PeerAddresses(address));
       else if (this.#members.get(id) !== address && place.configured(address)) this.#close(id);
       this.#former.delete(id);
     }

@@ -7,13 +7,13 @@ import {
   type NodeId,
   type RaftStatus,
 } from "@d-engine/core";
-import type { WitnessedSilence } from "./witnessed-silence.js";
+import type { FailureDetector } from "./failure-detector.js";
 
 export interface SilentVotersSetup {
   readonly self: NodeId;
   /** Milliseconds of silence after which a voter gives way; 0: never. */
   readonly replaceAfterMs: number;
-  readonly witnessed: Pick<WitnessedSilence, "of">;
+  readonly witnessed: Pick<FailureDetector, "of">;
   readonly status: () => RaftStatus;
   /** Learners that could vote at once, the best choice first; none on a node that does not lead. */
   readonly readyLearners: () => readonly NodeId[];

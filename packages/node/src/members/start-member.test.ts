@@ -10,6 +10,7 @@ import {
 import { KvStateMachine } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
 import { received } from "../../../server/src/peers/testing/received-headers.js";
+import type { Place } from "../driver/membership/system-command.js";
 import { DRIVER_DEFAULTS } from "../driver/options.js";
 import { ManualStorage } from "../driver/testing/manual-storage.js";
 import { VirtualClock } from "../driver/testing/virtual-clock.js";
@@ -17,7 +18,6 @@ import { VirtualNetwork } from "../driver/testing/virtual-network.js";
 import { kvStamps } from "../kv-node/kv-stamps.js";
 import { PeerAdmission } from "./peer-admission.js";
 import { startMember } from "./start-member.js";
-import type { Place } from "./system-command.js";
 
 const [one, two] = [nodeId(1), nodeId(2)];
 

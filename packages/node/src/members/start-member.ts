@@ -2,26 +2,26 @@ import { type NodeId, silentLogger, type Transport } from "@d-engine/core";
 import type { MemorySize } from "@d-engine/kv";
 import { Driver } from "../driver/driver.js";
 import type { DriverSetup } from "../driver/driver-setup.js";
-import type { AnnouncedPlaces } from "../driver/member-places.js";
+import type { AnnouncedPlaces } from "../driver/membership/member-places.js";
+import type { Place } from "../driver/membership/system-command.js";
 import { FEATURE_LEVEL } from "../kv-node/feature-gate.js";
+import { AddressRecorder } from "./address-recorder.js";
+import { ClusterBootstrap } from "./cluster-bootstrap.js";
+import { FailureDetector } from "./failure-detector.js";
 import { FeatureLevels } from "./feature-levels.js";
-import { Founding } from "./founding.js";
 import type { FoundingSetup } from "./founding-setup.js";
+import { IncarnationTracker } from "./incarnation-tracker.js";
 import { InstanceRegistrar } from "./instance-registrar.js";
 import type { Greet } from "./introduction.js";
 import { MemberDirectories } from "./member-directories.js";
 import { MemberGuard } from "./member-guard.js";
 import { isSameAddress } from "./member-place.js";
 import { type GivenAddress, MemberSearch } from "./member-search.js";
-import { MetStarts } from "./met-starts.js";
 import type { PeerAdmission, PeerAdmissionOptions } from "./peer-admission.js";
 import type { PeerProof } from "./peer-proof.js";
-import { PlaceKeeper } from "./place-keeper.js";
 import { SilentVoters } from "./silent-voters.js";
 import { Succession } from "./succession.js";
-import type { Place } from "./system-command.js";
 import { SystemStateMachine } from "./system-state-machine.js";
-import { WitnessedSilence } from "./witnessed-silence.js";
 
 /** The way to the other members, which makes sure of each of them. */
 export interface PeerWay extends Transport {
@@ -71,7 +71,7 @@ export interface Member<Result, Way extends PeerWay> {
   /** What all members know. */
   readonly features: FeatureLevels;
   /** Whether it takes part yet; answers others that ask the same. */
-  readonly founding: Founding | undefined;
+  readonly founding: ClusterBootstrap | undefined;
   /** Finds members that have moved. */
   readonly search: MemberSearch | undefined;
 }
@@ -88,7 +88,7 @@ export async function startMember<Result, Way extends PeerWay>(
   const stateMachine = new SystemStateMachine(setup.stateMachine, bootstrap);
   // Contacts are taken in from the first message on, before anybody can record them.
   let registrar: InstanceRegistrar | undefined;
-  const starts = new MetStarts(storage.starts);
+  const starts = new IncarnationTracker(storage.starts);
   const directories = new MemberDirectories(stateMachine);
   const guard = guardOf(setup, directories);
   const peers = setup.connect({
@@ -131,7 +131,7 @@ export async function startMember<Result, Way extends PeerWay>(
   if (guard !== undefined) startGuard(guard, driver, setup.raftOptions.electionTimeoutMs);
   const propose = (command: Uint8Array): Promise<unknown> => driver.proposeSystem(command);
   const configuration = () => driver.status().configuration;
-  const witnessed = new WitnessedSilence({ ...setup, self: nodeId, leader: driver.leader });
+  const witnessed = new FailureDetector({ ...setup, self: nodeId, leader: driver.leader });
   driver.ticks.subscribe(() => witnessed.tick());
   const instances = new InstanceRegistrar({
     succession: successionOf(setup, witnessed),
@@ -165,7 +165,7 @@ export async function startMember<Result, Way extends PeerWay>(
 
 function successionOf<Result, Way extends PeerWay>(
   { storage, raftOptions, replaceAfterMs: afterMs = 0 }: MemberSetup<Result, Way>,
-  witnessed: WitnessedSilence,
+  witnessed: FailureDetector,
 ): Succession {
   const { electionTimeoutMs } = raftOptions;
   return new Succession({ self: storage.identity.nodeId, afterMs, electionTimeoutMs, witnessed });
@@ -199,7 +199,7 @@ function startGuard<Result>(
 
 /** Passes on what greetings say of the members. */
 function followFounding<Result, Way extends PeerWay>(
-  founding: Founding,
+  founding: ClusterBootstrap,
   { driver, instances, peers }: Pick<Member<Result, Way>, "driver" | "instances" | "peers">,
 ): void {
   driver.ticks.subscribe(() => founding.tick());
@@ -216,8 +216,8 @@ function followFounding<Result, Way extends PeerWay>(
 
 function replaceSilentVoters<Result, Way extends PeerWay>(
   driver: Driver<Result>,
-  witnessed: WitnessedSilence,
-  founding: Founding | undefined,
+  witnessed: FailureDetector,
+  founding: ClusterBootstrap | undefined,
   { replaceAfterMs = 0, clock, logger = silentLogger }: MemberSetup<Result, Way>,
 ): void {
   const voters = new SilentVoters({
@@ -246,7 +246,7 @@ function keepPlaces<Result, Way extends PeerWay>(
   }: AnnouncedPlaces & Pick<Member<Result, Way>, "driver" | "instances"> & { gate: FeatureLevels },
 ): void {
   const self = driver.identity.nodeId;
-  const keeper = new PlaceKeeper({
+  const keeper = new AddressRecorder({
     ...known,
     members: () => driver.recordedMembers,
     instanceOf: (id) => instances.instanceOf(id),
@@ -275,13 +275,13 @@ function foundingOf<Result, Way extends PeerWay>(
     addresses,
   }: MemberSetup<Result, Way>,
   known: Pick<FoundingSetup, "applied" | "starts" | "guard">,
-): Founding | undefined {
+): ClusterBootstrap | undefined {
   if (greet === undefined) return undefined;
   const { identity, log } = storage;
   const isEmpty = log.recovered.last.index === 0;
   const way = { greet, secret, clock, logger, address: place?.address, addresses };
   const mayReplace = replaceAfterMs > 0;
-  return new Founding({ identity, isEmpty, foundWithout, mayReplace, ...known, ...way });
+  return new ClusterBootstrap({ identity, isEmpty, foundWithout, mayReplace, ...known, ...way });
 }
 
 function searchOf<Result, Way extends PeerWay>(
@@ -291,8 +291,8 @@ function searchOf<Result, Way extends PeerWay>(
     peers,
     ...known
   }: Pick<PeerWayParts, "directory"> & {
-    readonly starts: MetStarts;
-    readonly founding: Founding | undefined;
+    readonly starts: IncarnationTracker;
+    readonly founding: ClusterBootstrap | undefined;
     readonly peers: Way;
   },
 ): MemberSearch | undefined {

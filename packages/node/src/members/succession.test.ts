@@ -1,9 +1,9 @@
 import type { LogIndex, MembershipConfiguration, NodeId, NodeStatus, Term } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { LeaderTracker } from "../driver/leader-tracker.js";
+import { LeaderTracker } from "../driver/leadership/leader-tracker.js";
 import { VirtualClock } from "../driver/testing/virtual-clock.js";
+import { FailureDetector } from "./failure-detector.js";
 import { Succession } from "./succession.js";
-import { WitnessedSilence } from "./witnessed-silence.js";
 
 const [self, lost] = [1 as NodeId, 2 as NodeId];
 
@@ -25,7 +25,7 @@ function leading(afterMs = 1_000) {
   const clock = new VirtualClock();
   const leader = new LeaderTracker();
   const lead = (leaderId: NodeId, term: number) => leader.update({ leaderId, term: term as Term });
-  const witnessed = new WitnessedSilence({ self, leader, clock });
+  const witnessed = new FailureDetector({ self, leader, clock });
   const succession = new Succession({ self, afterMs, electionTimeoutMs: 300, witnessed });
   lead(self, 1);
   const tick = () => {

@@ -1,6 +1,6 @@
 import { EngineError, type NodeId } from "@d-engine/core";
 import type { LocalNodeStatus } from "../kv-node/local-node.js";
-import type { WitnessedSilence } from "./witnessed-silence.js";
+import type { FailureDetector } from "./failure-detector.js";
 
 export interface SuccessionSetup {
   readonly self: NodeId;
@@ -8,7 +8,7 @@ export interface SuccessionSetup {
   readonly afterMs: number;
   /** Within this time a member answers that runs. */
   readonly electionTimeoutMs: number;
-  readonly witnessed: Pick<WitnessedSilence, "of">;
+  readonly witnessed: Pick<FailureDetector, "of">;
 }
 
 type Seen = Pick<LocalNodeStatus, "configuration" | "commitIndex" | "peers">;

@@ -14,8 +14,8 @@ import {
   type SnapshotRecord,
 } from "@d-engine/core";
 import { create, systemSnapshot, toBinary } from "@d-engine/proto";
+import { fromHex, type Place, toHex } from "../driver/membership/system-command.js";
 import type { InstanceRegistry } from "./instance-registry.js";
-import { fromHex, type Place, toHex } from "./system-command.js";
 
 /**
  * The system's records in a snapshot. Keys are the namespace, a byte for the kind and the node id

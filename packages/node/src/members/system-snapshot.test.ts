@@ -15,9 +15,9 @@ import { describeStateMachine } from "@d-engine/kv/testing";
 import { create, systemSnapshot, toBinary } from "@d-engine/proto";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { encodeSystemCommand, wrapOpaque } from "../driver/membership/system-command.js";
 import { FEATURE_LEVEL } from "../kv-node/feature-gate.js";
 import { REMOVALS_MAX } from "./instance-registry.js";
-import { encodeSystemCommand, wrapOpaque } from "./system-command.js";
 import { readSystemRecord } from "./system-records.js";
 import { SystemStateMachine } from "./system-state-machine.js";
 

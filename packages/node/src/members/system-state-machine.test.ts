@@ -3,7 +3,11 @@ import { type LogIndex, nodeId, type StateMachine } from "@d-engine/core";
 import { KvStateMachine } from "@d-engine/kv";
 import { client, create, toBinary } from "@d-engine/proto";
 import { describe, expect, it } from "vitest";
-import { decodeSystemCommand, encodeSystemCommand, isSystemCommand } from "./system-command.js";
+import {
+  decodeSystemCommand,
+  encodeSystemCommand,
+  isSystemCommand,
+} from "../driver/membership/system-command.js";
 import { SystemStateMachine } from "./system-state-machine.js";
 
 /** Counts what it is given. */

@@ -8,15 +8,15 @@ import {
   type StateRestoration,
   type StateSnapshot,
 } from "@d-engine/core";
-import { checkLevel } from "./feature-levels.js";
-import { InstanceRegistry } from "./instance-registry.js";
 import {
   decodeSystemCommand,
   isSystemCommand,
   type Place,
   type SystemCommand,
   unwrapOpaque,
-} from "./system-command.js";
+} from "../driver/membership/system-command.js";
+import { checkLevel } from "./feature-levels.js";
+import { InstanceRegistry } from "./instance-registry.js";
 import { SystemRestoration, SystemSnapshot } from "./system-snapshot.js";
 
 /**

@@ -1,6 +1,6 @@
 import { EngineError } from "@d-engine/core";
 import { peer } from "@d-engine/proto";
-import type { Founding } from "../members/founding.js";
+import type { ClusterBootstrap } from "../members/cluster-bootstrap.js";
 import { encodeGreeting, introductionOf } from "../members/introduction.js";
 import type { PeerProof, Proven } from "../members/peer-proof.js";
 import { decodeRequest } from "../streams/decode-request.js";
@@ -8,7 +8,7 @@ import type { ServeUnary } from "../streams/served-call.js";
 
 /** Tells a node that has yet to take part what is known of it. */
 export function greet(
-  founding: Pick<Founding, "greeted">,
+  founding: Pick<ClusterBootstrap, "greeted">,
   self: Proven,
   secret: PeerProof | undefined,
 ): ServeUnary {

@@ -1,7 +1,7 @@
 import { encodeReadSuccess, Slab } from "@d-engine/codec";
 import { client } from "@d-engine/proto";
+import { AnswerBytes } from "../kv-node/answer-bytes.js";
 import type { LocalNode } from "../kv-node/local-node.js";
-import { AnswerBytes } from "../streams/answer-bytes.js";
 import { consistencyOf, decodeRequest, tooManyKeys } from "../streams/decode-request.js";
 import type { StreamLimits } from "../streams/limits.js";
 import type { ServeUnary } from "../streams/served-call.js";

@@ -1,6 +1,6 @@
 import { client, create, toBinary } from "@d-engine/proto";
+import { AnswerBytes } from "../kv-node/answer-bytes.js";
 import type { LocalNode } from "../kv-node/local-node.js";
-import { AnswerBytes } from "../streams/answer-bytes.js";
 import { consistencyOf, decodeRequest } from "../streams/decode-request.js";
 import type { StreamLimits } from "../streams/limits.js";
 import type { ServeUnary } from "../streams/served-call.js";

@@ -2,7 +2,7 @@ import type { Clock, SnapshotLabel } from "@d-engine/core";
 import { client, cluster, health, kvService, peer, session } from "@d-engine/proto";
 import type { AdminNode } from "../kv-node/admin-node.js";
 import type { LocalNode } from "../kv-node/local-node.js";
-import type { Founding } from "../members/founding.js";
+import type { ClusterBootstrap } from "../members/cluster-bootstrap.js";
 import type { PeerProof } from "../members/peer-proof.js";
 import { callerFirst } from "../streams/caller-first.js";
 import type { StreamLimits } from "../streams/limits.js";
@@ -52,7 +52,7 @@ export interface MemberServicesSetup {
   /** What whoever joins must prove to know, if anything. */
   readonly secret?: PeerProof | undefined;
   /** Answers nodes that have yet to take part; without it those calls are UNIMPLEMENTED. */
-  readonly founding?: Founding | undefined;
+  readonly founding?: ClusterBootstrap | undefined;
 }
 
 /** For other services over the same node: theirs count among its own. */

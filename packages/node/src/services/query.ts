@@ -1,7 +1,7 @@
 import { encodeKvQueryResult } from "@d-engine/codec";
 import { kvService } from "@d-engine/proto";
+import { queryAnswerBytes } from "../kv-node/answer-bytes.js";
 import type { LocalNode } from "../kv-node/local-node.js";
-import { queryAnswerBytes } from "../streams/answer-bytes.js";
 import { bytesOfField, consistencyOf, decodeRequest, queryOf } from "../streams/decode-request.js";
 import type { ServeUnary } from "../streams/served-call.js";
 

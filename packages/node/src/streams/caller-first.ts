@@ -1,6 +1,7 @@
 import { isEngineError } from "@d-engine/core";
+import type { DeadlineOptions } from "../driver/request-options.js";
 import type { Caller } from "../kv-node/caller.js";
-import type { DeadlineOptions, LocalNode } from "../kv-node/local-node.js";
+import type { LocalNode } from "../kv-node/local-node.js";
 import type { ServeUnary } from "./served-call.js";
 
 type Node = Pick<LocalNode, "auth" | "read" | "status">;

@@ -1,5 +1,5 @@
 import type { AuthCommand } from "@d-engine/codec";
-import type { DeadlineOptions } from "../kv-node/local-node.js";
+import type { DeadlineOptions } from "../driver/request-options.js";
 import type { AuthOptions } from "../kv-node/node-auth.js";
 
 /** A change of users and roles without what is secret. */

@@ -1,7 +1,7 @@
 import { type Clock, countWork } from "@d-engine/core";
 import type { KvEvent } from "@d-engine/kv";
 import type { HubWatch } from "./hub-watch.js";
-import { ListedEvents, looksPerStep, type ToldEvents } from "./told-revision.js";
+import { ListedEvents, looksPerStep, type ToldEvents } from "./shared-event-batch.js";
 import type { UnreadEvents } from "./unread-events.js";
 import { WatchIndex } from "./watch-index.js";
 import type { WatchSource } from "./watch-source.js";

@@ -6,7 +6,7 @@ import {
   NO_PUT,
   type ToldEvents,
   WITH_PREVIOUS,
-} from "./told-revision.js";
+} from "./shared-event-batch.js";
 import type { UnreadEvents } from "./unread-events.js";
 import { type BufferBounds, WatchBuffer } from "./watch-buffer.js";
 import type { WatchSpan } from "./watch-span.js";

@@ -1,5 +1,5 @@
 import type { KvEvent } from "@d-engine/kv";
-import type { EventGroup } from "./told-revision.js";
+import type { EventGroup } from "./shared-event-batch.js";
 import type { UnreadEvents } from "./unread-events.js";
 
 /** Whole revisions, oldest first. */

@@ -5,7 +5,7 @@ import { CatchUp } from "./catch-up.js";
 import { HubWatch, type WatchOwner } from "./hub-watch.js";
 import { LeaderNeed } from "./leader-need.js";
 import type { LocalWatch, WatchSpec } from "./local-watch.js";
-import { looksPerStep, type ToldEvents } from "./told-revision.js";
+import { looksPerStep, type ToldEvents } from "./shared-event-batch.js";
 import { UnreadEvents } from "./unread-events.js";
 import { WakeQueue } from "./wake-queue.js";
 import type { WatchBounds } from "./watch-bounds.js";

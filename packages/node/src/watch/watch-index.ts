@@ -1,6 +1,11 @@
 import { KeyPresence } from "./key-presence.js";
 import { RangeIndex } from "./range-index.js";
-import { ListedEvents, type RevisionSource, ToldEvents, ToldRevision } from "./told-revision.js";
+import {
+  ListedEvents,
+  type RevisionSource,
+  SharedEventBatch,
+  ToldEvents,
+} from "./shared-event-batch.js";
 import type { WatchSpan } from "./watch-span.js";
 
 /**
@@ -62,7 +67,7 @@ export class WatchIndex<T extends { readonly span: WatchSpan }> {
   }
 
   /** The same for a large revision that others were told. */
-  tellAgain(told: ToldRevision, visit: ToldVisitor<T>): void {
+  tellAgain(told: SharedEventBatch, visit: ToldVisitor<T>): void {
     this.#tellMany(told.source, true, visit, told);
   }
 
@@ -71,7 +76,7 @@ export class WatchIndex<T extends { readonly span: WatchSpan }> {
     // Only what somebody watches is made into an object.
     let told: ToldEvents | undefined;
     const tell = (watch: T): void => {
-      told ??= new ToldRevision(source, false).all;
+      told ??= new SharedEventBatch(source, false).all;
       visit(watch, told);
     };
     const same = this.#watchesOf(key);
@@ -84,7 +89,7 @@ export class WatchIndex<T extends { readonly span: WatchSpan }> {
     source: RevisionSource,
     isLarge: boolean,
     visit: ToldVisitor<T>,
-    known?: ToldRevision,
+    known?: SharedEventBatch,
   ): void {
     const { length } = source;
     let [first, last] = ["", ""];
@@ -95,13 +100,13 @@ export class WatchIndex<T extends { readonly span: WatchSpan }> {
       // A command changes a key once, so this is all that its watches are told.
       const same = this.#watchesOf(key);
       if (same === undefined) continue;
-      const told = new ToldRevision(new ListedEvents([source.event(at)]), false).all;
+      const told = new SharedEventBatch(new ListedEvents([source.event(at)]), false).all;
       if (same instanceof Set) for (const watch of same) visit(watch, told);
       else visit(same, told);
     }
     let whole = known;
     this.#ranges.visitOverlapping(first, last, (from, to, watches) => {
-      whole ??= new ToldRevision(source, isLarge);
+      whole ??= new SharedEventBatch(source, isLarge);
       const told = from <= first && last < to ? whole.all : new ToldEvents(whole, from, to);
       for (const watch of watches) visit(watch, told);
     });

@@ -128,7 +128,7 @@ export class ClientConnection extends Http2Connection {
     else super.setting(id, value);
   }
 
-  protected override saidGoodbye(lastStream: number): void {
+  protected override onGoaway(lastStream: number): void {
     // First, so that calls that are told of it look for another connection.
     this.#isLeaving = true;
     this.#listener.leaving();

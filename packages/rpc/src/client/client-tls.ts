@@ -48,6 +48,7 @@ export interface TlsSource {
  * connection is made.
  *
  * @throws EngineError `INVALID_REQUEST` for what cannot be read, or does not belong together
+ * @internal
  */
 export function tlsSourceOf(
   tls: boolean | ClientTls | (() => ClientTls) | undefined,

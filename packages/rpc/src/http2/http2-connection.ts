@@ -95,7 +95,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   }
 
   /** Whether both ends have told, and taken, their settings. */
-  get hasAgreed(): boolean {
+  get settingsAcked(): boolean {
     return this.#hasTheirSettings && this.#hasAcknowledged;
   }
 
@@ -109,7 +109,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   /** Ends the connection now, and tells the other end why. */
   end(code: H2Code, reason: string): void {
     if (this.isEnding) return;
-    this.sayGoodbye(code, reason);
+    this.sendGoaway(code, reason);
     this.hangUp();
     this.breakStreams({ code: undefined, isUntouched: false, reason });
   }
@@ -137,7 +137,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   }
 
   /** Says that a message is arriving, where the other end would otherwise hear nothing for long, if one is. */
-  tellReceipt(bytesMin: number): boolean {
+  flushWindowUpdate(bytesMin: number): boolean {
     return this.#window.flush(bytesMin);
   }
 
@@ -187,8 +187,28 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   }
 
   /** The other end takes up no stream beyond `lastStream`. */
+  protected onGoaway(lastStream: number): void {
+    this.saidGoodbye(lastStream);
+  }
+
+  /** @deprecated Override `onGoaway`. */
   protected saidGoodbye(_lastStream: number): void {
-    // A client that says so closes the connection itself.
+    // A client that sends GOAWAY closes the connection itself.
+  }
+
+  /** @deprecated Use `sendGoaway`. */
+  protected sayGoodbye(code: H2Code, reason: string): void {
+    this.sendGoaway(code, reason);
+  }
+
+  /** @deprecated Use `settingsAcked`. */
+  get hasAgreed(): boolean {
+    return this.settingsAcked;
+  }
+
+  /** @deprecated Use `flushWindowUpdate`. */
+  tellReceipt(bytesMin: number): boolean {
+    return this.flushWindowUpdate(bytesMin);
   }
 
   protected setting(id: number, value: number): void {
@@ -215,7 +235,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   }
 
   /** Reads no more, and tells the other end that, and why. */
-  protected sayGoodbye(code: H2Code, reason: string): void {
+  protected sendGoaway(code: H2Code, reason: string): void {
     this.isEnding = true;
     this.#reader.stop();
     const numbers = Buffer.alloc(8);
@@ -285,7 +305,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
       case FRAME.windowUpdate:
         return this.#windowUpdate(id, payload);
       case FRAME.goaway:
-        return this.saidGoodbye(payload.readUInt32BE(0) & 0x7fff_ffff);
+        return this.onGoaway(payload.readUInt32BE(0) & 0x7fff_ffff);
       default:
         // Priorities and unknown frame types are ignored.
         return undefined;

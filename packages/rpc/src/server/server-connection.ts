@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import { TokenBucket } from "@d-engine/core";
 import { ConnectionFault } from "../http2/connection-fault.js";
 import { FRAME, H2_CODE, type H2Code, SETTING } from "../http2/frame-types.js";
 import { Http2Connection } from "../http2/http2-connection.js";
@@ -6,7 +7,6 @@ import { Http2Stream, type StreamListener } from "../http2/http2-stream.js";
 import { WINDOW_BYTES } from "../http2/windows.js";
 import { AbandonedStreams } from "./abandoned-streams.js";
 import { HTTP1_REFUSAL, Preface, startsHttp1 } from "./preface.js";
-import { RapidResets } from "./rapid-resets.js";
 import { RequestHeaders } from "./request-headers.js";
 
 /** Shares the event loop among connections, so that a burst of requests cannot starve timers. */
@@ -58,7 +58,12 @@ const priorityFramesMax = 256;
 export class ServerConnection extends Http2Connection<RequestHeaders> {
   readonly #options: ServerConnectionOptions;
   readonly #preface = new Preface();
-  readonly #resets = new RapidResets();
+  /**
+   * Detects the rapid reset attack (CVE-2023-44487), with the budget that HTTP/2 servers commonly
+   * allow. Each normal stream earns one reset, so a connection is closed only if most of its
+   * streams are wasted. Go's etcd client, for example, resets a stream for every watch that it ends.
+   */
+  readonly #resets = new TokenBucket({ perSecond: 33, capacity: 1_000 }, 0);
   readonly #abandoned = new AbandonedStreams();
   /** The newest request that was taken up, and the newest that has come. */
   #lastStream = 0;
@@ -116,7 +121,7 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
   sentAll(stream: Http2Stream): void {
     // The rest of the request is of no use to anybody.
     if (!stream.isReceived) this.writer.reset(stream.id, H2_CODE.noError);
-    this.#resets.credit();
+    this.#resets.add(1);
     stream.complete();
   }
 
@@ -184,7 +189,7 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
     }
     const { streamsMax, isOpenEnded, isOfMember, opened, lingering } = this.#options;
     if (this.#caller !== "client") this.#caller = isOfMember?.(headers.path) ? "member" : "client";
-    if (this.streams.size >= streamsMax && this.hasAgreed) {
+    if (this.streams.size >= streamsMax && this.settingsAcked) {
       throw new ConnectionFault(H2_CODE.enhanceYourCalm, `more than ${streamsMax} calls at a time`);
     }
     // Nothing was done, so that the caller may try again.
@@ -206,7 +211,7 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
     stream.break({ code, isUntouched: false });
     // A reset is rapid if it arrives together with its request: the client cannot have waited for anything.
     if (stream.id > this.#newestOfEarlierReads) this.#countRapidReset();
-    else this.#resets.credit();
+    else this.#resets.add(1);
   }
 
   /** Provoking our resets would be as cheap as sending them (CVE-2025-8671). */
@@ -232,7 +237,7 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
   }
 
   #countRapidReset(): void {
-    if (this.#resets.allow(this.heardMs)) return;
+    if (this.#resets.tryTake(1, this.heardMs)) return;
     throw new ConnectionFault(H2_CODE.enhanceYourCalm, "too many streams were reset at once");
   }
 

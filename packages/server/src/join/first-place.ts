@@ -1,7 +1,7 @@
 import type { NodeIdentity, OpenedStorage, Term } from "@d-engine/core";
 import { findPlace, greeter, type Joined, type PlaceSetup } from "@d-engine/node";
 import { type FileSystem, nodeClock } from "@d-engine/storage";
-import { KeepAlive } from "../keep-alive.js";
+import { ProcessRef } from "../process-ref.js";
 import type { Dial } from "../wire/dial.js";
 import { forgetPendingJoin, knownPendingInstance, pendingInstanceId } from "./pending-join.js";
 
@@ -40,7 +40,7 @@ export async function findFirstPlace(
     clock: nodeClock,
   });
   // Between two attempts there is nothing else that would keep the process alive.
-  return await new KeepAlive().during(place);
+  return await new ProcessRef().during(place);
 }
 
 function isEmptyFounder({ identity, log }: OpenedStorage): boolean {

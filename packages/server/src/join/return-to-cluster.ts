@@ -1,8 +1,8 @@
 import { EngineError, type Member, type NodeIdentity, silentLogger } from "@d-engine/core";
 import { type GivenAddress, type JoinOptions, joinCluster } from "@d-engine/node";
 import { nodeClock } from "@d-engine/storage";
-import { KeepAlive } from "../keep-alive.js";
 import type { ResolvedSettings } from "../options.js";
+import { ProcessRef } from "../process-ref.js";
 import type { StartHooks } from "../start-node.js";
 import { forgetPendingJoin, pendingInstanceId } from "./pending-join.js";
 import { type DirectoryFiles, replaceDirectory } from "./replace-directory.js";
@@ -37,7 +37,7 @@ export async function returnWithNewDirectory(
   logger.warn(`${objection}; this node asks to be taken in with a new data directory`);
   // Kept until the new directory is in its place: after a crash on the way it is the same one.
   const instanceId = await pendingInstanceId(files.directory, files.fileSystem);
-  const joined = await new KeepAlive().during(
+  const joined = await new ProcessRef().during(
     joinCluster({
       ...way,
       endpoints: [...new Set([...others, ...addresses].map(({ address }) => address))],

@@ -31,7 +31,7 @@ import {
 } from "@d-engine/codec";
 import { EngineError, isEngineError, type NodeId, type Timer } from "@d-engine/core";
 import { nodeClock } from "@d-engine/storage";
-import { KeepAlive } from "../keep-alive.js";
+import { ProcessRef } from "../process-ref.js";
 
 /** What a client needs to know of the engine that it belongs to. */
 export interface SharedSurroundings {
@@ -60,7 +60,7 @@ export class SharedClient extends EncodingClient {
   protected readonly clock = nodeClock;
   readonly #place: SharedSurroundings;
   readonly #guest: RemoteClient;
-  readonly #keepAlive = new KeepAlive();
+  readonly #keepAlive = new ProcessRef();
   #session: Promise<ClientSession> | undefined;
   #writes = 0;
   #idle: Timer | undefined;

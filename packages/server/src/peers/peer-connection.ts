@@ -1,3 +1,4 @@
+import { Backoff } from "@d-engine/core";
 import {
   CALL_STATUS,
   type CallChannel,
@@ -6,7 +7,6 @@ import {
   type OpenCall,
   type ReceivedHeaders,
 } from "@d-engine/rpc";
-import { Backoff } from "./backoff.js";
 import { reasonOf } from "./call-end.js";
 import { PEER_PATHS } from "./peer-methods.js";
 import { ReadIndexStream } from "./read-index-stream.js";
@@ -69,7 +69,10 @@ export class PeerConnection {
 
   constructor(options: PeerConnectionOptions) {
     this.#options = options;
-    this.#backoff = new Backoff(reconnectFirstMs, reconnectMaxMs, options.random);
+    this.#backoff = new Backoff(
+      { firstMs: reconnectFirstMs, maxMs: reconnectMaxMs },
+      options.random,
+    );
   }
 
   /** Bytes written and not yet on their way. */
@@ -251,7 +254,7 @@ export class PeerConnection {
     }
     this.#unansweredSinceMs = undefined;
     this.#isGreeted = true;
-    this.#backoff.succeeded();
+    this.#backoff.reset();
   }
 
   #lookAt({ code, metadata }: CallEnd): void {

@@ -16,6 +16,7 @@ import type { PeerAdmission } from "@d-engine/node";
 import type { ReceivedHeaders } from "@d-engine/rpc";
 import type { Dial } from "../wire/dial.js";
 import type { AppendEncoder } from "./append-encoder.js";
+import { HeartbeatChannel } from "./heartbeat-channel.js";
 import {
   decodePreVoteResponse,
   decodeReadIndexResponse,
@@ -27,7 +28,6 @@ import {
 } from "./peer-codec.js";
 import { PeerConnection } from "./peer-connection.js";
 import { PEER_PATHS } from "./peer-methods.js";
-import { Pulse } from "./pulse.js";
 import { SnapshotCalls } from "./snapshot-calls.js";
 import { decodeSnapshotResponse } from "./snapshot-codec.js";
 
@@ -83,7 +83,7 @@ export class PeerLink {
   readonly #self: NodeId;
   readonly #listener: PeerLinkListener;
   readonly #connection: PeerConnection;
-  readonly #pulse: Pulse;
+  readonly #pulse: HeartbeatChannel;
   readonly #snapshots: SnapshotCalls;
   readonly #appends: AppendEncoder;
 
@@ -116,7 +116,7 @@ export class PeerLink {
       silenceMs,
       callTimeoutMs: electionTimeoutMs,
     });
-    this.#pulse = new Pulse({
+    this.#pulse = new HeartbeatChannel({
       ...way,
       dial: () => dial(address, { kind: "pulse" }),
       onAnswer: (bytes) => this.#answered(bytes, this.#decodePulse),

@@ -1,17 +1,18 @@
 import { LEADER_TRAILER, parseLeaderTrailer } from "@d-engine/client/internal";
-import type { Logger } from "@d-engine/core";
 import {
+  Backoff,
   type Clock,
   EngineError,
   isEngineError,
+  type Logger,
   type SnapshotLabel,
   type SnapshotStore,
+  sleep,
 } from "@d-engine/core";
 import type { PeerIdentity, PeerProof } from "@d-engine/node";
 import { CALL_STATUS, type ReceivedHeaders } from "@d-engine/rpc";
 import { type Crc32, nodeClock } from "@d-engine/storage";
 import { type Dial, dialer } from "../wire/dial.js";
-import { Backoff } from "./backoff.js";
 import { type PullProgress, PullRefused, pullOnce } from "./snapshot-pull.js";
 
 export interface PullSnapshotOptions {
@@ -52,7 +53,7 @@ export async function pullSnapshot(
   options: PullSnapshotOptions,
 ): Promise<SnapshotLabel | undefined> {
   const { logger, signal, clock = nodeClock, random = Math.random, dial = dialer() } = options;
-  const backoff = new Backoff(pauseFirstMs, pauseMaxMs, random);
+  const backoff = new Backoff({ firstMs: pauseFirstMs, maxMs: pauseMaxMs }, random);
   const report = reporter(logger, clock);
   const { endpoints } = options;
   let [endpoint] = endpoints;
@@ -83,7 +84,7 @@ export async function pullSnapshot(
       }
       endpoint = next.endpoint ?? endpoints[attempts % endpoints.length] ?? endpoint;
       logger.warn(`pulling a snapshot was interrupted, and goes on: ${next.reason}`);
-      await pause(clock, backoff.nextMs(), signal);
+      await sleep(clock, backoff.nextMs(), { signal, ref: false });
     }
   }
 }
@@ -142,18 +143,4 @@ function reporter(logger: Logger, clock: Clock): (progress: PullProgress) => voi
     const { index } = label.lastIncluded;
     logger.info(`pulled ${percent} % of the snapshot at ${index} (${label.bytes} bytes)`);
   };
-}
-
-function pause(clock: Clock, ms: number, signal: AbortSignal | undefined): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const onAbort = (): void => {
-      timer.cancel();
-      reject(signal?.reason);
-    };
-    const timer = clock.setTimer(ms, () => {
-      signal?.removeEventListener("abort", onAbort);
-      resolve();
-    });
-    signal?.addEventListener("abort", onAbort, { once: true });
-  });
 }

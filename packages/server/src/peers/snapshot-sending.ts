@@ -1,8 +1,14 @@
 import { crc32 } from "node:zlib";
-import { EngineError, type NodeId, type SnapshotFile, type Term } from "@d-engine/core";
+import {
+  EngineError,
+  type NodeId,
+  type SnapshotFile,
+  sleep,
+  type Term,
+  TokenBucket,
+} from "@d-engine/core";
 import { storage } from "@d-engine/proto";
 import { nodeClock } from "@d-engine/storage";
-import { Pace } from "./pace.js";
 import {
   type ChunkMetadata,
   type ChunkSender,
@@ -36,7 +42,7 @@ export class SnapshotSending {
   readonly #sender: ChunkSender;
   readonly #options: SendingOptions;
   readonly #write: (bytes: Uint8Array) => Promise<void>;
-  readonly #pace: Pace;
+  readonly #bucket: TokenBucket;
   #fail!: (reason: unknown) => void;
   #metadata: ChunkMetadata | undefined;
   #next = 0;
@@ -57,7 +63,9 @@ export class SnapshotSending {
     this.#sender = { ...leader, totalChunks };
     this.#options = options;
     this.#write = write;
-    this.#pace = new Pace(options.bytesPerSecondMax, () => nodeClock.nowMs());
+    const perSecond = options.bytesPerSecondMax;
+    // Bursts of at most 100 ms leave bandwidth for heartbeats and entries.
+    this.#bucket = new TokenBucket({ perSecond, capacity: perSecond / 10 }, nodeClock.nowMs());
     this.failed = new Promise((_, reject) => {
       this.#fail = reject;
     });
@@ -137,14 +145,13 @@ export class SnapshotSending {
     if (data.length !== chunkSize({ label, chunkBytes }, sequence)) {
       throw new EngineError("DATA_CORRUPTION", `the snapshot is shorter than ${label.bytes} bytes`);
     }
-    await pause(this.#pace.take(data.length));
+    // A chunk waits only for the debt of those before it.
+    const delayMs = this.#bucket.take(0, nodeClock.nowMs());
+    this.#bucket.take(data.length, nodeClock.nowMs());
+    if (delayMs > 0) await sleep(nodeClock, delayMs, { ref: false });
     if (this.#stopped) return;
     const metadata = this.#metadata;
     this.#metadata = undefined;
     await this.#write(encodeChunk(this.#sender, { sequence, crc32: crc32(data), data }, metadata));
   }
-}
-
-function pause(ms: number): Promise<void> | undefined {
-  return ms === 0 ? undefined : new Promise((resolve) => nodeClock.setTimer(ms, resolve));
 }

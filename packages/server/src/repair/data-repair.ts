@@ -1,4 +1,4 @@
-import { sealedBackup } from "@d-engine/client";
+import { sealedBackup } from "@d-engine/client/internal";
 import { EngineError, type LogIndex, type Member, type NodeIdentity } from "@d-engine/core";
 import { type DirectoryRepair, openDirectoryRepair } from "@d-engine/storage";
 import { bootstrapIdentity } from "../bootstrap/initial-cluster.js";

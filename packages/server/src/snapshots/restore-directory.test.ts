@@ -1,8 +1,8 @@
+import { sealedBackup } from "@d-engine/client/internal";
 import { createHash } from "node:crypto";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { sealedBackup } from "@d-engine/client";
 import { encodePut, encodeSnapshotMeta, encodeSnapshotRecords, Slab } from "@d-engine/codec";
 import { isEngineError, type LogIndex, nodeId, type Term } from "@d-engine/core";
 import { KvStateMachine, RESTORED_REVISION_GAP } from "@d-engine/kv";

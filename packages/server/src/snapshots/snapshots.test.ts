@@ -18,7 +18,7 @@ import {
 import { KvStateMachine } from "@d-engine/kv";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { encodeSystemCommand } from "../../../node/src/members/system-command.js";
+import { encodeSystemCommand } from "../../../node/src/driver/membership/system-command.js";
 import { SystemStateMachine } from "../../../node/src/members/system-state-machine.js";
 import { inspectSnapshot } from "./inspect-snapshot.js";
 import { readSnapshot } from "./read-snapshot.js";

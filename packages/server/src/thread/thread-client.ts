@@ -23,7 +23,7 @@ import {
 import type { KvQuery, KvQueryResult } from "@d-engine/codec";
 import { type Clock, EngineError, type NodeId } from "@d-engine/core";
 import { nodeClock } from "@d-engine/storage";
-import { KeepAlive } from "../keep-alive.js";
+import { ProcessRef } from "../process-ref.js";
 import type { ThreadLink } from "./thread-link.js";
 import type { ThreadCallBounds, ThreadRequest, ThreadResults } from "./thread-messages.js";
 import { ThreadWatch } from "./thread-watch.js";
@@ -36,7 +36,7 @@ export class ThreadClient extends EncodingClient {
   protected readonly clock: Clock = nodeClock;
   readonly #link: ThreadLink;
   readonly #watches = new Set<ThreadWatch>();
-  readonly #keepAlive = new KeepAlive();
+  readonly #keepAlive = new ProcessRef();
   readonly #closing = new AbortController();
   #calls = 0;
   #idle: (() => void) | undefined;

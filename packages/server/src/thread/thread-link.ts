@@ -3,7 +3,7 @@ import type { Bytes, Consistency } from "@d-engine/client";
 import type { ChangeSource } from "@d-engine/client/internal";
 import { Slab } from "@d-engine/codec";
 import { assertNever, EngineError, isEngineError } from "@d-engine/core";
-import { TurnPace } from "@d-engine/node";
+import { ReadYielder } from "@d-engine/node";
 import { nodeClock } from "@d-engine/storage";
 import { ELSEWHERE, LocalCopy } from "./local-copy.js";
 import { receivedError, sendable, sendableCommand } from "./sendable.js";
@@ -53,7 +53,7 @@ export class ThreadLink {
   #status: ThreadStatus;
   readonly #copy: LocalCopy | undefined;
   readonly #values = new Slab();
-  readonly #pace = new TurnPace(nodeClock);
+  readonly #pace = new ReadYielder(nodeClock);
   /** Taken into the copy, and not told yet. */
   #takenBytes = 0;
   #lastId = 0;

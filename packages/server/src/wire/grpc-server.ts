@@ -2,7 +2,7 @@ import type {
   AdminNode,
   BugListener,
   CallPassing,
-  Founding,
+  ClusterBootstrap,
   InstanceRecords,
   LocalNode,
   OwnAddress,
@@ -25,7 +25,6 @@ import type { SnapshotSource } from "../peers/snapshot-source.js";
 import type { NodeSecurity } from "../security/node-security.js";
 import { type LibraryCredentials, type ListenerTls, listenerTls } from "../security/server-tls.js";
 import { adminService, authService } from "../services/operator-services.js";
-import { AnswerRoom } from "./answer-room.js";
 import { bind } from "./bind.js";
 import { http1Calls } from "./http1/http1-calls.js";
 import { Http1Server } from "./http1/http1-server.js";
@@ -35,6 +34,7 @@ import { GRPC_LIMITS, type GrpcLimits } from "./limits.js";
 import { memberRelay } from "./member-relay.js";
 import { completePorts, type LegacyPorts, type NodePorts } from "./node-ports.js";
 import { RequestTurns } from "./request-turns.js";
+import { ResponseBudget } from "./response-budget.js";
 
 export interface ServingOptions {
   /** The node that answers. It must outlive the server. */
@@ -44,7 +44,7 @@ export interface ServingOptions {
   /** Who has which node id, asked and told when a node joins. @defaultValue nobody is recorded */
   readonly instances?: InstanceRecords;
   /** Answers nodes that have yet to take part; without it those calls are UNIMPLEMENTED. */
-  readonly founding?: Founding | undefined;
+  readonly founding?: ClusterBootstrap | undefined;
   /** What the node does for operators and learners; without it those calls are UNIMPLEMENTED. */
   readonly admin?: AdminNode;
   /**
@@ -195,7 +195,7 @@ export function serveNode(
     ...(options.peers === undefined ? [] : peerServices(options.peers, snapshotSource(options))),
   ];
   const { server, calls } = portServer(limits, ports, openEnded(services), other?.http);
-  const room = new AnswerRoom({
+  const room = new ResponseBudget({
     ...limits,
     answers,
     unsentBytes: (connection) => server.unsentBytes(connection),

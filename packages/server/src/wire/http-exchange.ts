@@ -3,13 +3,13 @@ import type { HttpCall, ServeHttp } from "@d-engine/node";
 import type { ReceivedHeaders } from "@d-engine/rpc";
 import { ByteQueue } from "@d-engine/rpc/http2";
 import type { Callers } from "../auth/callers.js";
-import { type AnswerRoom, callerGone } from "./answer-room.js";
 import type { HeldRequest, RequestAccount } from "./request-memory.js";
+import { callerGone, type ResponseBudget } from "./response-budget.js";
 
 export interface HttpSetup {
   readonly serve: ServeHttp;
   readonly callers: Pick<Callers, "of">;
-  readonly room: AnswerRoom;
+  readonly room: ResponseBudget;
   readonly requestBytesMax: number;
 }
 

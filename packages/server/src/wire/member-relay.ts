@@ -1,4 +1,5 @@
-import { type ClientTls, tlsSourceOf } from "@d-engine/client";
+import { tlsSourceOf } from "@d-engine/rpc/http2";
+import { type ClientTls } from "@d-engine/client";
 import {
   CLUSTER_HEADER,
   CODE_TRAILER,

@@ -51,7 +51,7 @@ async function slowPort() {
     const socket = await RawSocket.open(`127.0.0.1:${(server.address() as AddressInfo).port}`);
     onTestFinished(() => socket.close());
     socket.greet();
-    await expect.poll(() => connections[at]?.hasAgreed).toBe(true);
+    await expect.poll(() => connections[at]?.settingsAcked).toBe(true);
     let sent = 0;
     const request = () => {
       sent += 1;

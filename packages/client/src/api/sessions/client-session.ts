@@ -1,6 +1,12 @@
 import { type KvQuery, type KvQueryResult, withSession } from "@d-engine/codec";
-import { type Clock, checkTimeout, EngineError, isEngineError, type NodeId } from "@d-engine/core";
-import { pause } from "../abortable.js";
+import {
+  type Clock,
+  checkTimeout,
+  EngineError,
+  isEngineError,
+  type NodeId,
+  sleep,
+} from "@d-engine/core";
 import type {
   Bytes,
   CallOptions,
@@ -237,7 +243,7 @@ export class ClientSession extends EncodingClient implements EngineClient {
     if (this.#window.size === 0 || this.#givenUp.signal.aborted) return;
     if (await endsWhileAnswered(this.#client, this.clock, idle.signal)) return;
     this.giveUp();
-    await pause(this.clock, RELEASE_TIMEOUT_MS, idle.signal).catch(() => undefined);
+    await sleep(this.clock, RELEASE_TIMEOUT_MS, { signal: idle.signal }).catch(() => undefined);
   }
 
   #checkOpen(): void {

@@ -1,5 +1,4 @@
-import { type Clock, type EngineErrorCode, isEngineError } from "@d-engine/core";
-import { pause } from "../abortable.js";
+import { type Clock, type EngineErrorCode, isEngineError, sleep } from "@d-engine/core";
 import type { EngineClient } from "../engine-client.js";
 import { RELEASE_TIMEOUT_MS } from "../kv/release.js";
 
@@ -26,7 +25,7 @@ export async function endsWhileAnswered(
 ): Promise<boolean> {
   const untilMs = clock.nowMs() + endMsMax;
   for (;;) {
-    await pause(clock, lookEveryMs, idle).catch(() => undefined);
+    await sleep(clock, lookEveryMs, { signal: idle }).catch(() => undefined);
     if (idle.aborted) return true;
     if (clock.nowMs() >= untilMs || !(await isAnswered(client))) return idle.aborted;
   }

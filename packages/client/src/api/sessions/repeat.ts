@@ -1,5 +1,10 @@
-import { type Clock, EngineError, type EngineErrorCode, isEngineError } from "@d-engine/core";
-import { pause } from "../abortable.js";
+import {
+  type Clock,
+  EngineError,
+  type EngineErrorCode,
+  isEngineError,
+  sleep,
+} from "@d-engine/core";
 import { RETRY_PAUSE_FIRST_MS, RETRY_PAUSE_MAX_MS, retriesAfter } from "../retry.js";
 
 export interface RepeatOptions {
@@ -56,7 +61,7 @@ export async function repeat<T>(
       if (!isWorthIt || over?.aborted || clock.nowMs() + pauseMs >= deadlineMs) {
         throw inDoubt ? unknownAfter(error, count + 1) : error;
       }
-      await pause(clock, pauseMs, signal);
+      await sleep(clock, pauseMs, { signal });
     }
   }
 }

@@ -1,4 +1,4 @@
-import type { Clock, Random } from "@d-engine/core";
+import { backoffMs, type Clock, type Random } from "@d-engine/core";
 import type { TransportAnswer, TransportCallOptions } from "../../protocol/client-transport.js";
 import type { OpenSessionCall } from "./request-stream.js";
 import type { MakeCall, SessionRequest } from "./session-call.js";
@@ -20,8 +20,7 @@ export interface SessionLinkSetup {
 }
 
 /** Pauses before another attempt double from the first to the last, drawn from the upper half. */
-const pauseFirstMs = 20;
-const pauseMaxMs = 500;
+const reopenBackoff = { firstMs: 20, maxMs: 500 };
 
 /** A node without sessions is asked again after this time: it may have been upgraded. */
 const unknownForMs = 60_000;
@@ -101,8 +100,7 @@ export class SessionLink {
   #pace(end: SessionEnd): void {
     const { clock, random } = this.#setup;
     const nowMs = clock.nowMs();
-    const ceilingMs = Math.min(pauseMaxMs, pauseFirstMs * 2 ** Math.min(this.#failures, 16));
-    const pauseMs = (ceilingMs / 2) * (1 + random.next());
+    const pauseMs = backoffMs(reopenBackoff, this.#failures, random.next());
     if (end.kind === "unknown") this.#elsewhereUntilMs = nowMs + unknownForMs;
     else if (end.kind === "refused") this.#elsewhereUntilMs = nowMs + pauseMs;
     else if (this.#failures > 0) this.#notBeforeMs = nowMs + pauseMs;

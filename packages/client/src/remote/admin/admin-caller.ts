@@ -1,6 +1,5 @@
-import { checkTimeout, EngineError, isEngineError } from "@d-engine/core";
+import { checkTimeout, EngineError, isEngineError, sleep } from "@d-engine/core";
 import type { CallHeaders, NodeChannel } from "@d-engine/rpc";
-import { pause } from "../../api/abortable.js";
 import type { CallOptions } from "../../api/client-types.js";
 import { decideRetry, type OperationKind } from "../../api/retry.js";
 import type { ResolvedConnectOptions } from "../../connections/connect-options.js";
@@ -73,7 +72,7 @@ export class AdminCaller {
           random: random.next(),
         });
         if (decision.kind === "giveUp") throw finalError(error, attempt, timeoutMs);
-        await pause(clock, decision.delayMs, signal);
+        await sleep(clock, decision.delayMs, { signal });
       }
     }
   }

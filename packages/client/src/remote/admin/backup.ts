@@ -9,6 +9,7 @@ import { EngineError, SNAPSHOT_NAMESPACE } from "@d-engine/core";
  *
  * Yields what `pieces` yields, and then that record. Throws `DATA_CORRUPTION` instead when the
  * pieces do not have `checksum` (hexadecimal), where somebody else has said what it is.
+ * @internal
  */
 export async function* sealedBackup(
   pieces: AsyncIterable<Uint8Array>,

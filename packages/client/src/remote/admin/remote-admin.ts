@@ -20,7 +20,7 @@ import {
   resolveConnectOptions,
 } from "../../connections/connect-options.js";
 import type { ConnectionPorts } from "../../connections/connection-ports.js";
-import { clusterPorts } from "../../connections/grpc-ports.js";
+import { clusterPorts } from "../../connections/default-ports.js";
 import { decodeAnswer, encodeRequest } from "../../protocol/wire-messages.js";
 import { leaderOf } from "../../routing/discovery.js";
 import type { Route } from "../../routing/leader-cache.js";

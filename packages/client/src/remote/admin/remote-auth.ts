@@ -2,7 +2,7 @@ import { auth, create, fromBinary, toBinary } from "@d-engine/proto";
 import { pathOf } from "@d-engine/rpc";
 import { type AuthAdmin, type AuthPort, PortAuthAdmin } from "../../api/admin/auth-admin.js";
 import { type ConnectOptions, resolveConnectOptions } from "../../connections/connect-options.js";
-import { clusterPorts } from "../../connections/grpc-ports.js";
+import { clusterPorts } from "../../connections/default-ports.js";
 import { AdminCaller } from "./admin-caller.js";
 
 /**

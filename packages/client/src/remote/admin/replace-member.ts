@@ -1,5 +1,4 @@
-import { type Clock, EngineError, isEngineError } from "@d-engine/core";
-import { pause } from "../../api/abortable.js";
+import { type Clock, EngineError, isEngineError, sleep } from "@d-engine/core";
 import type {
   ClusterAdmin,
   MembersChanged,
@@ -82,7 +81,7 @@ async function addAgain(
       const isBusy =
         isEngineError(error, "CHANGE_IN_PROGRESS") || isEngineError(error, "VERSION_CONFLICT");
       if (!isBusy || call().timeoutMs <= busyMs) throw error;
-      await pause(admin.clock, busyMs, call().signal);
+      await sleep(admin.clock, busyMs, { signal: call().signal });
     }
   }
 }
@@ -101,7 +100,7 @@ async function refuseRunning(
   const heardMs = await silence();
   if (heardMs >= silentMs) return;
   // One that was stopped a moment ago has answered just before.
-  await pause(admin.clock, silentMs - heardMs + agedMs, call().signal);
+  await sleep(admin.clock, silentMs - heardMs + agedMs, { signal: call().signal });
   if ((await silence()) >= silentMs) return;
   throw new EngineError(
     "INVALID_REQUEST",

@@ -1,5 +1,4 @@
-import { type Clock, EngineError, type Random, type Timer } from "@d-engine/core";
-import { pause } from "../../api/abortable.js";
+import { type Clock, EngineError, type Random, sleep, type Timer } from "@d-engine/core";
 import { Watchdog } from "../../connections/operations/watchdog.js";
 import { PROXY_LIMITS } from "../../connections/request-limits.js";
 import type {
@@ -149,7 +148,7 @@ export class WatchStream {
       this.#tellUnserved(failure);
       if (this.#watches.size === 0) break;
       const pauseMs = Math.min(pace.pauseMs() ?? 0, this.#patienceLeftMs);
-      await pause(clock, pauseMs, signal).catch(() => undefined);
+      await sleep(clock, pauseMs, { signal }).catch(() => undefined);
     }
     this.#watchdog.stop();
     this.#running = false;

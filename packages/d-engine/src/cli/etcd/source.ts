@@ -1,5 +1,5 @@
+import { tlsSourceOf } from "@d-engine/rpc/http2";
 import { existsSync } from "node:fs";
-import { tlsSourceOf } from "@d-engine/client";
 import { nodeChannel } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import type { EtcdClientSetup } from "@d-engine/etcd";

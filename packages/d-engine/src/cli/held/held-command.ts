@@ -1,6 +1,6 @@
 import { systemClock } from "@d-engine/client/internal";
 import type { Held } from "@d-engine/coordination";
-import type { Timer } from "@d-engine/core";
+import { sleep, type Timer } from "@d-engine/core";
 import type { CliIo } from "../cli-io.js";
 import type { SignalTarget, StopSignal, ToldSignal } from "./passed-signals.js";
 import { type CommandEnd, ProcessGroup } from "./process-group.js";
@@ -139,7 +139,7 @@ export class HeldCommand implements SignalTarget {
           "d-engine: the command has ended, but not what it started in the background; waiting for it (setsid makes it independent)",
         );
       }
-      await new Promise<void>((resolve) => void systemClock.setTimer(restPollMs, resolve));
+      await sleep(systemClock, restPollMs);
     }
   }
 }

@@ -1,7 +1,8 @@
 import { connectAdmin } from "@d-engine/client";
+import { systemClock } from "@d-engine/client/internal";
+import { sleep } from "@d-engine/core";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
-import { pause } from "../pause.js";
 import type { RemoteOptions } from "../remote-options.js";
 import { readTls } from "../tls-options.js";
 import { untilStopped } from "../until-stopped.js";
@@ -35,7 +36,7 @@ export async function watchStatus(options: WatchStatusOptions, io: CliIo): Promi
         const sinceMs = performance.now();
         show(await poller.poll({ timeoutMs, signal }), options, io, screen);
         await io.flushed();
-        await pause(Math.max(0, interval - (performance.now() - sinceMs)), signal);
+        await sleep(systemClock, Math.max(0, interval - (performance.now() - sinceMs)), { signal });
       }
     } finally {
       screen?.close();

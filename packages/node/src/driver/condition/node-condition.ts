@@ -1,8 +1,8 @@
 import type { NodeIdentity, RaftOptions } from "@d-engine/core";
-import type { LeaderSilence } from "../leader-silence.js";
+import type { LeaderSilence } from "../leadership/leader-silence.js";
+import { DiskFailover, type ReliefSetup } from "./disk-failover.js";
 import type { HealthFacts } from "./health.js";
 import { LoopWatch } from "./loop-watch.js";
-import { Relief, type ReliefSetup } from "./relief.js";
 import { TurnWatch, type TurnWatchSetup } from "./turn-watch.js";
 
 export interface NodeConditionSetup extends ReliefSetup, TurnWatchSetup {
@@ -19,12 +19,12 @@ export class NodeCondition {
   /** How long turns of the event loop are. */
   readonly turns: TurnWatch;
   readonly #setup: NodeConditionSetup;
-  readonly #relief: Relief;
+  readonly #relief: DiskFailover;
   readonly #loop: LoopWatch;
 
   constructor(setup: NodeConditionSetup) {
     this.#setup = setup;
-    this.#relief = new Relief(setup);
+    this.#relief = new DiskFailover(setup);
     this.#loop = new LoopWatch(setup.clock);
     this.turns = new TurnWatch(setup);
   }

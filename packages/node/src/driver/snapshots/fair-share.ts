@@ -1,4 +1,4 @@
-import type { Clock } from "@d-engine/core";
+import { type Clock, sleep } from "@d-engine/core";
 
 /**
  * Has background work take what nobody else wants of the event loop, and a small part of the time
@@ -57,7 +57,7 @@ export class FairShare {
     this.#quietPieces = isQuiet ? this.#quietPieces + 1 : 0;
     const pauseMs = this.#owedMs - (nowMs - this.#markMs);
     if (pauseMs <= 0 || this.#quietPieces >= quietPieces) return;
-    await new Promise<void>((resolve) => this.#clock.setTimer(pauseMs, resolve));
+    await sleep(this.#clock, pauseMs, { ref: false });
   }
 }
 

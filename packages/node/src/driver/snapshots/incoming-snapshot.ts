@@ -12,7 +12,7 @@ import {
   type StateRestoration,
   type Term,
 } from "@d-engine/core";
-import type { Counters } from "../metrics.js";
+import type { Counters } from "../metrics/metrics.js";
 import { chunkCount, equalBytes } from "./chunk-window.js";
 import { loadSnapshot } from "./state-loader.js";
 

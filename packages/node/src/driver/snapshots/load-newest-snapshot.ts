@@ -8,7 +8,7 @@ import {
   type SnapshotFile,
   type StateMachine,
 } from "@d-engine/core";
-import { snapshotFailure } from "../stored-damage.js";
+import { snapshotFailure } from "../recovery/stored-damage.js";
 import { loadSnapshot } from "./state-loader.js";
 
 export interface LoadNewestSetup {

@@ -10,7 +10,7 @@ import {
 import { KvStateMachine } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
 import { silentLogger } from "../../../../core/src/ports/logger.js";
-import { Counters } from "../metrics.js";
+import { Counters } from "../metrics/metrics.js";
 import { DRIVER_DEFAULTS } from "../options.js";
 import { put, text, utf8 } from "../testing/commands.js";
 import { ManualSnapshots } from "../testing/manual-snapshots.js";

@@ -8,9 +8,9 @@ import type {
   RaftNode,
   SnapshotStore,
 } from "@d-engine/core";
-import type { Counters } from "../metrics.js";
+import type { Counters } from "../metrics/metrics.js";
 import type { DriverOptions } from "../options.js";
-import { BackOff } from "./back-off.js";
+import { Cooldown } from "./cooldown.js";
 
 export interface LogPurgerSetup {
   readonly node: RaftNode;
@@ -34,14 +34,14 @@ export interface LogPurgerSetup {
  */
 export class LogPurger {
   readonly #setup: LogPurgerSetup;
-  readonly #backOff: BackOff;
+  readonly #backOff: Cooldown;
   #running: Promise<void> | undefined;
   #full = false;
   #closed = false;
 
   constructor(setup: LogPurgerSetup) {
     this.#setup = setup;
-    this.#backOff = new BackOff(setup.clock);
+    this.#backOff = new Cooldown(setup.clock);
   }
 
   /** Why no more writes are taken in, while the log is at its bound. */

@@ -11,11 +11,11 @@ import type {
   SnapshotStore,
   Term,
   Timer,
+  TokenBucket,
   Transport,
 } from "@d-engine/core";
-import type { Counters } from "../metrics.js";
+import type { Counters } from "../metrics/metrics.js";
 import type { DriverOptions } from "../options.js";
-import type { TokenBucket } from "./token-bucket.js";
 
 export interface OutgoingSnapshotSetup {
   readonly self: NodeId;
@@ -171,7 +171,7 @@ export class OutgoingSnapshot {
   /** Smaller than allowed when the rate is low, so that it is not used up in one burst. */
   get #windowChunks(): number {
     const { options, bucket } = this.#setup;
-    const fitting = Math.floor(bucket.burstBytes / options.snapshotChunkBytes);
+    const fitting = Math.floor(bucket.capacity / options.snapshotChunkBytes);
     return Math.max(1, Math.min(options.snapshotWindowChunks, fitting));
   }
 

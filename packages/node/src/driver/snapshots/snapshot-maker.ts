@@ -22,11 +22,11 @@ import {
   type StateMachine,
   type StateSnapshot,
 } from "@d-engine/core";
-import type { AppliedConfiguration } from "../applied-configuration.js";
-import type { Counters } from "../metrics.js";
+import type { AppliedConfiguration } from "../membership/applied-configuration.js";
+import type { Counters } from "../metrics/metrics.js";
 import type { DriverObserver } from "../observer.js";
 import type { DriverOptions } from "../options.js";
-import { BackOff } from "./back-off.js";
+import { Cooldown } from "./cooldown.js";
 import { Deferred } from "./deferred.js";
 import { FairShare } from "./fair-share.js";
 import { Pacer } from "./pacer.js";
@@ -67,7 +67,7 @@ interface Frozen {
  */
 export class SnapshotMaker {
   readonly #setup: SnapshotMakerSetup;
-  readonly #backOff: BackOff;
+  readonly #backOff: Cooldown;
   /** Applied since the newest snapshot. */
   #since: ReplayCost;
   /** Records of the newest snapshot, or of the state that this node has started with. */
@@ -82,7 +82,7 @@ export class SnapshotMaker {
   /** `replayed`: what recovery applied on top of the newest snapshot. */
   constructor(setup: SnapshotMakerSetup, replayed: Applied) {
     this.#setup = setup;
-    this.#backOff = new BackOff(setup.clock);
+    this.#backOff = new Cooldown(setup.clock);
     this.#since = new ReplayCost(replayed);
     this.#coveredRecords = this.#records;
   }

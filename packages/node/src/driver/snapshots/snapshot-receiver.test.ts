@@ -11,7 +11,7 @@ import {
 import { tableCrc32 } from "@d-engine/storage";
 import { describe, expect, it } from "vitest";
 import { silentLogger } from "../../../../core/src/ports/logger.js";
-import { Counters } from "../metrics.js";
+import { Counters } from "../metrics/metrics.js";
 import { ManualSnapshots } from "../testing/manual-snapshots.js";
 import { VirtualClock } from "../testing/virtual-clock.js";
 import { SnapshotReceiver } from "./snapshot-receiver.js";

@@ -6,8 +6,8 @@ import type {
   Reply,
   RequestId,
 } from "@d-engine/core";
-import { BackOff } from "./back-off.js";
 import { isWellFormed } from "./chunk-window.js";
+import { Cooldown } from "./cooldown.js";
 import {
   type BuiltSnapshot,
   IncomingSnapshot,
@@ -32,7 +32,7 @@ export interface SnapshotReceiverSetup extends IncomingSnapshotSetup {
  */
 export class SnapshotReceiver {
   readonly #setup: SnapshotReceiverSetup;
-  readonly #backOff: BackOff;
+  readonly #backOff: Cooldown;
   #receipt: IncomingSnapshot | undefined;
   #built: { readonly requestId: RequestId; readonly snapshot: BuiltSnapshot } | undefined;
   /** What is being closed; the next receipt begins behind it. */
@@ -41,7 +41,7 @@ export class SnapshotReceiver {
 
   constructor(setup: SnapshotReceiverSetup) {
     this.#setup = setup;
-    this.#backOff = new BackOff(setup.clock);
+    this.#backOff = new Cooldown(setup.clock);
   }
 
   get receiving(): boolean {

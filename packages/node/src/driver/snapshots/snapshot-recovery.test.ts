@@ -1,7 +1,7 @@
 import type { MembershipChange, NodeId, RecoveryProgress } from "@d-engine/core";
 import { KvStateMachine } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
-import { recover } from "../recovery.js";
+import { recover } from "../recovery/recovery.js";
 import type { ManualStorage } from "../testing/manual-storage.js";
 import { follow, resolved, type Standing } from "../testing/outcome.js";
 import { fill } from "../testing/snapshot-state.js";

@@ -7,16 +7,16 @@ import {
   type RaftNode,
   type ReplicationState,
   type Term,
+  TokenBucket,
 } from "@d-engine/core";
 import { tableCrc32 } from "@d-engine/storage";
 import { describe, expect, it } from "vitest";
 import { silentLogger } from "../../../../core/src/ports/logger.js";
-import { Counters } from "../metrics.js";
+import { Counters } from "../metrics/metrics.js";
 import { DRIVER_DEFAULTS } from "../options.js";
 import { ManualSnapshots } from "../testing/manual-snapshots.js";
 import { VirtualClock } from "../testing/virtual-clock.js";
 import { SnapshotSender } from "./snapshot-sender.js";
-import { TokenBucket } from "./token-bucket.js";
 
 const [two, three, four] = [2, 3, 4] as NodeId[] as [NodeId, NodeId, NodeId];
 const lastIncluded = { term: 1 as Term, index: 9 as LogIndex };
@@ -51,7 +51,7 @@ function senderWith(options: Partial<typeof DRIVER_DEFAULTS> = {}) {
     options: { ...DRIVER_DEFAULTS, snapshotChunkBytes: 1_000, ...options },
     logger: silentLogger,
     counters,
-    bucket: new TokenBucket(0, clock.nowMs()),
+    bucket: new TokenBucket({ perSecond: Infinity, capacity: Infinity }, clock.nowMs()),
     answerTimeoutMs: 100,
     post: (event) => posted.push(event),
   });

@@ -8,7 +8,7 @@ import type {
   Term,
   Timer,
 } from "@d-engine/core";
-import { BackOff } from "./back-off.js";
+import { Cooldown } from "./cooldown.js";
 import { OutgoingSnapshot, type OutgoingSnapshotSetup, type Sent } from "./outgoing-snapshot.js";
 
 export interface SnapshotSenderSetup extends OutgoingSnapshotSetup {
@@ -20,7 +20,7 @@ export interface SnapshotSenderSetup extends OutgoingSnapshotSetup {
 interface Target {
   readonly peer: NodeId;
   readonly term: Term;
-  readonly backOff: BackOff;
+  readonly backOff: Cooldown;
   outgoing: OutgoingSnapshot | undefined;
   /** Until the next attempt. */
   timer: Timer | undefined;
@@ -63,7 +63,7 @@ export class SnapshotSender {
     // One that is on its way already answers this wish, too.
     if (this.#closed || this.#targets.get(peer)?.term === term) return;
     this.#drop(peer);
-    const backOff = new BackOff(this.#setup.clock);
+    const backOff = new Cooldown(this.#setup.clock);
     this.#targets.set(peer, { peer, term, backOff, outgoing: undefined, timer: undefined });
     this.#startNext();
   }

@@ -1,4 +1,3 @@
-import type { Logger } from "@d-engine/core";
 import {
   assertNever,
   type Clock,
@@ -6,6 +5,7 @@ import {
   type Entry,
   type InputEvent,
   isEngineError,
+  type Logger,
   type LogIndex,
   type LogStore,
   type NodeId,
@@ -18,10 +18,11 @@ import {
   type SnapshotStore,
   type SnapshotWork,
   type StateMachine,
+  TokenBucket,
   type Transport,
 } from "@d-engine/core";
-import type { AppliedConfiguration } from "../applied-configuration.js";
-import type { Counters, DriverMetrics } from "../metrics.js";
+import type { AppliedConfiguration } from "../membership/applied-configuration.js";
+import type { Counters, DriverMetrics } from "../metrics/metrics.js";
 import type { DriverObserver } from "../observer.js";
 import type { DriverOptions } from "../options.js";
 import type { BuiltSnapshot } from "./incoming-snapshot.js";
@@ -30,7 +31,6 @@ import type { Applied } from "./replay-cost.js";
 import { SnapshotMaker, type SnapshotSource } from "./snapshot-maker.js";
 import { SnapshotReceiver } from "./snapshot-receiver.js";
 import { SnapshotSender } from "./snapshot-sender.js";
-import { TokenBucket } from "./token-bucket.js";
 
 export interface SnapshotsSetup {
   readonly self: NodeId;
@@ -86,7 +86,12 @@ export class Snapshots {
     const { snapshots: store, stateMachine } = setup;
     if (store === undefined || !isSource(stateMachine)) return;
     const { options, clock, electionTimeoutMs: answerTimeoutMs } = setup;
-    const bucket = new TokenBucket(options.snapshotBytesPerSecond, clock.nowMs());
+    const perSecond = options.snapshotBytesPerSecond || Number.POSITIVE_INFINITY;
+    // A quarter of a second keeps bursts small.
+    const bucket = new TokenBucket(
+      { perSecond, capacity: perSecond / 4, initial: 0 },
+      clock.nowMs(),
+    );
     const shared = { ...setup, snapshots: store };
     const maker = new SnapshotMaker(
       {

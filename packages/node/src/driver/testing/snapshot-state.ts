@@ -1,7 +1,7 @@
 import type { Entry, SnapshotLabel } from "@d-engine/core";
 import { KvStateMachine } from "@d-engine/kv";
-import { AppliedConfiguration } from "../applied-configuration.js";
 import { applyEntry } from "../apply-pipeline.js";
+import { AppliedConfiguration } from "../membership/applied-configuration.js";
 import { loadNewestSnapshot } from "../snapshots/load-newest-snapshot.js";
 import { put } from "./commands.js";
 import type { ManualStorage } from "./manual-storage.js";

@@ -10,9 +10,9 @@ import {
 } from "@d-engine/codec";
 import { type Clock, EngineError, isEngineError } from "@d-engine/core";
 import { Fifo } from "../../driver/fifo.js";
+import { AnswerBytes, queryAnswerBytes } from "../../kv-node/answer-bytes.js";
 import type { Caller } from "../../kv-node/caller.js";
 import type { LocalNode, ReadRequestOptions } from "../../kv-node/local-node.js";
-import { AnswerBytes, queryAnswerBytes } from "../answer-bytes.js";
 import { checkCaller, UNCHECKED_BYTES_MAX } from "../caller-first.js";
 import { consistencyOf, queryOf, tooManyKeys } from "../decode-request.js";
 import type { StreamLimits } from "../limits.js";

@@ -1,7 +1,7 @@
 import { encodeWatchEvents, type KvPair, stringToKey, type WatchedChange } from "@d-engine/codec";
 import { type Clock, countWork } from "@d-engine/core";
 import { type KvEvent, type KvRecord, recordValue, visibleLease } from "@d-engine/kv";
-import { eventBytes } from "../../watch/told-revision.js";
+import { eventBytes } from "../../watch/shared-event-batch.js";
 import type { SharedAnswer } from "../unread-answers.js";
 
 /** The bytes of one `WatchEvents`, in pieces that follow each other. Shared by all who send them. */

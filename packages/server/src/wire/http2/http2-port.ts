@@ -2,7 +2,7 @@ import { createServer, type Server, type Socket } from "node:net";
 import { createServer as createTlsServer, type TLSSocket } from "node:tls";
 import type { Timer } from "@d-engine/core";
 import type { HostPort } from "@d-engine/rpc";
-import { type Bounds, ServerConnection, Upkeep } from "@d-engine/rpc/http2";
+import { type ConnectionLimits, ConnectionMonitor, ServerConnection } from "@d-engine/rpc/http2";
 import { nodeClock } from "@d-engine/storage";
 import type { ListenerTls } from "../../security/server-tls.js";
 import type { ConnectionGate } from "../connection-gate.js";
@@ -16,7 +16,7 @@ import type { RequestTurns } from "../request-turns.js";
 import type { ServedCalls } from "./served-calls.js";
 import { tlsFailureOf } from "./tls-failure.js";
 
-export interface Http2PortSetup extends Bounds {
+export interface Http2PortSetup extends ConnectionLimits {
   readonly gate: ConnectionGate;
   readonly metrics: PortMetrics;
   readonly events: PortEvents;
@@ -45,7 +45,7 @@ export class Http2Port {
   /** Connections that have sent nothing yet, where they may speak either. */
   readonly #silent = new Set<Socket>();
   readonly #connections = new Map<string, ServerConnection>();
-  readonly #upkeep: Upkeep;
+  readonly #upkeep: ConnectionMonitor;
   readonly #places = new WeakMap<ServerConnection, CallConnection>();
   /** Times that a look must not be much longer than. */
   readonly #boundsMs: readonly number[];
@@ -62,7 +62,7 @@ export class Http2Port {
     this.#setup = setup;
     const { slowReaderMs, slowRequestMs, keepaliveTimeoutMs, connectionIdleMs } = setup;
     this.#boundsMs = [slowReaderMs, slowRequestMs, keepaliveTimeoutMs, connectionIdleMs];
-    this.#upkeep = new Upkeep(setup, setup.metrics);
+    this.#upkeep = new ConnectionMonitor(setup, setup.metrics);
   }
 
   /** Called before any connection is there. `http1` takes those that speak that, if anybody does. */
@@ -118,7 +118,7 @@ export class Http2Port {
     });
     for (const connection of [...this.#connections.values()]) {
       // What has not got as far as to make a call is waited for by nobody.
-      if (connection.hasAgreed || connection.hasServed) connection.drain();
+      if (connection.settingsAcked || connection.hasServed) connection.drain();
       else connection.destroy();
     }
     const served = new Set([...this.#connections.keys()]);
@@ -198,7 +198,7 @@ export class Http2Port {
     const handshake = nodeClock.setTimer(handshakeTimeoutMs, () => {
       // After a turn that took long, what has arrived meanwhile is read first.
       setImmediate(() => {
-        if (connection.hasAgreed || socket.destroyed) return;
+        if (connection.settingsAcked || socket.destroyed) return;
         metrics.handshakes += 1;
         connection.destroy();
       });
@@ -215,7 +215,7 @@ export class Http2Port {
     const delayMs = Math.min(isUrgent ? tendEveryMs : restMs, ...this.#boundsMs);
     this.#timer = nodeClock.setTimer(delayMs, () => {
       this.#timer = undefined;
-      const goesOn = this.#upkeep.tend(this.#connections.values());
+      const goesOn = this.#upkeep.sweep(this.#connections.values());
       if (this.#connections.size > 0) this.#tendLater(goesOn);
     });
   }

@@ -18,15 +18,15 @@ import {
 import { type CallHeaders, pathOf, type ReceivedHeaders } from "@d-engine/rpc";
 import type { Http2Stream, RequestHeaders, StreamListener } from "@d-engine/rpc/http2";
 import type { Callers } from "../../auth/callers.js";
-import { type AnsweredCall, type AnswerRoom, callerGone } from "../answer-room.js";
 import type { CallConnection } from "../http-exchange.js";
+import { type AnsweredCall, callerGone, type ResponseBudget } from "../response-budget.js";
 import { type ExchangeListener, GrpcExchange } from "./grpc-exchange.js";
 import { openPlainRequest, serveNoPages, serveNotGrpc } from "./plain-request.js";
 
 /** What every call is served with. */
 export interface CallSetup {
   readonly callers: Pick<Callers, "of">;
-  readonly room: AnswerRoom;
+  readonly room: ResponseBudget;
   readonly onBug: BugListener;
   readonly requestBytesMax: number;
 }

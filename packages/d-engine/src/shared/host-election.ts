@@ -1,0 +1,368 @@
+import { resolve } from "node:path";
+import type { RemoteClient } from "@d-engine/client";
+import type { AbstractKvClient } from "@d-engine/client/internal";
+import { EngineError, isEngineError, type Logger, silentLogger, sleep } from "@d-engine/core";
+import {
+  type GuestLink,
+  guardedLogger,
+  lockHolder,
+  ProcessRef,
+  SharedClient,
+  type SharedSurroundings,
+} from "@d-engine/server";
+import {
+  awaitHolderExit,
+  EngineFailure,
+  errnoOf,
+  type GuestDirectory,
+  type HolderExit,
+  storageError,
+} from "@d-engine/server/internal";
+import type { EmbeddedEngine } from "../embedded-engine.js";
+import type { ThreadedEngine } from "../thread/threaded-engine.js";
+import { HostSource } from "./host-source.js";
+import { JoinedDirectory } from "./joined-directory.js";
+import { type PlacePorts, placePorts } from "./place-ports.js";
+import {
+  frozenMs,
+  hiddenHostError,
+  isHostRemote,
+  otherUserError,
+  reachHost,
+} from "./reach-host.js";
+import type { SharedConfig } from "./shared-engine.js";
+import { SilentHost } from "./silent-host.js";
+
+export interface PlaceConfig extends SharedConfig {
+  /**
+   * Set by commands, which do not have the settings of the store's owner. They host only while no engine
+   * wants to, and leave history, log and snapshots as they are.
+   */
+  readonly isTemporary?: boolean;
+}
+
+/** The delay before the next attempt after a failure. */
+const retryMs = 1_000;
+/** The same while the directory is locked and its holder cannot be reached. */
+const hiddenHostRetryMs = 100;
+/** Roughly how long a guest takes to be seen as the next host. */
+const turnMs = 25;
+/** Lets engines go first when a command could take over. */
+const temporaryDelayMs = 300;
+/** Errors that a retry cannot fix. */
+const permanent: ReadonlySet<string> = new Set([
+  "DATA_CORRUPTION",
+  "DATA_DIR_LOST",
+  "INVALID_REQUEST",
+  "INVALID_ADDRESS",
+  "STORAGE_PERMISSION_DENIED",
+]);
+
+/**
+ * This process's part in a shared data directory: it hosts the engine, or is a guest of the process that
+ * does. The directory's lock alone decides which (rule S1), and the kernel reports the end of a host (S2).
+ * Once it has served a store, it stays with that store or stops.
+ */
+export class HostElection implements SharedSurroundings {
+  readonly host = new HostSource();
+  /** Resolves when it is closed, with the error if it failed. */
+  readonly closed: Promise<Error | undefined>;
+  readonly exactlyOnce: boolean;
+  readonly #config: PlaceConfig;
+  readonly #ports: PlacePorts;
+  readonly #joined: JoinedDirectory;
+  readonly #logger: Logger;
+  readonly #closing = new AbortController();
+  readonly #failure = new EngineFailure();
+  readonly #keepAlive: ProcessRef;
+  readonly #served: Promise<void>;
+  #onServed: (() => void) | undefined;
+  #onNotServed: ((error: unknown) => void) | undefined;
+  #onClosed: ((error: Error | undefined) => void) | undefined;
+  /** Resolves when nothing of this process is left in the directory. */
+  readonly #left: Promise<void>;
+  #hasServed = false;
+  #engine: EmbeddedEngine | ThreadedEngine | undefined;
+  #hosted: AbstractKvClient | undefined;
+  #silent: SilentHost | undefined;
+  /** Since when the directory has been locked by a holder that cannot be reached. */
+  #hiddenSinceMs: number | undefined;
+  /** The connections of open clients. */
+  readonly #guests = new Set<RemoteClient>();
+
+  private constructor(config: PlaceConfig, ports: PlacePorts) {
+    this.#config = config;
+    this.#ports = ports;
+    this.#keepAlive = new ProcessRef(ports.clock);
+    this.exactlyOnce = config.exactlyOnce ?? true;
+    this.#joined = new JoinedDirectory(resolve(config.dataDir), ports, (error) =>
+      this.#stop(error),
+    );
+    this.#served = new Promise((resolve, reject) => {
+      this.#onServed = resolve;
+      this.#onNotServed = reject;
+    });
+    this.closed = new Promise((resolve) => {
+      this.#onClosed = resolve;
+    });
+    this.#logger = config.logger === undefined ? silentLogger : guardedLogger(config.logger);
+    this.#left = this.#run()
+      .then(
+        () => this.#stop(undefined),
+        (error: Error) => this.#stop(error),
+      )
+      .then(() => this.#leave());
+  }
+
+  /** Resolves when calls can be served, by this process or another. */
+  static async open(config: PlaceConfig, ports: PlacePorts = placePorts): Promise<HostElection> {
+    const place = new HostElection(config, ports);
+    await place.#keepAlive.during(place.#served);
+    return place;
+  }
+
+  get isClosed(): boolean {
+    return this.#closing.signal.aborted;
+  }
+
+  get failure(): EngineError | undefined {
+    return this.#failure.reason;
+  }
+
+  get hosted(): AbstractKvClient | undefined {
+    return this.#hosted;
+  }
+
+  /** The engine in this process, while it hosts. */
+  get engine(): EmbeddedEngine | ThreadedEngine | undefined {
+    return this.#engine;
+  }
+
+  get link(): GuestLink {
+    const directory = this.#joined.current;
+    if (directory === undefined) throw new EngineError("CLOSED", "the engine is closed");
+    return directory.link;
+  }
+
+  client(): SharedClient {
+    const guest = this.link.client(this.#config.requestTimeoutMs ?? 5_000);
+    this.#guests.add(guest);
+    return this.#failure.bind(new SharedClient(this, guest, () => this.#guests.delete(guest)));
+  }
+
+  hold(lease: number, lost: AbortSignal): void {
+    this.#joined.hold(lease, lost);
+  }
+
+  doubt(): void {
+    this.#silent?.doubt();
+  }
+
+  /** Checks now whether the directory or its store is gone, and stops if so. */
+  isLost(): boolean {
+    return this.#joined.isLost();
+  }
+
+  /** Gives up the directory once the calls in flight, of all processes, have been answered. */
+  async close(): Promise<void> {
+    this.#closing.abort(new EngineError("CLOSED", "the engine is closed"));
+    await this.#keepAlive.during(this.#left);
+  }
+
+  async #run(): Promise<void> {
+    while (!this.isClosed) {
+      try {
+        await this.#hostOrVisit();
+      } catch (thrown) {
+        if (this.isLost() || this.isClosed) return;
+        const error = errnoOf(thrown) ? storageError("sharing", this.#joined.path, thrown) : thrown;
+        if (!this.#hasServed || (isEngineError(thrown) && permanent.has(thrown.code))) throw error;
+        await this.#retryAfter(error);
+      }
+    }
+  }
+
+  async #retryAfter(error: unknown): Promise<void> {
+    this.#logger.error("this process does not host the engine at the moment", { error });
+    await this.#pause(retryMs);
+  }
+
+  async #hostOrVisit(): Promise<void> {
+    const found = await this.#joined.find();
+    if (this.#config.mayHost === false) return await this.#visitOnly(found);
+    let failure: Error | undefined;
+    try {
+      failure = await this.#serve();
+    } catch (error) {
+      if (!isEngineError(error, "DATA_DIR_LOCKED") || process.platform === "win32") throw error;
+      const directory = await this.#joined.require();
+      if (!this.#hasServed && (await isHostRemote(directory))) throw error;
+      return await this.#visit(directory);
+    }
+    if (isEngineError(failure, "DATA_DIR_LOST")) this.#stop(failure);
+    if (this.isClosed) return;
+    await (failure === undefined ? this.#pause(temporaryDelayMs) : this.#retryAfter(failure));
+  }
+
+  /** Hosts until the engine ends, and resolves to its failure, if any. */
+  async #serve(): Promise<Error | undefined> {
+    const { isTemporary, ...config } = this.#config;
+    const hosting = new AbortController();
+    const stop = (): void => hosting.abort(new EngineError("CLOSED", "the engine is closed"));
+    this.#closing.signal.addEventListener("abort", stop);
+    if (this.isClosed) stop();
+    const claim = {
+      directory: this.#joined.current?.ref,
+      needsStore: this.#hasServed || isTemporary,
+      ...(isTemporary && { onYield: stop }),
+    };
+    // Each attempt of a waiting call would slow down the start that it waits for.
+    for (const guest of this.#guests) guest.expectRetry();
+    try {
+      const given = { ...config, dataDir: this.#joined.path, claim };
+      return await this.#host(await this.#ports.startEngine(given, hosting.signal), hosting.signal);
+    } catch (error) {
+      if (hosting.signal.aborted) return undefined;
+      throw error;
+    } finally {
+      this.#closing.signal.removeEventListener("abort", stop);
+    }
+  }
+
+  async #host(
+    engine: EmbeddedEngine | ThreadedEngine,
+    stop: AbortSignal,
+  ): Promise<Error | undefined> {
+    try {
+      const directory = await this.#joined.require();
+      await this.#joined.showPresence(directory);
+      const { lockDirectory, system } = directory;
+      const machine = (await lockHolder(lockDirectory, system))?.machine ?? "";
+      this.#startServing(directory);
+      this.#engine = engine;
+      this.#hosted = engine.client();
+      this.host.become({ pid: system.pid, machine, sinceMs: system.clock.wallMs(), isSelf: true });
+      stop.addEventListener("abort", () => void engine.close());
+      if (stop.aborted) await engine.close();
+      return await engine.closed;
+    } catch (error) {
+      await engine.close();
+      throw error;
+    } finally {
+      this.#hosted = undefined;
+      this.#engine = undefined;
+      this.host.become(undefined);
+    }
+  }
+
+  /** For a process that may not host. */
+  async #visitOnly(directory: GuestDirectory | undefined): Promise<void> {
+    // A host that was killed has left its record, too.
+    const holder = directory && (await lockHolder(directory.lockDirectory, directory.system));
+    if (directory !== undefined && holder !== undefined) await this.#visit(directory);
+    if (this.#hasServed) return await this.#pause(retryMs);
+    const message = `no process has ${this.#config.dataDir} open, and this one is not allowed to host it (mayHost is false)`;
+    throw new EngineError("CLUSTER_UNAVAILABLE", message);
+  }
+
+  /** Is a guest until the host has gone. */
+  async #visit(directory: GuestDirectory): Promise<void> {
+    const { lockDirectory, system } = directory;
+    // The sockets of a fresh copy may still lead to the host of the original.
+    const isCopy = (await lockHolder(lockDirectory, system))?.isOfOriginal === true;
+    const exit = isCopy ? undefined : await this.#follow(directory);
+    if (exit === undefined || exit.kind === "absent") return await this.#awaitHiddenHost(directory);
+    this.#hiddenSinceMs = undefined;
+    if (exit.kind === "lost" && this.#hasServed)
+      throw new EngineError("DATA_DIR_LOST", exit.message);
+    // Any guest may take over, and the lock lets one do so. It costs them less to try in turn.
+    const { isTemporary } = this.#config;
+    await this.#pause(isTemporary ? temporaryDelayMs : (await this.#joined.rank()) * turnMs);
+  }
+
+  async #follow(directory: GuestDirectory): Promise<HolderExit> {
+    const { dataDir } = this.#config;
+    await this.#joined.showPresence(directory);
+    const visit = new AbortController();
+    const end = (): void => visit.abort(this.#closing.signal.reason);
+    this.#closing.signal.addEventListener("abort", end);
+    if (this.isClosed) end();
+    const exit = awaitHolderExit(directory.lockDirectory, visit.signal, directory.system);
+    const reached = reachHost(directory, dataDir, visit.signal).then((holder) => {
+      if (visit.signal.aborted) return;
+      this.#startServing(directory);
+      const { pid, machine, sinceMs } = holder ?? {};
+      this.host.become(
+        holder && { pid: pid!, machine: machine!, sinceMs: sinceMs!, isSelf: false },
+      );
+    });
+    try {
+      if (!this.#hasServed) await Promise.race([exit, reached]);
+      reached.catch((error: Error) => visit.signal.aborted || this.#logger.warn(error.message));
+      return await exit;
+    } catch (error) {
+      if (errnoOf(error) !== "EACCES") throw error;
+      const denied = await otherUserError(directory, dataDir, error);
+      // The next host may be of this user again.
+      throw this.#hasServed ? new Error(denied.message, { cause: denied }) : denied;
+    } finally {
+      this.#closing.signal.removeEventListener("abort", end);
+      visit.abort();
+      this.host.become(undefined);
+    }
+  }
+
+  /** The lock is taken, but no socket answers: the holder has just gone, or is frozen and has lost its socket. */
+  async #awaitHiddenHost(directory: GuestDirectory): Promise<void> {
+    const nowMs = this.#ports.clock.nowMs();
+    if (this.#hiddenSinceMs === undefined) {
+      this.#hiddenSinceMs = nowMs;
+      return;
+    }
+    if (!this.#hasServed && nowMs - this.#hiddenSinceMs >= frozenMs) {
+      throw await hiddenHostError(directory, this.#config.dataDir);
+    }
+    await this.#pause(hiddenHostRetryMs);
+  }
+
+  #startServing(directory: GuestDirectory): void {
+    this.#joined.watchStore(directory);
+    this.#hiddenSinceMs = undefined;
+    if (!this.#hasServed) {
+      const [{ dataDir }, { signal }] = [this.#config, this.#closing];
+      this.#silent = new SilentHost({
+        host: this.host,
+        dataDir,
+        directory,
+        logger: this.#logger,
+        signal,
+      });
+    }
+    this.#hasServed = true;
+    this.#onServed?.();
+    for (const guest of this.#guests) guest.retryNow();
+  }
+
+  /** Ends leases and calls at once. The directory is left when `#run` has returned. */
+  #stop(error: Error | undefined): void {
+    if (this.#hasServed) this.#failure.report(error);
+    this.#onNotServed?.(error ?? new EngineError("CLOSED", "the engine was closed"));
+    this.#onClosed?.(error);
+    this.#closing.abort(error);
+    this.host.end();
+  }
+
+  async #leave(): Promise<void> {
+    // Open watches would look for another host forever.
+    const closed = [...this.#guests].map((guest) => guest.close());
+    for (const guest of this.#guests) guest.retryNow();
+    await Promise.all(closed);
+    await this.#joined.close();
+  }
+
+  #pause(delayMs: number): Promise<void> {
+    const { signal } = this.#closing;
+    // Closing ends the wait early; callers check for that.
+    return sleep(this.#ports.clock, delayMs, { signal, ref: false }).catch(() => undefined);
+  }
+}

@@ -1,0 +1,160 @@
+import { EngineError } from "@d-engine/core";
+import { beforeEach, describe, expect, it } from "vitest";
+import { type RunningKvNode, startLeader } from "../driver/testing/start-kv-node.js";
+import { BackpressureQueue, type WaitingLineSetup } from "./backpressure-queue.js";
+import { EmbeddedClient } from "./embedded-client.js";
+import { ProcessRef } from "./process-ref.js";
+
+let running: RunningKvNode;
+let client: EmbeddedClient;
+let ends: string[];
+
+/** Notes how a call ended, by its name. */
+function note(name: string, call: Promise<unknown>): void {
+  call.then(
+    () => ends.push(name),
+    (error) => ends.push(`${name} ${error.code ?? error.message}`),
+  );
+}
+
+beforeEach(async () => {
+  const options = { pendingProposalsMax: 10, requestTimeoutMs: 5_000 };
+  running = await startLeader({ options });
+  client = new EmbeddedClient(running.node);
+  ends = [];
+});
+
+describe("calls that a node has no room for", () => {
+  it("are let in as others are done, in their order, with one timer", async () => {
+    const timers = running.clock.pending;
+    const names = Array.from({ length: 3_000 }, (_, at) => String(at));
+    for (const name of names) note(name, client.put("k", name));
+    expect(running.clock.pending).toBeLessThan(timers + 5);
+    await running.clock.advanceUntil(() => ends.length === names.length);
+    expect(ends.join()).toBe(names.join());
+    expect(running.node.driver.counters.rateLimited).toBeLessThan(1_000);
+    expect(await client.getString("k", { consistency: "eventual" })).toBe("2999");
+  });
+
+  it("wait for their own time at most, and had no effect then", async () => {
+    running.storage.automatic = false;
+    for (let at = 0; at < 10; at += 1) note("in", client.put("k", "v"));
+    note("short", client.put("short", "v", { timeoutMs: 300 }));
+    note("long", client.put("long", "v", { timeoutMs: 3_000 }));
+    await running.clock.advance(450);
+    expect(ends).toEqual(["short RATE_LIMITED"]);
+    running.storage.automatic = true;
+    running.storage.sync();
+    await running.clock.advance(200);
+    expect(ends.at(-1)).toBe("long");
+    expect(running.store.get(new Uint8Array(Buffer.from("short")))).toBeUndefined();
+  });
+
+  it("are given up by signal at once, and leave nothing behind", async () => {
+    running.storage.automatic = false;
+    for (let at = 0; at < 10; at += 1) note("in", client.put("k", "v"));
+    const abort = new AbortController();
+    for (let at = 0; at < 3; at += 1) note("out", client.put("k", "v", { signal: abort.signal }));
+    abort.abort(new Error("enough"));
+    await running.clock.turn();
+    expect(ends).toEqual(["out enough", "out enough", "out enough"]);
+  });
+
+  it("are waited for when the client closes", async () => {
+    for (let at = 0; at < 30; at += 1) note("put", client.put(`${at}`, "v"));
+    note("closed", client.close());
+    note("late", client.put("k", "v"));
+    await running.clock.advance(200);
+    expect(ends).toEqual(["late CLOSED", ...Array.from({ length: 30 }, () => "put"), "closed"]);
+  });
+
+  it("are refused at once for what is wrong with them", async () => {
+    running.storage.automatic = false;
+    for (let at = 0; at < 11; at += 1) note("in", client.put("k", "v"));
+    note("bad", client.put("k", "v", { timeoutMs: Number.NaN }));
+    note("gone", client.put("k", "v", { signal: AbortSignal.abort(new Error("enough")) }));
+    await running.clock.turn();
+    expect(ends).toEqual([expect.stringMatching(/^bad/), expect.stringMatching(/^gone/)]);
+  });
+
+  it.each([
+    { name: "calls", bounds: { callsMax: 2, bytesMax: 100 }, bytes: 1 },
+    { name: "bytes", bounds: { callsMax: 100, bytesMax: 21 }, bytes: 10 },
+  ])("are refused at once when as many $name wait as may", async ({ bounds, bytes }) => {
+    let turnedAway = 0;
+    const line = lineOf({ turnedAway: () => turnedAway, ...bounds });
+    const attempt = async () => {
+      turnedAway += 1;
+      throw new Error("no room");
+    };
+    for (const name of ["a", "b", "c"]) note(name, line.run(attempt, bytes, undefined));
+    await running.clock.turn();
+    expect([line.length, ends]).toEqual([2, ["c no room"]]);
+    await running.clock.advance(1_100);
+    expect([line.length, ends]).toEqual([0, ["c no room", "a RATE_LIMITED", "b RATE_LIMITED"]]);
+  });
+
+  it("are tried again, and not all the time, when the log takes no more of them", async () => {
+    let refused = 0;
+    let attempts = 0;
+    const line = lineOf({ refusedLater: () => refused });
+    const attempt = async () => {
+      attempts += 1;
+      await Promise.resolve();
+      if (running.clock.nowMs() > fullUntilMs) return;
+      refused += 1;
+      throw new EngineError("RATE_LIMITED", "uncommitted");
+    };
+    const fullUntilMs = running.clock.nowMs() + 500;
+    note("short", line.run(attempt, 10_000, { timeoutMs: 200 }));
+    note("long", line.run(attempt, 10_000, undefined));
+    await running.clock.advance(400);
+    expect([ends, attempts < 30]).toEqual([["short RATE_LIMITED"], true]);
+    await running.clock.advance(250);
+    expect(ends.at(-1)).toBe("long");
+  });
+
+  it("are not all tried in vain, when the log takes none and many wait", async () => {
+    let refused = 0;
+    const line = lineOf({ refusedLater: () => refused, callsMax: 10_000, bytesMax: 1e9 });
+    const attempt = async () => {
+      await Promise.resolve();
+      refused += 1;
+      throw new EngineError("RATE_LIMITED", "uncommitted");
+    };
+    for (let at = 0; at < 5_000; at += 1) note("call", line.run(attempt, 5_000, undefined));
+    await running.clock.advance(100);
+    expect([line.length, ends]).toEqual([5_000, []]);
+    expect(refused).toBeLessThan(15_000);
+  });
+
+  it("are followed although they are small once the node is crowded", async () => {
+    let refused = 0;
+    const line = lineOf({ refusedLater: () => refused, isCrowded: () => true });
+    const attempt = async () => {
+      if (refused > 0) return;
+      refused += 1;
+      throw new EngineError("RATE_LIMITED", "uncommitted");
+    };
+    for (let at = 1; at < 1_024; at += 1) void line.run(async () => undefined, 1, undefined);
+    note("last", line.run(attempt, 1, undefined));
+    await running.clock.advance(10);
+    expect(ends).toEqual(["last"]);
+  });
+});
+
+function lineOf(parts: Partial<WaitingLineSetup>): BackpressureQueue {
+  const { clock } = running;
+  return new BackpressureQueue({
+    clock,
+    keepAlive: new ProcessRef({}),
+    turnedAway: () => 0,
+    refusedLater: () => 0,
+    isCrowded: () => false,
+    timeoutMs: 1_000,
+    retryAfterMs: 100,
+    callsMax: 100,
+    bytesMax: 1_000_000,
+    ...parts,
+  });
+}

@@ -1,0 +1,72 @@
+import type { LeaderInfo } from "@d-engine/client";
+import type { LeaderHint, Logger, RaftNode, RoleChange } from "@d-engine/core";
+import type { MemberPlaces } from "../membership/member-places.js";
+import type { Counters } from "../metrics/metrics.js";
+import type { DriverObserver } from "../observer.js";
+import type { LeaderTracker } from "./leader-tracker.js";
+import { RoleLog } from "./role-log.js";
+
+export interface LeadershipSetup {
+  readonly node: RaftNode;
+  readonly logger: Logger;
+  readonly counters: Counters;
+  readonly observer?: DriverObserver | undefined;
+}
+
+/** Tells a tracker, and people, who leads: a leader counts from when it can serve. */
+export class Leadership {
+  readonly #node: RaftNode;
+  readonly #tracker: LeaderTracker;
+  readonly #setup: LeadershipSetup;
+  readonly #log: RoleLog;
+  /** Who led last, also while nobody does. */
+  #lastLeader: LeaderInfo | undefined;
+  /** This node leads, but its noop is not applied: it must be asked again after each step. */
+  #becomingReady = false;
+
+  constructor(tracker: LeaderTracker, setup: LeadershipSetup) {
+    this.#node = setup.node;
+    this.#tracker = tracker;
+    this.#setup = setup;
+    this.#log = new RoleLog(setup.node.status().id, setup.logger);
+  }
+
+  roleChanged(change: RoleChange): void {
+    this.#becomingReady = change.role === "leader";
+    this.#log.changed(change);
+    this.#setup.observer?.roleChanged(change);
+    this.#update();
+  }
+
+  stepped(): void {
+    if (this.#becomingReady) this.#update();
+  }
+
+  #update(): void {
+    const leader = this.#usable();
+    if (leader !== undefined && leader.term !== this.#lastLeader?.term) {
+      this.#lastLeader = leader;
+      this.#setup.counters.leaderChanges += 1;
+    }
+    this.#tracker.update(leader);
+  }
+
+  /** For itself, a node knows when its noop is applied. */
+  #usable(): LeaderInfo | undefined {
+    const { leaderId, term } = this.#node;
+    if (leaderId === undefined) return undefined;
+    if (this.#node.isLeader) {
+      if (!this.#node.status().leaderReady) return undefined;
+      this.#becomingReady = false;
+    }
+    return { leaderId, term };
+  }
+}
+
+/** Where the leader is, as far as the node knows. */
+export function leaderHintOf(node: RaftNode, places: MemberPlaces): LeaderHint | undefined {
+  const { leaderId, configuration } = node;
+  if (leaderId === undefined) return undefined;
+  const member = places.shown(configuration).members.find(({ id }) => id === leaderId);
+  return { leaderId, address: member?.address ?? "" };
+}

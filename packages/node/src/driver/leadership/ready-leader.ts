@@ -1,0 +1,45 @@
+import type { LeaderInfo } from "@d-engine/client";
+import type { ChangeSource } from "@d-engine/client/internal";
+import type { NodeCondition } from "../condition/node-condition.js";
+import type { Membership } from "../membership/membership.js";
+import type { LeaderTracker } from "./leader-tracker.js";
+
+export interface ReadyLeaderParts {
+  readonly leader: LeaderTracker;
+  readonly membership: Membership;
+  readonly condition: NodeCondition;
+}
+
+/**
+ * The leader, as long as other nodes may be restarted for all that this one knows: `undefined` while it is
+ * about to get a vote that the cluster needs.
+ */
+export class ReadyLeader implements ChangeSource<LeaderInfo | undefined> {
+  readonly #parts: ReadyLeaderParts;
+
+  constructor(parts: ReadyLeaderParts) {
+    this.#parts = parts;
+  }
+
+  get current(): LeaderInfo | undefined {
+    return this.awaitsVote ? undefined : this.#parts.leader.current;
+  }
+
+  get ended(): boolean {
+    return this.#parts.leader.ended;
+  }
+
+  /** Whether only that vote is missing. */
+  get awaitsVote(): boolean {
+    const { leader, condition } = this.#parts;
+    return leader.current !== undefined && condition.awaitsVote;
+  }
+
+  subscribe(listener: () => void): () => void {
+    const { leader, membership } = this.#parts;
+    const unsubscribe = [leader.subscribe(listener), membership.feed.subscribe(listener)];
+    return () => {
+      for (const end of unsubscribe) end();
+    };
+  }
+}

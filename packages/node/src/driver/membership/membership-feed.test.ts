@@ -1,0 +1,25 @@
+import type { MembershipConfiguration } from "@d-engine/core";
+import { describe, expect, it } from "vitest";
+import { VirtualClock } from "../testing/virtual-clock.js";
+import { MembershipFeed } from "./membership-feed.js";
+
+const configuration = (index: number) =>
+  ({ logId: { index }, members: [] }) as unknown as MembershipConfiguration;
+
+describe("MembershipFeed", () => {
+  it("tells of each change once, and of none to who came after it or has left", async () => {
+    const clock = new VirtualClock();
+    const feed = new MembershipFeed(clock);
+    const heard: string[] = [];
+    const subscribe = (name: string) =>
+      feed.subscribe(({ logId }) => heard.push(`${name} ${logId.index}`));
+    subscribe("first");
+    const leave = subscribe("leaving");
+    feed.publish(configuration(3));
+    subscribe("second"); // sees 3 as the present one
+    feed.publish(configuration(4));
+    leave();
+    await clock.advance(0);
+    expect(heard).toEqual(["first 3", "first 4", "second 4"]);
+  });
+});

@@ -1,0 +1,109 @@
+import { EngineError, type LogIndex, type RequestId } from "@d-engine/core";
+import { describe, expect, it } from "vitest";
+import type { WaitTimer } from "../metrics/latencies.js";
+import { follow, told } from "../testing/outcome.js";
+import { VirtualClock } from "../testing/virtual-clock.js";
+import { TurnBudget } from "../turn-budget.js";
+import { Gauge } from "../waiter.js";
+import { ReadQueue } from "./read-queue.js";
+import { ReadScheduler } from "./read-scheduler.js";
+
+const at = (index: number) => index as LogIndex;
+const id = (request: number) => request as RequestId;
+
+/** A queue, and how to add a read that notes when it was served. */
+function newQueue(requestsMax = 10, timer: WaitTimer = { nowMs: () => 0, ended: () => undefined }) {
+  const clock = new VirtualClock();
+  const budget = new TurnBudget(clock, 10);
+  const gauge = new Gauge();
+  const line = new ReadScheduler({ clock, budget, timer, isHeld: () => false });
+  const queue = new ReadQueue(requestsMax, gauge, line, timer.nowMs);
+  const served: string[] = [];
+  const read = (name: string, deadlineMs = 1_000) =>
+    follow(queue.add(() => served.push(name), deadlineMs, undefined).promise);
+  return { queue, gauge, served, read };
+}
+
+describe("ReadQueue", () => {
+  it("serves a batch only when its index is applied here (I10, scenario 40)", () => {
+    const { queue, gauge, served, read } = newQueue();
+    read("a");
+    read("b");
+    queue.ask(id(1));
+    queue.confirmed(id(1), at(7), at(5));
+    expect(served).toEqual([]);
+    queue.applied(at(6));
+    expect(served).toEqual([]);
+    queue.applied(at(7));
+    expect(served).toEqual(["a", "b"]);
+    expect(gauge.count).toBe(0);
+  });
+
+  it("measures a batch once, from its first read until it is served", () => {
+    const ended: [number, number][] = [];
+    let nowMs = 5;
+    const { queue, read } = newQueue(1, {
+      nowMs: () => nowMs,
+      ended: (tookMs, count) => ended.push([tookMs, count]),
+    });
+    for (; nowMs < 8; nowMs += 1) read("a");
+    queue.ask(id(1));
+    queue.confirmed(id(1), at(7), at(7));
+    expect(ended).toEqual([[3, 3]]);
+  });
+
+  it("does not let a later read join a batch that has asked already (I10)", () => {
+    const { queue, served, read } = newQueue();
+    read("early");
+    queue.ask(id(1));
+    read("late");
+    queue.confirmed(id(1), at(3), at(3));
+    expect(served).toEqual(["early"]);
+    expect(queue.wantsIndex).toBe(true);
+    queue.ask(id(2));
+    queue.confirmed(id(2), at(4), at(4));
+    expect(served).toEqual(["early", "late"]);
+  });
+
+  it("serves answers that come in another order than the questions", () => {
+    const { queue, served, read } = newQueue();
+    read("first");
+    queue.ask(id(1));
+    read("second");
+    queue.ask(id(2));
+    queue.confirmed(id(2), at(9), at(1));
+    queue.confirmed(id(1), at(4), at(1));
+    queue.applied(at(5));
+    expect(served).toEqual(["first"]);
+    queue.applied(at(9));
+    expect(served).toEqual(["first", "second"]);
+  });
+
+  it("holds further requests back while requestsMax are unanswered", () => {
+    const { queue, read } = newQueue(1);
+    read("a");
+    queue.ask(id(1));
+    read("b");
+    expect(queue.wantsIndex).toBe(false);
+    queue.confirmed(id(1), at(1), at(1));
+    expect(queue.wantsIndex).toBe(true);
+  });
+
+  it("ends what is due wherever it waits, and serves the rest", async () => {
+    const { queue, served, read } = newQueue();
+    const calls = [read("asked", 10), read("asked too", 30)];
+    queue.ask(id(1));
+    calls.push(read("open", 10));
+    queue.expire(10, () => new EngineError("CLUSTER_UNAVAILABLE", "late"));
+    queue.confirmed(id(1), at(1), at(1));
+    queue.ask(id(2));
+    queue.refused(id(2), new Error("nobody is left to hear this"));
+    await new Promise((resolve) => setImmediate(resolve));
+    expect(calls.map((call) => told(call()))).toEqual([
+      "CLUSTER_UNAVAILABLE rejected",
+      "resolved",
+      "CLUSTER_UNAVAILABLE rejected",
+    ]);
+    expect(served).toEqual(["asked too"]);
+  });
+});

@@ -1,0 +1,151 @@
+import { EngineError } from "@d-engine/core";
+import { describe, expect, it } from "vitest";
+import { follow, told } from "../testing/outcome.js";
+import { VirtualClock } from "../testing/virtual-clock.js";
+import { TurnBudget } from "../turn-budget.js";
+import { Gauge } from "../waiter.js";
+import { LongRead, PendingRead } from "./pending-read.js";
+import { ReadScheduler } from "./read-scheduler.js";
+
+/** A line whose turns give 10 ms to reads, and how to add one that takes some time. */
+function newLine() {
+  const clock = new VirtualClock();
+  const gauge = new Gauge();
+  const state = { isHeld: false };
+  const ended: [number, number][] = [];
+  const line = new ReadScheduler({
+    clock,
+    budget: new TurnBudget(clock, 10),
+    timer: { nowMs: () => clock.nowMs(), ended: (tookMs, count) => ended.push([tookMs, count]) },
+    isHeld: () => state.isHeld,
+  });
+  const served: unknown[] = [];
+  const pending = (name: unknown, tookMs: number, deadlineMs = 1e9, signal?: AbortSignal) =>
+    new PendingRead(
+      gauge,
+      deadlineMs,
+      () => {
+        clock.stall(tookMs);
+        served.push(name);
+        return name;
+      },
+      signal,
+    );
+  return { clock, gauge, state, line, served, ended, pending };
+}
+
+const late = (): Error => new EngineError("CLUSTER_UNAVAILABLE", "late");
+
+describe("ReadScheduler", () => {
+  it("serves in their order as many in a turn as there is time for", async () => {
+    const { clock, line, served, pending } = newLine();
+    const numbers = Array.from({ length: 20 }, (_, at) => at);
+    const waiters = numbers.map((at) => pending(at, 4));
+    line.push({ waiters, sinceMs: undefined, earliestMs: 1e9 });
+    const turns: number[] = [];
+    clock.defer(function turn() {
+      turns.push(served.length);
+      if (served.length < numbers.length) clock.defer(turn);
+    });
+    line.run();
+    expect(served).toEqual([0, 1, 2]);
+    await clock.advance(1_000);
+    expect(served).toEqual(numbers);
+    expect(turns.length).toBeGreaterThan(5);
+  });
+
+  it("answers a lone read at once", () => {
+    const { line, served, pending } = newLine();
+    line.add(pending("a", 0));
+    line.run();
+    expect(served).toEqual(["a"]);
+    expect(line.isBusy).toBe(false);
+  });
+
+  it("does a long read in parts, with others in between", async () => {
+    const { clock, gauge, line, served, pending } = newLine();
+    const steps = function* () {
+      for (let part = 1; part < 5; part += 1) {
+        clock.stall(9);
+        served.push(part);
+        yield;
+      }
+      return "whole";
+    };
+    const long = new PendingRead(gauge, 1e9, () => new LongRead(steps()), undefined);
+    line.add(long);
+    line.add(pending("short", 1));
+    line.run();
+    await clock.advance(1_000);
+    expect(served).toEqual([1, "short", 2, 3, 4]);
+    expect(await long.promise).toBe("whole");
+    expect(gauge.count).toBe(0);
+  });
+
+  it("ends the long read that began first before it goes on with others", async () => {
+    const { clock, gauge, line, served } = newLine();
+    const parts = function* (name: string) {
+      for (let part = 1; part < 4; part += 1) {
+        clock.stall(9);
+        yield;
+      }
+      served.push(name);
+    };
+    for (const name of ["a", "b", "c"]) {
+      const read = new PendingRead(gauge, 1e9, () => new LongRead(parts(name)), undefined);
+      follow(read.promise);
+      line.add(read);
+    }
+    line.run();
+    await clock.advanceUntil(() => served.length > 0);
+    expect([served, gauge.count]).toEqual([["a"], 2]);
+    line.failAll(new EngineError("CLOSED", "closed"));
+    expect([line.isBusy, gauge.count]).toEqual([false, 0]);
+  });
+
+  it("ends reads that wait for their turn by deadline, signal and close, and serves none of them", async () => {
+    const { clock, gauge, line, served, pending } = newLine();
+    const abort = new AbortController();
+    const waiters = [
+      pending("long", 50),
+      pending("due", 1, clock.nowMs() + 20),
+      pending("aborted", 1, 1e9, abort.signal),
+      pending("left", 1),
+    ];
+    const calls = waiters.map((waiter) => follow(waiter.promise));
+    line.push({ waiters, sinceMs: undefined, earliestMs: clock.nowMs() + 20 });
+    line.run();
+    line.expire(clock.nowMs(), late);
+    abort.abort("enough");
+    line.failAll(new EngineError("CLOSED", "closed"));
+    await clock.advance(100);
+    expect(served).toEqual(["long"]);
+    expect(gauge.count).toBe(0);
+    expect(calls.slice(1).map((call) => told(call()))).toEqual([
+      "CLUSTER_UNAVAILABLE rejected",
+      "threw",
+      "CLOSED rejected",
+    ]);
+  });
+
+  it("serves nothing while a command is half done", () => {
+    const { state, line, served, pending } = newLine();
+    state.isHeld = true;
+    line.add(pending("a", 0));
+    line.run();
+    expect([served, line.isBusy]).toEqual([[], true]);
+    state.isHeld = false;
+    line.run();
+    expect(served).toEqual(["a"]);
+  });
+
+  it("measures those who came together once, when the turn of the last has come", async () => {
+    const { clock, line, ended, pending } = newLine();
+    const waiters = [0, 1, 2, 3].map((at) => pending(at, 5));
+    line.push({ waiters, sinceMs: clock.nowMs(), earliestMs: 1e9 });
+    line.run();
+    expect(ended).toEqual([]);
+    await clock.advance(100);
+    expect(ended).toEqual([[15, 4]]);
+  });
+});

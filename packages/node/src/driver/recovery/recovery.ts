@@ -1,0 +1,204 @@
+import {
+  APPLY_AGAIN,
+  type Clock,
+  EngineError,
+  type Entry,
+  entryBytes,
+  type LogIndex,
+  type LogStore,
+  type MembershipConfiguration,
+  type OpenedStorage,
+  type RaftNodeSetup,
+  type RecoveryProgress,
+  type StateMachine,
+} from "@d-engine/core";
+import { applyPart } from "../apply-pipeline.js";
+import { AppliedConfiguration } from "../membership/applied-configuration.js";
+import { removalOf } from "../membership/removal.js";
+import { decodeSystemCommand, isSystemCommand } from "../membership/system-command.js";
+import { loadNewestSnapshot } from "../snapshots/load-newest-snapshot.js";
+import type { Applied } from "../snapshots/replay-cost.js";
+import { entryFailure } from "./stored-damage.js";
+
+/** Recovery only reads, so that `d-engine repair` can run it on a directory that it examines. */
+type RecoveryLog = Pick<LogStore, "recovered" | "read" | "locationOf">;
+
+export interface RecoverySetup<Result> {
+  readonly storage: Pick<OpenedStorage, "identity" | "snapshots"> & { readonly log: RecoveryLog };
+  readonly stateMachine: StateMachine<Result>;
+  readonly clock: Clock;
+  readonly onProgress?: ((progress: RecoveryProgress) => void) | undefined;
+  /** Ends a long replay early; the promise rejects with its reason. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** What recovery contributes to the setup of a node. */
+export type Recovered = Pick<
+  RaftNodeSetup,
+  | "hardState"
+  | "base"
+  | "last"
+  | "termRuns"
+  | "tail"
+  | "commitIndex"
+  | "appliedIndex"
+  | "configuration"
+> & {
+  /** What was applied on top of the newest snapshot, or from the beginning. */
+  readonly replayed: Applied;
+};
+
+/**
+ * Loads the newest snapshot, if the state machine does not hold it already, and brings the state
+ * machine to the newest commit index that the log knows of, so that the first eventual read is not older than what this node had answered before (rule R8), and reads what
+ * lies behind it into memory. The configuration is the one as of what is applied.
+ *
+ * @throws EngineError `DATA_CORRUPTION` when log and state machine do not fit together, or the
+ *   snapshot or an entry cannot be used; `VERSION_MISMATCH` for entries that this version cannot execute, `NODE_REMOVED`
+ */
+export async function recover<Result>(setup: RecoverySetup<Result>): Promise<Recovered> {
+  const recovered = await recoverState(setup);
+  const removal = removalOf(setup.storage.identity, recovered.configuration);
+  if (removal !== undefined) throw removal;
+  return recovered;
+}
+
+/** Like `recover`, but also succeeds for a node that was removed from its cluster. */
+export async function recoverState<Result>(setup: RecoverySetup<Result>): Promise<Recovered> {
+  const { storage, stateMachine } = setup;
+  const { base, last, hardState, termRuns } = storage.log.recovered;
+  const covered = await loadNewestSnapshot(setup);
+  const held = stateMachine.lastApplied;
+  if (base.index > covered.index || held < covered.index || held > last.index) {
+    throw new EngineError(
+      "DATA_CORRUPTION",
+      `the state machine holds entries up to ${held} and the newest snapshot those up to ` +
+        `${covered.index}, but the log retains ${base.index + 1} to ${last.index}: they are not ` +
+        "of the same node",
+    );
+  }
+  // What the state machine holds was committed, whether or not the log knew it already.
+  const commitIndex = Math.max(storage.log.recovered.commitIndex, held) as LogIndex;
+  const applied = new AppliedConfiguration(covered.configuration);
+  const replayed = await replay(setup, applied, covered.index, commitIndex);
+  const configuration = applied.current;
+  const tail = await readTail(setup, commitIndex, last.index);
+  checkTail(storage.log, configuration, tail);
+  const appliedIndex = stateMachine.lastApplied;
+  const log = { hardState, base, last, termRuns, tail };
+  return { ...log, commitIndex, appliedIndex, configuration, replayed };
+}
+
+/** Whoever asks how the start goes on is answered in between. */
+const turnMsMax = 10;
+const looksAtClockEvery = 16;
+
+async function replay<Result>(
+  setup: RecoverySetup<Result>,
+  configuration: AppliedConfiguration,
+  base: LogIndex,
+  commitIndex: LogIndex,
+): Promise<Applied> {
+  const { stateMachine, clock, onProgress } = setup;
+  let bytes = 0;
+  let applyMs = 0;
+  const total = commitIndex - base;
+  let reportedMs = clock.nowMs();
+  const turn = () => new Promise<void>((resolve) => clock.defer(resolve));
+  await forEachChunk(setup, base, commitIndex, async (entries) => {
+    const startMs = clock.nowMs();
+    let turnMs = startMs;
+    for (let at = 0; at < entries.length; at++) {
+      const entry = entries[at]!;
+      bytes += entryBytes(entry);
+      try {
+        if (entry.index > stateMachine.lastApplied) {
+          while (applyPart(stateMachine, configuration, entry) === APPLY_AGAIN) await turn();
+        } else configuration.follow(entry);
+      } catch (error) {
+        throw entryFailure(setup.storage.log, entry.index, error);
+      }
+      if (at % looksAtClockEvery !== 0 || clock.nowMs() - turnMs < turnMsMax) continue;
+      await turn();
+      turnMs = clock.nowMs();
+    }
+    const nowMs = clock.nowMs();
+    applyMs += nowMs - startMs;
+    if (nowMs - reportedMs < progressEveryMs) return;
+    reportedMs = nowMs;
+    onProgress?.({
+      phase: "replay",
+      done: stateMachine.lastApplied - base,
+      total,
+      unit: "entries",
+    });
+  });
+  if (total > 0) onProgress?.({ phase: "replay", done: total, total, unit: "entries" });
+  return { bytes, entries: total, applyMs };
+}
+
+async function readTail<Result>(
+  setup: RecoverySetup<Result>,
+  after: LogIndex,
+  last: LogIndex,
+): Promise<readonly Entry[]> {
+  const tail: Entry[] = [];
+  await forEachChunk(setup, after, last, (entries) => {
+    for (const entry of entries) tail.push(entry);
+  });
+  return tail;
+}
+
+/** A node acts on membership changes and system commands before they are committed. */
+function checkTail(log: RecoveryLog, start: MembershipConfiguration, tail: readonly Entry[]): void {
+  const configuration = new AppliedConfiguration(start);
+  for (const entry of tail) {
+    const { index, payload } = entry;
+    try {
+      configuration.follow(entry);
+      if (payload.kind === "command" && isSystemCommand(payload.command)) {
+        decodeSystemCommand(payload.command);
+      }
+    } catch (error) {
+      throw entryFailure(log, index, error);
+    }
+  }
+}
+
+/** Hands over the entries behind `after` up to `last`, reading the next chunk meanwhile. */
+async function forEachChunk<Result>(
+  setup: RecoverySetup<Result>,
+  after: LogIndex,
+  last: LogIndex,
+  take: (entries: readonly Entry[]) => void | Promise<void>,
+): Promise<void> {
+  const { storage, signal } = setup;
+  let next = readChunk(storage.log, after, last);
+  while (next !== undefined) {
+    const entries = await next;
+    signal?.throwIfAborted();
+    const end = entries.at(-1)?.index;
+    if (end === undefined) throw new EngineError("DATA_CORRUPTION", noEntries(after, last));
+    next = readChunk(storage.log, end, last);
+    // It may fail in a turn in which these are still applied: that is told when its turn has come.
+    next?.catch(() => undefined);
+    await take(entries);
+  }
+}
+
+function readChunk(
+  log: RecoveryLog,
+  after: LogIndex,
+  last: LogIndex,
+): Promise<readonly Entry[]> | undefined {
+  if (after >= last) return undefined;
+  return log.read((after + 1) as LogIndex, (last + 1) as LogIndex, chunkBytes);
+}
+
+function noEntries(after: LogIndex, last: LogIndex): string {
+  return `the log promises entries up to ${last} but has none right behind ${after}`;
+}
+
+/** Small enough that applying a chunk does not hold the event loop for long. */
+const chunkBytes = 1024 * 1024;
+const progressEveryMs = 250;

@@ -1,0 +1,126 @@
+import { EngineError, type Member, nodeId, silentLogger } from "@d-engine/core";
+import { beforeEach, describe, expect, it } from "vitest";
+import { decodeSystemCommand, type Place } from "../driver/membership/system-command.js";
+import { VirtualClock } from "../driver/testing/virtual-clock.js";
+import { AddressRecorder } from "./address-recorder.js";
+
+let clock: VirtualClock;
+let members: Member[];
+let announced: Map<number, Place>;
+let unreached: Set<string>;
+let leads: boolean;
+let refusal: EngineError | undefined;
+/** How often the gate was asked, and what was proposed. */
+let asked: number;
+let proposed: string[];
+/** Ends the proposal that is under way. */
+let answer: { resolve(): void; reject(error: Error): void };
+let keeper: AddressRecorder;
+beforeEach(() => {
+  clock = new VirtualClock();
+  members = [1, 2, 3].map((id) => ({ id: nodeId(id), address: `a:${id}`, status: "active" }));
+  announced = new Map();
+  unreached = new Set();
+  leads = true;
+  refusal = undefined;
+  asked = 0;
+  proposed = [];
+  keeper = new AddressRecorder({
+    announced: (id) => announced.get(id),
+    isReachedAt: (_, address) => !unreached.has(address),
+    members: () => members,
+    instanceOf: (id) => (id === 3 ? undefined : String(id).repeat(32)),
+    leads: () => leads,
+    gate: {
+      refusal: () => {
+        asked += 1;
+        return refusal;
+      },
+    },
+    propose: (command) => {
+      const decoded = decodeSystemCommand(command);
+      if (decoded.kind !== "placeMember") throw new Error(decoded.kind);
+      const { nodeId: id, address, zone } = decoded;
+      proposed.push(`${id}@${address}/${zone}`);
+      return new Promise<void>((resolve, reject) => {
+        const apply = (): void => {
+          members = members.map((member) =>
+            member.id === id ? { ...member, address, zone } : member,
+          );
+          resolve();
+        };
+        answer = { resolve: apply, reject };
+      });
+    },
+    clock,
+    logger: silentLogger,
+  });
+});
+
+/** Lets time pass in ticks. */
+async function pass(ms: number): Promise<void> {
+  for (let passed = 0; passed < ms; passed += 50) {
+    keeper.tick();
+    await clock.advance(50);
+  }
+}
+
+describe("AddressRecorder", () => {
+  it("records one move at a time, and nothing of members that have not moved", async () => {
+    announced.set(1, { address: "A:1", zone: "" });
+    await pass(1_000);
+    expect([asked, proposed]).toEqual([0, []]);
+    announced.set(1, { address: "b:1", zone: "" });
+    announced.set(2, { address: "a:2", zone: "west" });
+    await pass(1_000);
+    expect(proposed).toEqual(["1@b:1/"]);
+    answer.resolve();
+    await pass(1_000);
+    answer.resolve();
+    await pass(1_000);
+    expect(proposed).toEqual(["1@b:1/", "2@a:2/west"]);
+  });
+
+  it("waits for a leader, for a recorded directory, and until the member was reached there", async () => {
+    announced.set(2, { address: "b:2", zone: "" });
+    announced.set(3, { address: "b:3", zone: "" });
+    unreached.add("b:2");
+    await pass(1_000);
+    expect(proposed).toEqual([]);
+    unreached.clear();
+    leads = false;
+    await pass(1_000);
+    expect(proposed).toEqual([]);
+    leads = true;
+    await pass(1_000);
+    expect(proposed).toEqual(["2@b:2/"]);
+  });
+
+  it("takes the word of a node that is alone", async () => {
+    members = members.slice(0, 1);
+    announced.set(1, { address: "b:1", zone: "" });
+    unreached.add("b:1");
+    await pass(300);
+    expect(proposed).toEqual(["1@b:1/"]);
+  });
+
+  it("proposes nothing that an older member does not know, and waits no longer than that", async () => {
+    announced.set(1, { address: "b:1", zone: "" });
+    refusal = new EngineError("VERSION_MISMATCH", "node 2 is older");
+    await pass(10 * 60_000);
+    expect(proposed).toEqual([]);
+    refusal = undefined;
+    await pass(300);
+    expect(proposed).toEqual(["1@b:1/"]);
+  });
+
+  it("tries again after a while when the proposal came to nothing", async () => {
+    announced.set(1, { address: "b:1", zone: "" });
+    await pass(100);
+    answer.reject(new EngineError("LEADER_CHANGED", "another one leads"));
+    await pass(450);
+    expect(proposed).toHaveLength(1);
+    await pass(200);
+    expect(proposed).toHaveLength(2);
+  });
+});

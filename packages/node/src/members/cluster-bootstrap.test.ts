@@ -1,0 +1,356 @@
+import {
+  type EngineError,
+  LOG_ORIGIN,
+  type LogIndex,
+  type MembershipConfiguration,
+  type NodeId,
+  type NodeStatus,
+  type Term,
+} from "@d-engine/core";
+import { fromBinary, peer } from "@d-engine/proto";
+import { describe, expect, it } from "vitest";
+import { encodeSystemCommand } from "../driver/membership/system-command.js";
+import { VirtualClock } from "../driver/testing/virtual-clock.js";
+import { ClusterBootstrap } from "./cluster-bootstrap.js";
+import type { FoundingSetup } from "./founding-setup.js";
+import { IncarnationTracker } from "./incarnation-tracker.js";
+import { encodeGreeting, type Greet, introductionOf } from "./introduction.js";
+
+const clusterId = "c".repeat(32);
+const instance = (id: number, life = 0) => `${life}${id}`.padStart(32, "0");
+const silent = { info: () => undefined, warn: () => undefined, error: () => undefined };
+
+/** What a node has applied, as far as founding asks. */
+class Applied {
+  hasData = false;
+  lastApplied = 0 as LogIndex;
+  readonly instances = new Map<number, string>();
+  configuration: MembershipConfiguration | undefined;
+  isMember = (id: NodeId) => this.configuration?.members.some((member) => member.id === id) ?? true;
+  formerInstanceOf = (id: NodeId) => this.former.get(id);
+  readonly former = new Map<number, string>();
+  removalOf: (id: NodeId) => LogIndex | undefined = () => undefined;
+  instanceOf = (id: NodeId) => this.instances.get(id);
+}
+
+function membersOf(statuses: Readonly<Record<number, NodeStatus>>): MembershipConfiguration {
+  const members = Object.entries(statuses).map(([id, status]) => ({
+    id: Number(id) as NodeId,
+    address: `node-${id}:1`,
+    status,
+  }));
+  return { logId: { index: 9 as LogIndex, term: 1 as Term }, members, outgoingVoters: undefined };
+}
+
+/** First members that can greet each other, as far as they are started. */
+class Members {
+  readonly clock = new VirtualClock();
+  readonly running = new Map<string, ClusterBootstrap>();
+  readonly expelled: string[] = [];
+
+  start(
+    id: number,
+    changes: Partial<FoundingSetup> & {
+      readonly life?: number;
+      readonly of?: string;
+      readonly term?: number;
+    } = {},
+  ) {
+    const { life, of = clusterId, term = 0, ...setup } = changes;
+    const applied = new Applied();
+    const members = [1, 2, 3].map((each) => ({
+      id: each as NodeId,
+      address: `node-${each}:1`,
+      status: "active" as const,
+    }));
+    const founding = new ClusterBootstrap({
+      identity: {
+        nodeId: id as NodeId,
+        clusterId: of,
+        instanceId: instance(id, life),
+        bootstrap: { logId: LOG_ORIGIN, members, outgoingVoters: undefined },
+        joinedAt: LOG_ORIGIN.index,
+      },
+      isEmpty: true,
+      foundWithout: [],
+      applied,
+      starts: new IncarnationTracker(undefined),
+      greet: this.#greet,
+      clock: this.clock,
+      logger: silent,
+      ...setup,
+    });
+    this.running.set(`node-${id}:1`, founding);
+    const votes = { term, abstains: 0 };
+    founding.begin({
+      term: () => term as Term,
+      configuration: () =>
+        applied.configuration ?? { logId: LOG_ORIGIN, members, outgoingVoters: undefined },
+      abstain: (until) => {
+        votes.abstains = until;
+      },
+      expel: (error: EngineError) => {
+        this.expelled.push(`${id} ${error.code}: ${error.message}`);
+      },
+    });
+    return { founding, applied, votes };
+  }
+
+  readonly #greet: Greet = async (address, request) => {
+    const asked = this.running.get(address);
+    const from = introductionOf(fromBinary(peer.GreetRequestSchema, request).from);
+    if (asked === undefined || from === undefined) return "no answer";
+    return { body: encodeGreeting(asked.greeted(from)), headers: { get: () => [] } };
+  };
+}
+
+describe("ClusterBootstrap", () => {
+  it("lets empty members take part when each has said that it is new, and no sooner", async () => {
+    const members = new Members();
+    const [one, two] = [members.start(1).founding, members.start(2).founding];
+    await members.clock.advance(5_000);
+    expect(one.refusal?.message).toContain("node 3 (node-3:1): no answer");
+    expect(two.refusal?.code).toBe("CLUSTER_UNAVAILABLE");
+    const three = members.start(3).founding;
+    await members.clock.advance(1_000);
+    expect([one, two, three].map(({ refusal }) => refusal)).toEqual([
+      undefined,
+      undefined,
+      undefined,
+    ]);
+  });
+
+  it("looks for first members where the settings have them now: all may have moved before", async () => {
+    const members = new Members();
+    const addresses = [1, 2, 3].map((id) => ({ id: id as NodeId, address: `moved-${id}:1` }));
+    const all = addresses.map(({ id, address }) => {
+      const { founding } = members.start(id, { addresses });
+      members.running.delete(`node-${id}:1`);
+      members.running.set(address, founding);
+      return founding;
+    });
+    await members.clock.advance(500);
+    expect(all.map(({ refusal }) => refusal)).toEqual([undefined, undefined, undefined]);
+  });
+
+  it("hears that a directory is of no use from members that have moved, too", async () => {
+    const members = new Members();
+    const { founding, applied } = members.start(3, { isEmpty: false });
+    members.running.clear();
+    members.running.set("moved:1", founding);
+    applied.former.set(1, instance(1));
+    applied.removalOf = () => 7 as LogIndex;
+    const objection = async (address: string) => {
+      const setup = { isEmpty: false, mayReplace: true, addresses: [{ address }] };
+      const { members: known } = membersOf({ 1: "active", 2: "active", 3: "active" });
+      return await members.start(1, setup).founding.objection(known);
+    };
+    expect(await objection("nobody:1")).toBeUndefined();
+    expect(await objection("moved:1")).toMatch(/^node 3 at moved:1 says: .* was removed/);
+  });
+
+  it("says what to do with a directory that was made by other settings", async () => {
+    const members = new Members();
+    members.start(2);
+    const one = members.start(1, { of: "d".repeat(32) }).founding;
+    await members.clock.advance(500);
+    expect(one.refusal?.message).toMatch(/belongs to cluster d{32}, .*delete its data directory/);
+  });
+
+  it.each([
+    { name: "knows its lost directory", known: instance(1), takesPart: false },
+    { name: "knows none", known: undefined, takesPart: true },
+  ])(
+    "goes by the answer of a caller that has entries and $name (F2, I13)",
+    async ({ known, takesPart }) => {
+      const members = new Members();
+      const third = members.start(3, { isEmpty: false, term: 1, address: "moved:1" });
+      if (known !== undefined) third.applied.instances.set(1, known);
+      members.running.clear();
+      members.running.set("moved:1", third.founding);
+      members.start(2);
+      const again = members.start(1, { life: 7 }).founding;
+      await members.clock.advance(500);
+      again.greeted(third.founding.introduction);
+      await members.clock.advance(500);
+      expect(again.refusal === undefined).toBe(takesPart);
+      expect(members.expelled).toHaveLength(takesPart ? 0 : 1);
+    },
+  );
+
+  it("ends a member that finds another directory recorded under its id (I13)", () => {
+    const members = new Members();
+    for (const id of [1, 2]) {
+      const { founding, applied } = members.start(id, { isEmpty: false });
+      applied.instances.set(1, instance(1)).set(2, instance(2, 7));
+      founding.tick();
+      founding.tick();
+    }
+    expect(members.expelled).toEqual([
+      expect.stringMatching(/^2 NODE_REPLACED: .*member replace 2/),
+    ]);
+  });
+
+  it("does without a member that is named as gone", async () => {
+    const members = new Members();
+    const foundWithout = [3 as NodeId];
+    const pair = [members.start(1, { foundWithout }), members.start(2, { foundWithout })];
+    await members.clock.advance(500);
+    expect(pair.map(({ founding }) => founding.refusal)).toEqual([undefined, undefined]);
+  });
+
+  it("ends a member whose directory another one knows as replaced, with that one's words", async () => {
+    const members = new Members();
+    const third = members.start(3, { isEmpty: false });
+    third.applied.instances.set(1, instance(1));
+    const again = members.start(1, { life: 7 }).founding;
+    await members.clock.advance(500);
+    expect(members.expelled).toEqual([
+      expect.stringMatching(
+        /^1 NODE_REPLACED: node 3 at node-3:1 says: node 1 is known as instance/,
+      ),
+    ]);
+    expect(again.refusal).toBeDefined();
+  });
+
+  it("ends a member that was removed before it had a log", async () => {
+    const members = new Members();
+    const third = members.start(3, { isEmpty: false });
+    third.applied.removalOf = () => 11 as LogIndex;
+    members.start(1);
+    await members.clock.advance(500);
+    expect(members.expelled).toEqual([expect.stringMatching(/^1 NODE_REMOVED: .* log entry 11/)]);
+  });
+
+  it("stops a member that a later start puts in the place of its lost directory", async () => {
+    const members = new Members();
+    const third = members.start(3, { isEmpty: false });
+    third.applied.instances.set(1, instance(1));
+    members.start(1, { life: 7, mayReplace: true });
+    await members.clock.advance(500);
+    expect(members.expelled).toEqual([
+      expect.stringMatching(/^1 CLUSTER_UNAVAILABLE: .* when it is started again$/),
+    ]);
+  });
+
+  it("ends a member that was removed and not added again", async () => {
+    const members = new Members();
+    const third = members.start(3, { isEmpty: false });
+    third.applied.configuration = membersOf({ 2: "active", 3: "active" });
+    third.applied.former.set(1, instance(1));
+    members.start(1, { life: 7 });
+    await members.clock.advance(500);
+    expect(members.expelled).toEqual([
+      expect.stringMatching(/^1 NODE_REMOVED: .*"d-engine member replace 1 HOST:PORT"/),
+    ]);
+  });
+
+  it("records nobody who must join, and tells it to start again", async () => {
+    const members = new Members();
+    const third = members.start(3, { isEmpty: false });
+    third.applied.configuration = membersOf({ 1: "promotable", 2: "active", 3: "active" });
+    const met: number[] = [];
+    third.founding.onUnknown = ({ nodeId }) => void met.push(nodeId);
+    members.start(1, { life: 7 });
+    await members.clock.advance(500);
+    expect(members.expelled).toEqual([
+      expect.stringMatching(
+        /^1 CLUSTER_UNAVAILABLE: .* joins the cluster when it is started again$/,
+      ),
+    ]);
+    expect(met).not.toContain(1);
+  });
+
+  it("forgets an instance that is logged when its removal is applied", async () => {
+    const members = new Members();
+    const third = members.start(3, { isEmpty: false });
+    const command = encodeSystemCommand({
+      kind: "registerInstance",
+      nodeId: 1 as NodeId,
+      instanceId: instance(1),
+    });
+    const payload = { kind: "command", command } as const;
+    third.founding.logged([{ index: 2 as LogIndex, term: 1 as never, payload }]);
+    const greeting = () =>
+      third.founding.greeted({
+        clusterId,
+        nodeId: 1 as NodeId,
+        instanceId: instance(1, 7),
+        hasData: false,
+        term: 0 as Term,
+      });
+    expect(greeting()).toMatchObject({ standing: "replaced", knownAs: instance(1) });
+    third.applied.lastApplied = 9 as LogIndex;
+    expect(greeting()).toMatchObject({ standing: "unknown", knownAs: undefined });
+  });
+
+  it("votes for nobody in terms that members went through before it was new", async () => {
+    const members = new Members();
+    members.start(1, { term: 4 });
+    members.start(2, { term: 1 });
+    const { founding, votes } = members.start(3, { life: 2 });
+    await members.clock.advance(500);
+    expect(founding.refusal).toBeUndefined();
+    expect(votes.abstains).toBe(4);
+  });
+
+  it("knows a directory by what is logged and not applied yet", async () => {
+    const members = new Members();
+    const third = members.start(3, { isEmpty: false }).founding;
+    const command = encodeSystemCommand({
+      kind: "registerInstance",
+      nodeId: 1 as NodeId,
+      instanceId: instance(1),
+    });
+    const payload = { kind: "command", command } as const;
+    third.logged([{ index: 2 as LogIndex, term: 1 as never, payload }]);
+    const first = members.start(1).founding;
+    members.start(2, { life: 1 });
+    await members.clock.advance(500);
+    expect(first.refusal).toBeUndefined();
+    expect(members.expelled).toEqual([]);
+  });
+
+  it("waits for a member with data to record it", async () => {
+    const members = new Members();
+    const third = members.start(3, { isEmpty: false });
+    third.applied.hasData = true;
+    const met: number[] = [];
+    third.founding.onUnknown = ({ nodeId }) => void met.push(nodeId);
+    const first = members.start(1, { foundWithout: [2 as NodeId] }).founding;
+    await members.clock.advance(500);
+    expect(first.refusal?.message).toContain("has not recorded this node yet");
+    expect(met).toContain(1);
+    third.applied.instances.set(1, instance(1));
+    await members.clock.advance(2_000);
+    expect(first.refusal).toBeUndefined();
+  });
+
+  it("believes nobody who does not prove to be a member", async () => {
+    const members = new Members();
+    members.start(3, { isEmpty: false }).applied.instances.set(1, instance(1, 9));
+    const secret = {
+      sign: (headers: Readonly<Record<string, string>>) => headers,
+      refuse: () => "it has another cluster_secret",
+    };
+    const first = members.start(1, { secret }).founding;
+    await members.clock.advance(500);
+    expect(members.expelled).toEqual([]);
+    expect(first.refusal?.message).toContain("node 3 (node-3:1): it has another cluster_secret");
+  });
+
+  it("takes commands when all first members are recorded, and says who is missing", async () => {
+    const members = new Members();
+    const { founding, applied } = members.start(1, { isEmpty: false });
+    for (const id of [1, 2]) applied.instances.set(id, instance(id));
+    expect(founding.takesCommands).toBe(false);
+    const waiting = founding.whenTakingCommands(1_000).catch(({ message }) => message);
+    await members.clock.advance(1_100);
+    expect(await waiting).toContain("has not met node 3 (node-3:1)");
+    const patient = founding.whenTakingCommands(1_000);
+    applied.instances.set(3, instance(3));
+    await members.clock.advance(10);
+    await patient;
+    expect(founding.takesCommands).toBe(true);
+  });
+});

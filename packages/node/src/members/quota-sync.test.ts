@@ -1,0 +1,92 @@
+import { LOG_ORIGIN, type Logger, type LogIndex, nodeId } from "@d-engine/core";
+import { KvStateMachine, type MemorySize, StoreRoom } from "@d-engine/kv";
+import { describe, expect, it } from "vitest";
+import { received } from "../../../server/src/peers/testing/received-headers.js";
+import { identityHeaders, type PeerIdentity, readIdentity } from "./handshake.js";
+import { QuotaSync } from "./quota-sync.js";
+
+const own = 1_000_000;
+const sizeOf = (bytes: number): MemorySize => ({ heapBytes: bytes, totalBytes: bytes });
+
+/** Node 1 of three, with room for a million bytes and one small key, and what the others announce. */
+function memberOfThree(announced: Record<number, MemorySize | undefined>) {
+  const lines: string[] = [];
+  const say = (line: string): void => {
+    lines.push(line);
+  };
+  const logger: Logger = { info: say, warn: say, error: say };
+  const room = new StoreRoom(sizeOf(own));
+  const store = new KvStateMachine({ room });
+  store.apply(1 as LogIndex, Uint8Array.of(0x0a, 3, 0x0a, 1, 0x30));
+  const members = [1, 2, 3].map((id) => {
+    return { id: nodeId(id), address: `n:${id}`, status: "active" as const };
+  });
+  let nowMs = 0;
+  const keeper = new QuotaSync({
+    self: nodeId(1),
+    store,
+    configuration: () => ({ logId: LOG_ORIGIN, members, outgoingVoters: undefined }),
+    announced: (id) => announced[id],
+    clock: { nowMs: () => nowMs } as ConstructorParameters<typeof QuotaSync>[0]["clock"],
+    logger,
+  });
+  const tick = (): MemorySize => {
+    nowMs += 1_000;
+    keeper.tick();
+    return room.reading.max;
+  };
+  return { lines, members, tick };
+}
+
+describe("QuotaSync", () => {
+  it("goes by the member that has the least, and by itself beside older versions", () => {
+    const announced: Record<number, MemorySize | undefined> = {};
+    const { members, tick } = memberOfThree(announced);
+    expect(tick()).toEqual(sizeOf(own));
+    announced[2] = { heapBytes: 300, totalBytes: 5_000 };
+    announced[3] = { heapBytes: 400, totalBytes: 900 };
+    expect(tick()).toEqual({ heapBytes: 300, totalBytes: 900 });
+    members.splice(1, 1);
+    expect(tick()).toEqual({ heapBytes: 400, totalBytes: 900 });
+  });
+
+  it("says once what has become of the room, and when there is some again", () => {
+    const announced: Record<number, MemorySize | undefined> = {};
+    const { lines, tick } = memberOfThree(announced);
+    for (const bytes of [own, 1, 1, own, own]) {
+      announced[2] = sizeOf(bytes);
+      tick();
+    }
+    expect(lines).toEqual([
+      expect.stringMatching(/^the store is full and refuses what adds to it: .* a member has room/),
+      "the store has room again",
+    ]);
+  });
+});
+
+describe("the room that members announce", () => {
+  const peer: PeerIdentity = {
+    ...{ clusterId: "c".repeat(32), nodeId: nodeId(2), instanceId: "2".repeat(32) },
+    featureLevel: 3,
+  };
+
+  it("travels with their identity, and is left out by older versions", () => {
+    const told = { ...peer, room: { heapBytes: 5, totalBytes: 7 } };
+    expect(readIdentity(received(identityHeaders(told)))).toEqual({
+      kind: "identity",
+      identity: told,
+    });
+    expect(readIdentity(received(identityHeaders(peer)))).toEqual({
+      kind: "identity",
+      identity: peer,
+    });
+  });
+
+  it.each(["", "5", "0-7", "5-7-9", "-5-7", "5e3-7", "99999999999999999-1"])(
+    "is not known from %j, whose sender is a member all the same",
+    (text) => {
+      const headers = { ...identityHeaders(peer), "x-d-engine-store-room": text };
+      expect(readIdentity(received(headers))).toEqual({ kind: "identity", identity: peer });
+    },
+  );
+});
