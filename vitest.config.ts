@@ -12,42 +12,37 @@ const exclude = ["**/node_modules/**", "**/dist/**", ".tmp/**", ".chaos/**"];
 const oneByOne = {
   /** Data, programs and output of released versions on nodes of today, and one cluster of processes. */
   walk: [
-    "tools/compatibility/{stored-data,programs}/!(later-releases).test.ts",
-    "tools/compatibility/surface/nodes.test.ts",
+    "tools/checks/compatibility/{stored-data,programs}/!(later-releases).test.ts",
+    "tools/checks/compatibility/surface/nodes.test.ts",
     "examples/three-nodes.test.ts",
   ],
   /** Nodes and clients over real sockets, as processes or with real timeouts. */
   nodes: [
-    "packages/client/test/*.test.ts",
-    "packages/server/{src/{peers,security,wire},test}/**/*.test.ts",
-    "packages/server/src/auth/{every-rpc,member-services}.test.ts",
-    "packages/d-engine/test/!(operator-files).test.ts",
-    "packages/d-engine/src/*.test.ts",
-    "packages/d-engine/src/cli/!(ask-secret|config-commands|log-sink|printable|run-cli|start-report).test.ts",
-    "tools/npm-start.test.ts",
+    "packages/{rpc,client,server,d-engine}/test/**/*.test.ts",
+    "tools/build/npm-start.test.ts",
   ],
   /** What is shown to users, tried as it stands: pages, examples, packages, other languages. */
   docs: [
-    "tools/{interop,packages}/**/*.test.ts",
-    "tools/readme.test.ts",
-    "tools/compatibility/programs/later-releases.test.ts",
-    "tools/compatibility/surface/single-node.test.ts",
+    "tools/checks/{interop,packages}/**/*.test.ts",
+    "tools/checks/readme.test.ts",
+    "tools/checks/compatibility/programs/later-releases.test.ts",
+    "tools/checks/compatibility/surface/single-node.test.ts",
     "examples/!(three-nodes).test.ts",
     "examples/*/**/*.test.ts",
   ],
   /** Those that break, measure or load nodes, or wait for the absence of elections. */
   faults: [
-    "tools/{fuzz/hostile,fuzz/live,chaos/directories,chaos/disks,chaos/ownership,chaos/pods,chaos/scenarios,chaos/versions}/**/*.test.ts",
-    "tools/{chaos,chaos/failover,chaos/soak,crash-test}/{chaos,failover,soak,crash-test}.test.ts",
-    "tools/compatibility/stored-data/later-releases.test.ts",
-    "tools/compatibility/shared-directory/*.test.ts",
+    "tools/faults/{fuzz/hostile,fuzz/live,chaos/directories,chaos/disks,chaos/ownership,chaos/pods,chaos/scenarios,chaos/versions}/**/*.test.ts",
+    "tools/faults/{chaos,chaos/failover,chaos/soak,crash-test}/{chaos,failover,soak,crash-test}.test.ts",
+    "tools/checks/compatibility/stored-data/later-releases.test.ts",
+    "tools/checks/compatibility/shared-directory/*.test.ts",
     "bench/bench.test.ts",
     "packages/kv/src/room/store-memory.test.ts",
   ],
 };
 
 const shared = {
-  setupFiles: "tools/equal-bytes.ts",
+  setupFiles: "tools/checks/equal-bytes.ts",
   pool: "forks",
   testTimeout: 60_000,
   // What is bound to happen is waited for, however busy the machine is.

@@ -6,7 +6,7 @@ import type { Scenario, ScenarioContext } from "./scenario.js";
 
 // From `bench/dist/scenarios`, where this runs.
 const program = fileURLToPath(
-  new URL("../../../tools/chaos/dist/failover/main.js", import.meta.url),
+  new URL("../../../tools/faults/chaos/dist/failover/main.js", import.meta.url),
 );
 
 /** What is used of the report of `npm run failover -- --json`. */

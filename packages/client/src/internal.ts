@@ -68,8 +68,8 @@ export {
   WIRE_ERRORS,
 } from "./protocol/wire-errors.js";
 export { additionOf, checkedId, promotionOf, removalOf } from "./remote/admin/admin-messages.js";
+export { sealedBackup } from "./remote/admin/backup.js";
 export { connectAuthPort } from "./remote/admin/remote-auth.js";
 export { replaceMember } from "./remote/admin/replace-member.js";
 export { connectLazilyOver, connectOver } from "./remote/connect.js";
 export type { ClientPorts } from "./remote/remote-client.js";
-export { sealedBackup } from "./remote/admin/backup.js";

@@ -2,7 +2,7 @@ import { EngineError } from "@d-engine/core";
 import { client, common, fromBinary, replication } from "@d-engine/proto";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../tools/thorough.js";
+import { repeats } from "../../../tools/checks/thorough.js";
 import {
   appendStamp,
   type DecodedWriteCommand,

@@ -4,7 +4,7 @@ import { isEngineError, type LogId, type NodeId, type SnapshotRecord } from "@d-
 import { common, create, fromBinary, toBinary } from "@d-engine/proto";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../tools/thorough.js";
+import { repeats } from "../../../tools/checks/thorough.js";
 import {
   CodecError,
   encodeSnapshotMeta,

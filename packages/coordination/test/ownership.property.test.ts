@@ -1,7 +1,7 @@
 import { EngineError } from "@d-engine/core";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../tools/thorough.js";
+import { repeats } from "../../../tools/checks/thorough.js";
 import { elect, type Held, semaphore, tryLock, withLock } from "../src/index.js";
 import { type BedClient, type Fate, type Followed, follow, StoreBed } from "./bed/index.js";
 

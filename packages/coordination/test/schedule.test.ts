@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { beforeEach, describe, expect, it } from "vitest";
-import { repeats } from "../../../tools/thorough.js";
+import { repeats } from "../../../tools/checks/thorough.js";
 import { type ScheduledRun, schedule, tryLock } from "../src/index.js";
 import { type BedClient, follow, StoreBed } from "./bed/index.js";
 

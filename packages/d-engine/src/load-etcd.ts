@@ -3,7 +3,7 @@ import { EngineError } from "@d-engine/core";
 /**
  * Loads etcd's API, which few programs want. Bundlers make a file of its own of what is imported by name at
  * run time, and refuse to where a program is to be one file: so the name is put together here. The package of
- * all packages has it inside (`tools/one-package`).
+ * all packages has it inside (`tools/build/one-package`).
  *
  * @throws EngineError `INVALID_REQUEST` where a bundle has left it out
  */

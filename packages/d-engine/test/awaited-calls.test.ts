@@ -2,10 +2,10 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
-import { readyEngine, temporaryDirectory } from "../src/testing/engine-in.js";
+import { readyEngine, temporaryDirectory } from "./engine-in.js";
 
 // What is built is run here, as a user would: build first.
-const program = join(import.meta.dirname, "../../../tools/awaited-calls-main.mjs");
+const program = join(import.meta.dirname, "../../../tools/checks/awaited-calls-main.mjs");
 
 it.each([
   { name: "an engine", kind: "embedded", place: () => join(temporaryDirectory(), "data") },

@@ -8,8 +8,8 @@ import { Authority, hasOpenssl } from "../../server/test/certificates.js";
 import { freePort } from "../../server/test/free-port.js";
 import { callHeaders, FRAME, frame, grpcFrame, RawSocket } from "../../server/test/raw-socket.js";
 import type { EngineConfig } from "../src/embedded-engine.js";
-import { readyEngine, temporaryDirectory } from "../src/testing/engine-in.js";
 import { base64 } from "./console-call.js";
+import { readyEngine, temporaryDirectory } from "./engine-in.js";
 
 const CHECK = "/grpc.health.v1.Health/Check";
 const cancel = Buffer.of(0, 0, 0, 8);

@@ -6,7 +6,7 @@ import { onTestFinished } from "vitest";
 import {
   type EngineOptions,
   EngineProcess,
-} from "../../../tools/chaos/ownership/engine-process.js";
+} from "../../../tools/faults/chaos/ownership/engine-process.js";
 import { CommandProcess } from "./node-processes.js";
 
 /** Log files that are quick to create and to fill. */

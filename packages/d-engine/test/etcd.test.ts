@@ -1,4 +1,3 @@
-import { tlsSourceOf } from "@d-engine/rpc/http2";
 import { execFile, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
@@ -9,6 +8,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { nodeChannel } from "@d-engine/client/internal";
 import { Cluster } from "@d-engine/proto/etcd";
+import { tlsSourceOf } from "@d-engine/rpc/http2";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { EtcdChannel } from "../../etcd/test/etcd-channel.js";
 import { Authority, hasOpenssl } from "../../server/test/certificates.js";

@@ -1,7 +1,7 @@
 import { createHook } from "node:async_hooks";
 import { connect } from "@d-engine/client";
 import { expect, it } from "vitest";
-import { temporaryDirectory } from "../src/testing/engine-in.js";
+import { temporaryDirectory } from "./engine-in.js";
 import { threeEngines } from "./three-engines.js";
 
 const reads = 300;

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { freePort } from "../../server/test/free-port.js";
 import { EmbeddedEngine, type EngineConfig } from "../src/index.js";
-import { temporaryDirectory } from "../src/testing/engine-in.js";
+import { temporaryDirectory } from "./engine-in.js";
 
 const quick = { electionTimeoutMs: 300, heartbeatIntervalMs: 50, segmentBytes: 4 << 20 };
 const readyTimeoutMs = 20_000;

@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import { Authority, hasOpenssl } from "../../server/test/certificates.js";
 import { freePort } from "../../server/test/free-port.js";
 import type { EmbeddedEngine, EngineConfig } from "../src/embedded-engine.js";
-import { engineIn, temporaryDirectory } from "../src/testing/engine-in.js";
+import { engineIn, temporaryDirectory } from "./engine-in.js";
 
 const ids = [1, 2, 3];
 const listOf = (addresses: readonly string[]) =>

@@ -31,7 +31,7 @@ function start(nodes: NodeProcesses, id: number, election: string): Promise<unkn
 }
 
 describe("files of settings", () => {
-  // Scenario 13, a rolling restart under load, is in tools/chaos/scenarios.
+  // Scenario 13, a rolling restart under load, is in tools/faults/chaos/scenarios.
   it("may differ between the nodes of a cluster", async () => {
     await using nodes = await NodeProcesses.of(3);
     await Promise.all(ids.map((id) => start(nodes, id, id === 1 ? quick : slow)));

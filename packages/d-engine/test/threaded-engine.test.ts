@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { Worker } from "node:worker_threads";
 import { withLock } from "@d-engine/coordination";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { ensureBuilt } from "../../../tools/ensure-built.mjs";
+import { ensureBuilt } from "../../../tools/build/ensure-built.mjs";
 import { freePort } from "../../server/test/free-port.js";
 import { ThreadedEngine } from "../src/index.js";
 

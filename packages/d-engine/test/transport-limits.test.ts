@@ -3,7 +3,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { freePort } from "../../server/test/free-port.js";
 import { RawSocket } from "../../server/test/raw-socket.js";
 import type { EngineConfig } from "../src/embedded-engine.js";
-import { engineIn, temporaryDirectory } from "../src/testing/engine-in.js";
+import { engineIn, temporaryDirectory } from "./engine-in.js";
 import { Caller, GRPC, LOCAL_SOCKET, OPERATORS_PORT, TRANSPORTS } from "./transports.js";
 
 const KiB = 1024;

@@ -2,7 +2,7 @@ import { ANONYMOUS, type Caller } from "@d-engine/node";
 import { create, fromBinary, toBinary } from "@d-engine/proto";
 import { Auth, fromJson, KV, type TxnRequest, TxnRequestSchema } from "@d-engine/proto/etcd";
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { field, filled, jsonShapes } from "../../../tools/costly-requests/shapes.mjs";
+import { field, filled, jsonShapes } from "../../../tools/faults/costly-requests/shapes.mjs";
 import { startCluster } from "../../node/src/driver/testing/start-kv-node.js";
 import { readJsonRequests } from "../src/json/json-requests.js";
 import { ROUTES } from "../src/json/routes.js";

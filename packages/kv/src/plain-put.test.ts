@@ -1,7 +1,7 @@
 import { decodeWriteCommand, type PutCommand } from "@d-engine/codec";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../tools/thorough.js";
+import { repeats } from "../../../tools/checks/thorough.js";
 import { bytes, cas, del, put } from "../test/commands.js";
 import { PlainPut } from "./plain-put.js";
 

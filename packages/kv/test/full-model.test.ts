@@ -8,7 +8,7 @@ import type {
 import { isEngineError, type LogIndex } from "@d-engine/core";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../tools/thorough.js";
+import { repeats } from "../../../tools/checks/thorough.js";
 import {
   type KvEvent,
   KvStateMachine,

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../tools/thorough.js";
+import { repeats } from "../../../tools/checks/thorough.js";
 import { EXPIRE_KEYS_MAX, EXPIRE_LEASES_MAX } from "../src/leases/bounds.js";
 import type { LeaseView } from "../src/leases/lease-table.js";
 import { LeaseStoreTwin } from "./lease-store.js";

@@ -9,12 +9,12 @@ export {
   tlsContextOf,
   tlsSourceOf,
 } from "./client/client-tls.js";
-export { outgoingConnectionErrors } from "./client/connection-errors.js";
 export { Http2Calls, type Http2CallsOptions } from "./client/http2-calls.js";
 export { type ChannelOptions, Http2Channel } from "./client/http2-channel.js";
 export { socketPlace } from "./client/socket-place.js";
 export { connectFailure } from "./client/tls-failure.js";
 export { ByteQueue } from "./http2/byte-queue.js";
+export { outgoingConnectionErrors } from "./http2/connection-errors.js";
 export { ConnectionFault } from "./http2/connection-fault.js";
 export { ACCEPTED_ENCODINGS } from "./http2/decompression.js";
 export { FrameReader } from "./http2/frame-reader.js";

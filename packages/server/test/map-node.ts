@@ -1,4 +1,3 @@
-import { type DeadlineOptions, type MembershipChangeOptions } from "../../node/src/driver/request-options.js";
 import type { KeyValue } from "@d-engine/client";
 import { decodeKvQuery, type KvQuery, type KvQueryResult } from "@d-engine/codec";
 import {
@@ -19,6 +18,10 @@ import { KvStateMachine } from "@d-engine/kv";
 import { client, fromBinary } from "@d-engine/proto";
 import { type Health, judgeHealth } from "../../node/src/driver/condition/health.js";
 import type { MembershipListener } from "../../node/src/driver/membership/membership-feed.js";
+import type {
+  DeadlineOptions,
+  MembershipChangeOptions,
+} from "../../node/src/driver/request-options.js";
 import type {
   LocalMembership,
   LocalNode,

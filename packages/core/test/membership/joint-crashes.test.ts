@@ -1,6 +1,6 @@
 import type { RaftNode } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/thorough.js";
+import { repeats } from "../../../../tools/checks/thorough.js";
 import { ScenarioWorld } from "../scenarios/scenario-world.js";
 import { change } from "../support/messages.js";
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/thorough.js";
+import { repeats } from "../../../../tools/checks/thorough.js";
 import { RandomWorld } from "./random-world.js";
 
 /** `RAFT_SEED=123` runs only that seed; `RAFT_SEEDS=5000` sets the number of seeds. */

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import fc from "fast-check";
 import { parse } from "smol-toml";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/thorough.js";
+import { repeats } from "../../../../tools/checks/thorough.js";
 import { ConfigError } from "./config-error.js";
 import { readOptions } from "./named-values.js";
 import { effectiveSettings, printedToml } from "./print-config.js";

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/thorough.js";
+import { repeats } from "../../../../tools/checks/thorough.js";
 import { EXPIRE_LEASES_MAX, LEASE_KEYS_MAX } from "./bounds.js";
 import { type Lease, OWN_LEASE_IDS_FROM } from "./lease.js";
 import { LeaseTable } from "./lease-table.js";

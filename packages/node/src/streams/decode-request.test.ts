@@ -1,7 +1,7 @@
 import * as proto from "@d-engine/proto";
 import * as etcd from "@d-engine/proto/etcd";
 import { describe, expect, it } from "vitest";
-import { binaryShapes, field, filled } from "../../../../tools/costly-requests/shapes.mjs";
+import { binaryShapes, field, filled } from "../../../../tools/faults/costly-requests/shapes.mjs";
 import { bytesOfField, decodeLastingRequest, decodeRequest, queryOf } from "./decode-request.js";
 
 const methods = [etcd, ...Object.values(proto)]

@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import type { Timer } from "@d-engine/core";
-import { reportConnectionError } from "../client/connection-errors.js";
 import { checkFrame } from "./check-frame.js";
+import { reportConnectionError } from "./connection-errors.js";
 import { ConnectionFault, protocolFault, windowFault } from "./connection-fault.js";
 import { FrameReader } from "./frame-reader.js";
 import {

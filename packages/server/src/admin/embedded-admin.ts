@@ -1,5 +1,25 @@
-import { type CallOptions, type ChangeOptions, type ClusterAdmin, type ClusterMembers, connectAdmin, type MembersChanged, type NewMember, type NodeReport, type ReplaceOptions, type SnapshotInfo, type SnapshotOptions } from "@d-engine/client";
-import { ADMIN_CALLS, additionOf, checkedId, promotionOf, removalOf, replaceMember, sealedBackup } from "@d-engine/client/internal";
+import {
+  type CallOptions,
+  type ChangeOptions,
+  type ClusterAdmin,
+  type ClusterMembers,
+  connectAdmin,
+  type MembersChanged,
+  type NewMember,
+  type NodeReport,
+  type ReplaceOptions,
+  type SnapshotInfo,
+  type SnapshotOptions,
+} from "@d-engine/client";
+import {
+  ADMIN_CALLS,
+  additionOf,
+  checkedId,
+  promotionOf,
+  removalOf,
+  replaceMember,
+  sealedBackup,
+} from "@d-engine/client/internal";
 import {
   EngineError,
   isEngineError,

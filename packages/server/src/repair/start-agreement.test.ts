@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { isEngineError, type Random } from "@d-engine/core";
 import { seededRandom } from "@d-engine/storage/testing";
 import { beforeAll, describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/thorough.js";
+import { repeats } from "../../../../tools/checks/thorough.js";
 import { examine, repairAndStart } from "../../test/repair/follow-remedy.js";
 import { tryStart } from "../../test/repair/offline-node.js";
 import { makeSamples, SAMPLE_KEYS, type Samples } from "../../test/repair/sample-directories.js";

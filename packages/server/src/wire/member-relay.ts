@@ -1,5 +1,4 @@
-import { tlsSourceOf } from "@d-engine/rpc/http2";
-import { type ClientTls } from "@d-engine/client";
+import type { ClientTls } from "@d-engine/client";
 import {
   CLUSTER_HEADER,
   CODE_TRAILER,
@@ -31,6 +30,7 @@ import {
   type OpenCall,
   type ReceivedHeaders,
 } from "@d-engine/rpc";
+import { tlsSourceOf } from "@d-engine/rpc/http2";
 
 export interface MemberRelaySetup {
   /** Addresses of the other members, as they are told to clients. */

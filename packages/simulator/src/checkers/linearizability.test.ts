@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/thorough.js";
+import { repeats } from "../../../../tools/checks/thorough.js";
 import { Prng } from "../prng.js";
 import { isLinearizableByBruteForce } from "../testing/brute-force.js";
 import { randomHistory } from "../testing/random-history.js";

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/thorough.js";
+import { repeats } from "../../../../tools/checks/thorough.js";
 import { quietPlan, Script } from "../testing/script.js";
 
 const minuteMs = 60_000;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/thorough.js";
+import { repeats } from "../../../../tools/checks/thorough.js";
 import { Script, snapshotPlan } from "../testing/script.js";
 
 const second = 1_000;

@@ -1,6 +1,6 @@
 import type { NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/thorough.js";
+import { repeats } from "../../../../tools/checks/thorough.js";
 import type { SimulatedNode } from "../cluster/simulated-node.js";
 import { Script, snapshotPlan, type Told } from "../testing/script.js";
 

@@ -1,9 +1,9 @@
-import { tlsSourceOf } from "@d-engine/rpc/http2";
 import { existsSync } from "node:fs";
 import { nodeChannel } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import type { EtcdClientSetup } from "@d-engine/etcd";
 import { type NodeChannel, parseEndpoints } from "@d-engine/rpc";
+import { tlsSourceOf } from "@d-engine/rpc/http2";
 import { askSecret, canAsk } from "../ask-secret.js";
 import { readTls } from "../tls-options.js";
 

@@ -7,7 +7,7 @@ import {
 } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { field, filled } from "../../../../../tools/costly-requests/shapes.mjs";
+import { field, filled } from "../../../../../tools/faults/costly-requests/shapes.mjs";
 import { MapNode, sharedState } from "../../../../server/test/map-node.js";
 import { VirtualClock } from "../../driver/testing/virtual-clock.js";
 import { STREAM_DEFAULTS } from "../limits.js";

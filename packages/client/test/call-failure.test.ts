@@ -1,0 +1,75 @@
+import { endOfHeaders, HeaderList } from "@d-engine/rpc/http2";
+import { Metadata, type ServiceError, status } from "@grpc/grpc-js";
+import { describe, expect, it } from "vitest";
+import { failureOfStatus } from "../src/protocol/call-failure.js";
+
+function failed(code: status, details: string): ServiceError {
+  return Object.assign(new Error(details), { code, details, metadata: new Metadata() });
+}
+
+describe("failureOfStatus", () => {
+  it.each([
+    {
+      name: "a request that the node found too large",
+      details: "Received message larger than max (5000 vs 4096)",
+      kind: "refused",
+    },
+    {
+      name: "the same, of a node in Rust",
+      details: "Error, decoded message length too large: found 5000 bytes, the limit is: 4096",
+      kind: "refused",
+    },
+    {
+      name: "an answer that this client found too large, after the deed",
+      details: "Received message larger than max (9000 vs 4096)",
+      kind: "lost",
+    },
+    {
+      name: "a connection that was broken off for taking too much",
+      details: "Bandwidth exhausted or memory limit exceeded",
+      kind: "lost",
+    },
+    {
+      name: "an answer that a node in Rust found too large, after the deed",
+      details:
+        "Error, encoded message length too large: found 5000 bytes, the limit is: 4096 bytes",
+      kind: "lost",
+    },
+  ])("without a code: $name", ({ details, kind }) => {
+    const code = details.startsWith("Error, ") ? status.OUT_OF_RANGE : status.RESOURCE_EXHAUSTED;
+    const failure = failureOfStatus("n:1", failed(code, details), 5_000);
+    expect(failure.kind).toBe(kind);
+    if (kind === "refused") {
+      expect(failure).toMatchObject({
+        code: "INVALID_REQUEST",
+        message: expect.stringContaining("raise requestBytesMax"),
+      });
+    }
+  });
+
+  it.each([
+    { http: 413, failure: { kind: "refused", code: "INVALID_REQUEST" }, cause: "too large" },
+    { http: 429, failure: { kind: "refused", code: "RATE_LIMITED" }, cause: "limits the rate" },
+    { http: 502, failure: { kind: "lost" }, cause: "could not reach the node" },
+    { http: 503, failure: { kind: "lost" }, cause: "no node available" },
+    { http: 504, failure: { kind: "lost" }, cause: "timed out waiting for the node" },
+  ])("maps HTTP $http from a proxy to $failure.kind", ({ http, failure, cause }) => {
+    const end = endOfHeaders(new HeaderList([{ name: ":status", value: String(http) }], false));
+    expect(failureOfStatus("n:1", end, 5_000)).toMatchObject({
+      ...failure,
+      message: expect.stringMatching(`${http}: .*${cause}`),
+    });
+    // Earlier messages of a stream may have reached the node.
+    expect(failureOfStatus("n:1", end).kind).toBe("lost");
+  });
+
+  it("says what a server in Rust leaves unsaid of a call that it does not know", () => {
+    expect(failureOfStatus("n:1", failed(status.UNIMPLEMENTED, "")).message).toBe(
+      "n:1: UNIMPLEMENTED: the server does not know this call; those in Rust have only the common " +
+        "contract of d-engine",
+    );
+    expect(failureOfStatus("n:1", failed(status.UNAVAILABLE, "")).message).toBe(
+      "n:1: UNAVAILABLE: ",
+    );
+  });
+});

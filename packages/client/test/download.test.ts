@@ -1,0 +1,99 @@
+import { createHash } from "node:crypto";
+import { admin, create, toBinary } from "@d-engine/proto";
+import { pathOf } from "@d-engine/rpc";
+import { Server, ServerCredentials, type ServerWritableStream, status } from "@grpc/grpc-js";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import type { ClusterAdmin } from "../src/api/admin/cluster-admin.js";
+import { connectAdmin } from "../src/remote/admin/remote-admin.js";
+
+type Call = ServerWritableStream<Buffer, Buffer>;
+
+let node: Server;
+let client: ClusterAdmin;
+/** What the node does when it is asked for its snapshot. */
+let answer: (call: Call) => void;
+
+beforeEach(async () => {
+  node = new Server();
+  const asIs = (bytes: Buffer): Buffer => bytes;
+  const method = {
+    path: pathOf(admin.AdminService.method.downloadSnapshot),
+    requestStream: false,
+    responseStream: true,
+    requestSerialize: asIs,
+    requestDeserialize: asIs,
+    responseSerialize: asIs,
+    responseDeserialize: asIs,
+  };
+  node.addService({ download: method }, { download: (call: Call) => answer(call) });
+  const port = await new Promise<number>((resolve, reject) =>
+    node.bindAsync("127.0.0.1:0", ServerCredentials.createInsecure(), (error, bound) =>
+      error === null ? resolve(bound) : reject(error),
+    ),
+  );
+  client = connectAdmin([`127.0.0.1:${port}`]);
+});
+afterEach(async () => {
+  await client.close();
+  node.forceShutdown();
+});
+
+/** More than is read ahead. */
+const pieces = Array.from({ length: 200 }, (_, at) => Buffer.alloc(1_000, at));
+const file = Buffer.concat(pieces);
+
+function pieceOf(piece: Parameters<typeof create<typeof admin.SnapshotPieceSchema>>[1]): Buffer {
+  return Buffer.from(toBinary(admin.SnapshotPieceSchema, create(admin.SnapshotPieceSchema, piece)));
+}
+
+function begin(call: Call): void {
+  const checksum = createHash("sha256").update(file).digest();
+  const lastIncluded = { term: 1n, index: 9n };
+  call.write(pieceOf({ snapshot: { lastIncluded, checksum, bytes: BigInt(file.length) } }));
+}
+
+describe("a download of a snapshot", () => {
+  it("brings the whole file and its seal, however slowly it is taken", async () => {
+    answer = (call) => {
+      begin(call);
+      for (const data of pieces) call.write(pieceOf({ data }));
+      call.end();
+    };
+    const taken: Uint8Array[] = [];
+    for await (const piece of client.downloadSnapshot()) {
+      taken.push(piece);
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+    expect(taken).toHaveLength(pieces.length + 1);
+    expect(Buffer.concat(taken.slice(0, -1)).equals(file)).toBe(true);
+  });
+
+  it("fails where the node breaks it off, and does not pass for a whole one", async () => {
+    answer = (call) => {
+      begin(call);
+      call.write(pieceOf({ data: pieces[0] as Buffer }), () =>
+        call.emit("error", { code: status.UNAVAILABLE, details: "closing" }),
+      );
+    };
+    const download = client.downloadSnapshot()[Symbol.asyncIterator]();
+    expect((await download.next()).value).toHaveLength(1_000);
+    await expect(download.next()).rejects.toMatchObject({ code: "CLUSTER_UNAVAILABLE" });
+  });
+
+  it("rejects with the reason of its signal, and lets the node know", async () => {
+    const canceled = new Promise((resolve) => {
+      answer = (call) => {
+        call.on("cancelled", () => resolve("canceled"));
+        begin(call);
+        call.write(pieceOf({ data: pieces[0] as Buffer }));
+      };
+    });
+    const abort = new AbortController();
+    const download = client.downloadSnapshot({ signal: abort.signal })[Symbol.asyncIterator]();
+    await download.next();
+    const next = download.next();
+    abort.abort(new Error("enough"));
+    await expect(next).rejects.toThrow("enough");
+    expect(await canceled).toBe("canceled");
+  });
+});

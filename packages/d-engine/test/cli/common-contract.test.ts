@@ -1,0 +1,28 @@
+import { expect, it } from "vitest";
+import { startKvServer } from "../../../client/test/kv-server.js";
+import { startContractServer } from "../../../server/test/contract-server.js";
+import { runCli } from "../../src/cli/run-cli.js";
+import { capture } from "../captured-io.js";
+
+it("commands work with a server that has only the common contract, and say what it leaves out", async () => {
+  await using kv = await startKvServer();
+  await using server = await startContractServer(kv.node);
+  const run = async (...args: readonly string[]) => {
+    const { io, result } = capture();
+    const code = await runCli([...args, "--endpoints", server.address], io);
+    const { out, err } = result();
+    return { code, out, err };
+  };
+  expect(await run("put", "k", "v")).toEqual({ code: 0, out: "ok\n", err: "" });
+  expect(await run("get", "k")).toEqual({ code: 0, out: "v\n", err: "" });
+  expect(await run("delete", "k")).toEqual({
+    code: 0,
+    out: "ok; the server does not tell whether the key existed\n",
+    err: "",
+  });
+  expect(await run("get", "k")).toMatchObject({ code: 3, out: "" });
+  expect(await run("get", "k", "--prefix")).toMatchObject({
+    out: "",
+    err: expect.stringContaining("has only the common contract of d-engine"),
+  });
+});

@@ -1,0 +1,95 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { smallDisk } from "../../../server/test/small-disk.js";
+import { writeNewFile } from "../../src/cli/new-file.js";
+
+let folder: string;
+let file: string;
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), "new-file-"));
+  file = join(folder, "backup");
+});
+afterEach(() => rmSync(folder, { recursive: true, force: true }));
+
+describe("writeNewFile", () => {
+  it("gives the file its name when it was checked, for its owner alone", async () => {
+    const checked = await writeNewFile(file, pieces(2), async (path) => {
+      expect(readdirSync(folder)).not.toContain("backup");
+      return readFileSync(path).length;
+    });
+    expect(checked).toBe(2 * pieceBytes);
+    expect(readdirSync(folder)).toEqual(["backup"]);
+    expect(statSync(file).mode & 0o777).toBe(0o600);
+  });
+
+  it("leaves nothing of what its check refuses, or what ends early", async () => {
+    const refusing = async () => Promise.reject(new Error("not what was sent"));
+    await expect(writeNewFile(file, pieces(2), refusing)).rejects.toThrow("not what was sent");
+    async function* ending() {
+      yield* pieces(1);
+      throw new Error("the node is gone");
+    }
+    await expect(writeNewFile(file, ending(), fine)).rejects.toThrow("the node is gone");
+    expect(readdirSync(folder)).toEqual([]);
+  });
+
+  it("names what is wrong with a place that has no directory", async () => {
+    await expect(writeNewFile(join(folder, "no", "x"), pieces(1), fine)).rejects.toMatchObject({
+      code: "INVALID_REQUEST",
+      message: expect.stringMatching(/no\/x: ENOENT; nothing of it was left, name a file in a/),
+    });
+  });
+
+  it("says that the disk is full or cannot be written, and leaves nothing", async (context) => {
+    const disk = smallDisk(1024);
+    if (typeof disk === "string") return context.skip(disk);
+    using _ = disk;
+    const onDisk = join(disk.path, "backup");
+    await expect(writeNewFile(onDisk, pieces(20), fine)).rejects.toMatchObject({
+      code: "DISK_FULL",
+      outcome: "rejected",
+      message: expect.stringMatching(/backup: ENOSPC; nothing of it was left, make room or/),
+    });
+    expect(readdirSync(disk.path)).toEqual([]);
+    await writeNewFile(onDisk, pieces(4), fine);
+    disk.protect();
+    await expect(writeNewFile(`${onDisk}-2`, pieces(1), fine)).rejects.toMatchObject({
+      code: "STORAGE_PERMISSION_DENIED",
+    });
+    expect(readdirSync(disk.path)).toEqual(["backup"]);
+  });
+
+  it("removes what a killed process had written of the same file, and of no other", async () => {
+    // What is built, as the sources need a loader.
+    const built = new URL("../../dist/cli/new-file.js", import.meta.url);
+    const script = `
+      async function* endless() {
+        yield new Uint8Array(1000);
+        process.stdout.write("written");
+        for await (const _ of process.stdin); // which nobody ends
+      }
+      const { writeNewFile } = await import(${JSON.stringify(built)});
+      await writeNewFile(process.argv[1], endless(), async () => undefined);`;
+    const options = ["--input-type=module", "--eval", script, file];
+    const child = spawn(process.execPath, options, { stdio: ["pipe", "pipe", "inherit"] });
+    await once(child.stdout, "data");
+    child.kill("SIGKILL");
+    await once(child, "close");
+    expect(readdirSync(folder)).toEqual([`backup.${child.pid}.part`]);
+    const others = [`backup.${process.ppid}.part`, `backup-2.${child.pid}.part`];
+    for (const name of others) writeFileSync(join(folder, name), "");
+    await writeNewFile(file, pieces(1), fine);
+    expect(readdirSync(folder).sort()).toEqual(["backup", ...others].sort());
+  });
+});
+
+const pieceBytes = 100_000;
+const fine = async (): Promise<void> => undefined;
+
+async function* pieces(count: number): AsyncGenerator<Uint8Array> {
+  for (let i = 0; i < count; i++) yield new Uint8Array(pieceBytes).fill(i);
+}

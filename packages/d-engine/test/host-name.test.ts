@@ -1,0 +1,49 @@
+import { silentLogger } from "@d-engine/server";
+import { thisHost } from "@d-engine/server/internal";
+import { afterEach, expect, it, vi } from "vitest";
+import { freePort } from "../../server/test/free-port.js";
+import { engineIn, temporaryDirectory } from "./engine-in.js";
+
+afterEach(() => vi.restoreAllMocks());
+
+it("A node starts with the same configuration when its machine has another name", async () => {
+  const dataDir = temporaryDirectory();
+  const port = await freePort();
+  const initialCluster = `localhost:{${port}..${port}}`;
+  const name = vi.spyOn(thisHost, "name").mockReturnValue("localhost");
+  const first = await engineIn(dataDir, { initialCluster });
+  await first.waitReady({ timeoutMs: 10_000 });
+  await first.client().put("k", "v");
+  expect([first.identity.nodeId, first.address]).toEqual([port, `localhost:${port}`]);
+  await first.close();
+
+  name.mockReturnValue("renamed");
+  const again = await engineIn(dataDir, { initialCluster });
+  await again.waitReady({ timeoutMs: 10_000 });
+  expect(await again.client().getString("k")).toBe("v");
+  await again.close();
+  const elsewhere = engineIn(temporaryDirectory(), { initialCluster });
+  await expect(elsewhere).rejects.toThrow('this machine, "renamed"');
+});
+
+it("A node that continues the pattern joins the first members, and its settings stay true", async () => {
+  let port = await freePort();
+  for (let next = await freePort(); next !== port + 1; next = await freePort()) port = next;
+  const initialCluster = `127.0.0.1:{${port}..${port}}`;
+  const first = await engineIn(temporaryDirectory(), { nodeId: port, initialCluster });
+  await first.waitReady({ timeoutMs: 10_000 });
+  await first.client().put("k", "v");
+  const warnings: string[] = [];
+  const logger = { ...silentLogger, warn: (line: string) => warnings.push(line) };
+  const further = { nodeId: port + 1, initialCluster, logger, joinAs: "readOnly" } as const;
+  const dataDir = temporaryDirectory();
+  for (let start = 1; start <= 2; start += 1) {
+    const second = await engineIn(dataDir, further);
+    await second.waitReady({ timeoutMs: 10_000 });
+    expect(second.identity.clusterId).toBe(first.identity.clusterId);
+    expect(second.address).toBe(`127.0.0.1:${port + 1}`);
+    expect(await second.client().getString("k")).toBe("v");
+    await second.close();
+  }
+  expect(warnings).toEqual([]);
+});

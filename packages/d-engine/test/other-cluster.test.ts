@@ -1,0 +1,35 @@
+import { join } from "node:path";
+import { connect, connectAdmin, connectAuth } from "@d-engine/client";
+import { describe, expect, it } from "vitest";
+import { freePort } from "../../server/test/free-port.js";
+import { engineIn, temporaryDirectory } from "./engine-in.js";
+
+describe("an address that leads to another cluster", () => {
+  it("is no way for a client that knows its own, whatever it asks for", async () => {
+    const base = temporaryDirectory();
+    const listen = `127.0.0.1:${await freePort()}`;
+    const ours = await engineIn(join(base, "ours"), { listen });
+    const { clusterId } = ours.identity;
+    await using client = await connect([listen], { timeoutMs: 600 });
+    await client.put("rate", "ours");
+    await ours.close();
+    const theirs = await engineIn(join(base, "theirs"), { listen });
+    await theirs.client().put("rate", "theirs");
+    const both = new RegExp(`${theirs.identity.clusterId}.*${clusterId}`);
+
+    await expect(client.getString("rate")).rejects.toThrow(both);
+    await expect(client.put("rate", "ours")).rejects.toMatchObject({ outcome: "rejected" });
+    await expect(client.delete("rate")).rejects.toThrow(both);
+    const told = { clusterId, timeoutMs: 600 };
+    await using admin = connectAdmin([listen], told);
+    await expect(admin.removeMember(1)).rejects.toThrow(both);
+    await using auth = connectAuth([listen], told);
+    await expect(auth.addUser("root", { password: "a long password" })).rejects.toThrow(both);
+    await expect(connect([listen], { ...told, readyTimeoutMs: 600 })).rejects.toThrow(both);
+    expect(await theirs.client().getString("rate")).toBe("theirs");
+
+    // Who is told nothing believes the first that answers.
+    await using stranger = await connect([listen]);
+    expect(await stranger.getString("rate")).toBe("theirs");
+  });
+});

@@ -1,0 +1,40 @@
+import { expect, it } from "vitest";
+import { EmbeddedEngine } from "../src/embedded-engine.js";
+import { SharedEngine } from "../src/shared/shared-engine.js";
+import { StandaloneEngine } from "../src/standalone-engine.js";
+import { ThreadedEngine } from "../src/thread/threaded-engine.js";
+
+const engines = { SharedEngine, EmbeddedEngine, StandaloneEngine, ThreadedEngine };
+
+it.each(Object.entries(engines))("%s.start says that a directory is missing", async (_, engine) => {
+  const start = engine.start.bind(engine) as (config?: unknown) => Promise<unknown>;
+  const configs = [undefined, null, {}, { dataDir: 5 }, ""];
+  for (const config of configs) {
+    await expect(start(config)).rejects.toMatchObject({
+      code: "INVALID_REQUEST",
+      message: expect.stringContaining("dataDir must be the path of a directory"),
+    });
+  }
+});
+
+it("names the setting that was meant, and shows digits as what they are", async () => {
+  const config = { dataDir: "never-made", nodeId: "1", electionTimeout: 5 };
+  await expect(EmbeddedEngine.start(config as never)).rejects.toThrow(
+    'electionTimeout is not a setting, did you mean electionTimeoutMs?; nodeId must be an integer from 1 to 2^32 - 1, got "1"',
+  );
+});
+
+it.each([
+  ["SharedEngine", SharedEngine],
+  ["EmbeddedEngine", EmbeddedEngine],
+  ["ThreadedEngine", ThreadedEngine],
+])("%s.start takes settings behind the directory", async (_, engine) => {
+  const start = engine.start.bind(engine) as (...given: unknown[]) => Promise<unknown>;
+  await expect(start("never-made", { electionTimeoutMs: -1 })).rejects.toThrow("electionTimeoutMs");
+});
+
+it("shows the name that was taken for dataDir", async () => {
+  await expect(SharedEngine.start({ datadir: "./data" } as never)).rejects.toThrow(
+    "got only datadir",
+  );
+});

@@ -1,0 +1,26 @@
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { createServer } from "node:net";
+import { expect, it, onTestFinished } from "vitest";
+import { freePort } from "../../server/test/free-port.js";
+import { dialSocket } from "../src/client/dial-socket.js";
+
+/** Keeps the chunks as they come, and looks at them only at the end. */
+async function receivedOf(sent: Buffer): Promise<Buffer> {
+  const port = await freePort();
+  const server = createServer((socket) => socket.end(sent));
+  onTestFinished(() => void server.close());
+  await once(server.listen(port, "127.0.0.1"), "listening");
+  const { socket, readyEvent } = dialSocket(`127.0.0.1:${port}`, undefined);
+  const chunks: Buffer[] = [];
+  socket.once(readyEvent, () => socket.on("data", (chunk: Buffer) => chunks.push(chunk)));
+  await once(socket, "close");
+  expect(socket.bytesRead).toBe(sent.length);
+  return Buffer.concat(chunks);
+}
+
+it("gives each socket chunks that later reads do not change, from the first byte to the end", async () => {
+  const sent = [1, 300, 5_000, 3_000_000].map((bytes) => randomBytes(bytes));
+  const received = await Promise.all(sent.map(receivedOf));
+  expect(received.map((bytes, at) => bytes.equals(sent[at]!))).toEqual([true, true, true, true]);
+});

@@ -1,0 +1,310 @@
+import { createServer, type Server } from "node:net";
+import { sessionNumberOf } from "@d-engine/client/internal";
+import { decodeSessionResponse, Slab } from "@d-engine/codec";
+import { create, fromBinary, kvService, session, toBinary } from "@d-engine/proto";
+import * as etcd from "@d-engine/proto/etcd";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { callsOf } from "../../../console/src/api/calls.js";
+import type { Overview } from "../../../console/src/cluster/overview.js";
+import { consoleCall } from "../../../d-engine/test/console-call.js";
+import { ROUTES } from "../../../etcd/src/json/routes.js";
+import { identityHeaders } from "../../../node/src/members/handshake.js";
+import {
+  declaredMethods,
+  KEY,
+  LEASE,
+  type MethodRow,
+  methodTable,
+  PUT_COMMAND,
+  type Right,
+  SESSION_OPERATIONS,
+  VALUE,
+} from "../access/method-table.js";
+import {
+  enableAuth,
+  type FullNode,
+  freeAddress,
+  leaderOf,
+  startFullNode,
+  stateOf,
+  tokenOf,
+} from "../access/node-with-users.js";
+import { disclosedBy, type Outcome, rawCall } from "../access/raw-call.js";
+import { authChange } from "../auth-changes.js";
+
+const stranger = { nodeId: 9, instanceId: "9".repeat(32), address: await freeAddress() };
+const rows = methodTable({ ...stranger, clusterId: "c".repeat(32) });
+
+/** Rights in ascending order. */
+const LEVELS = ["anonymous", "user", "keys", "root"] as const;
+type Level = (typeof LEVELS)[number];
+
+interface Caller {
+  readonly name: string;
+  readonly level: Level;
+  readonly token: (node: FullNode) => string | undefined;
+}
+
+const callers: readonly Caller[] = [
+  { name: "no token", level: "anonymous", token: () => undefined },
+  { name: "a malformed token", level: "anonymous", token: () => "x" },
+  {
+    name: "an expired token",
+    level: "anonymous",
+    token: (at) => tokenOf(at, "root", { lifetimeMs: -1 }),
+  },
+  {
+    name: "a token of another cluster",
+    level: "anonymous",
+    token: (at) => tokenOf(at, "root", { clusterId: "other" }),
+  },
+  {
+    name: "a forged token",
+    level: "anonymous",
+    token: (at) => tokenOf(at, "root").replace(/.{43}$/, "A".repeat(43)),
+  },
+  { name: "a token of a deleted user", level: "anonymous", token: (at) => tokenOf(at, "carol") },
+  { name: "a user with rights for other keys", level: "user", token: (at) => tokenOf(at, "bob") },
+  { name: "a user with rights for the keys", level: "keys", token: (at) => tokenOf(at, "alice") },
+  { name: "root", level: "root", token: (at) => tokenOf(at, "root") },
+];
+
+function allows(right: Right, level: Level): boolean {
+  if (typeof right === "object") return true;
+  return right !== "member" && LEVELS.indexOf(level) >= LEVELS.indexOf(right);
+}
+
+function authorization(token: string | undefined): Record<string, string> {
+  return token === undefined ? {} : { authorization: `Bearer ${token}` };
+}
+
+async function putKey(node: FullNode): Promise<void> {
+  const request = create(etcd.PutRequestSchema, { key: KEY, value: VALUE, lease: LEASE });
+  const bytes = toBinary(etcd.PutRequestSchema, request);
+  expect(await rawCall(node.address, "etcdserverpb.KV/Put", bytes)).toMatchObject({ status: "OK" });
+}
+
+/** A single node with users, data and no cluster secret, as in the documentation. */
+async function startWithData(): Promise<FullNode> {
+  const node = await startFullNode();
+  await leaderOf([node]);
+  const grant = create(etcd.LeaseGrantRequestSchema, { ID: LEASE, TTL: 600n });
+  await rawCall(
+    node.address,
+    "etcdserverpb.Lease/LeaseGrant",
+    toBinary(etcd.LeaseGrantRequestSchema, grant),
+  );
+  await putKey(node);
+  await node.node.auth.change(authChange("addUser", { user: "victim" }));
+  await node.node.auth.change(authChange("addRole", { role: "spare" }));
+  await node.node.auth.change(authChange("grantRole", { user: "victim", role: "spare" }));
+  await enableAuth(node);
+  return node;
+}
+
+/** Every call also claims to come from a member, which must not help. */
+function callGrpc(
+  node: FullNode,
+  at: number,
+  token: string | undefined,
+  wake = false,
+): Promise<Outcome> {
+  const { clusterId } = node.node.identity;
+  const { name, method, request } = methodTable({ ...stranger, clusterId })[at]!;
+  const identity = { ...stranger, clusterId, featureLevel: 1 } as Parameters<
+    typeof identityHeaders
+  >[0];
+  const isSilent = wake && name.endsWith("RaftClientService/Watch");
+  return rawCall(node.address, name, request, {
+    headers: { ...identityHeaders(identity), ...authorization(token) },
+    keepOpen: method.methodKind === "bidi_streaming",
+    until: (message) => method.methodKind !== "unary" && refusalIn(name, message) !== "pending",
+    // This watch sends nothing until a key changes.
+    onAccepted: () => void (isSilent && node.node.write(PUT_COMMAND)),
+  });
+}
+
+/** Streams that carry many requests refuse each of them in a message. */
+function refusalIn(name: string, message: Buffer): string | undefined {
+  const nameOf = (code: number): string | undefined =>
+    (["UNAUTHENTICATED", "PERMISSION_DENIED"] as const).find(
+      (one) => sessionNumberOf(one) === code,
+    );
+  if (name.endsWith("KvService/Watch")) {
+    const { response } = fromBinary(kvService.WatchStreamResponseSchema, message);
+    return response.case === "canceled" ? nameOf(response.value.code) : undefined;
+  }
+  if (name === "etcdserverpb.Watch/Watch")
+    return fromBinary(etcd.WatchResponseSchema, message).cancelReason;
+  if (!name.endsWith("/Session")) return undefined;
+  const [result] = decodeSessionResponse(message, new Slab()).results;
+  if (result === undefined) return "pending";
+  return result.kind === "failure" ? nameOf(result.code) : undefined;
+}
+
+function verdictOf({ name }: MethodRow, { status, details, messages }: Outcome): string {
+  const last = messages.at(-1);
+  return `${status} ${details} ${last === undefined ? "" : refusalIn(name, last)}`;
+}
+
+/** etcd's API has its own codes, and its locks and elections report errors by text alone. */
+const unauthenticated = /UNAUTHENTICATED|user name is empty|invalid auth token/;
+const denied = /PERMISSION_DENIED|permission denied/;
+const notAMember = /is not a recorded member|is no member yet/;
+const anyRefusal = new RegExp(`${unauthenticated.source}|${denied.source}`);
+
+function refusalFor({ right }: MethodRow, level: Level): RegExp {
+  if (right === "member") return notAMember;
+  return level === "anonymous" ? unauthenticated : denied;
+}
+
+function expectNothingDisclosed(node: FullNode, text: string): void {
+  const secrets = [KEY, VALUE].map((bytes) => Buffer.from(bytes).toString("base64"));
+  for (const secret of [...secrets, "hidden-value", node.node.identity.instanceId]) {
+    expect(text).not.toContain(secret);
+  }
+}
+
+const base64Key = Buffer.from(KEY).toString("base64");
+const change = { key: base64Key, value: "eA==", modRevision: 2 };
+
+/** The console's API. A list that is `filtered` shows a user only what it may read. */
+const consoleRows: Readonly<Record<string, { right: Right; fields?: object; filtered?: true }>> = {
+  session: { right: { public: "the page must learn whether to ask for a user" } },
+  overview: { right: { public: "it has counts only, like the metrics" } },
+  login: { right: { public: "it is the login" }, fields: { user: "root", password: "guess" } },
+  keys: { right: "keys", fields: { prefix: "aw==", after: "" } },
+  key: { right: "keys", fields: { key: base64Key } },
+  watch: { right: "keys", fields: { prefix: "aw==", revision: 1 } },
+  leases: { right: "keys", filtered: true },
+  locks: { right: "root" },
+  schedules: { right: "root" },
+  put: { right: "keys", fields: change },
+  delete: { right: "keys", fields: change },
+  "revoke-lease": { right: "keys", fields: { id: Number(LEASE) } },
+  "transfer-leadership": { right: "root", fields: { id: 1 } },
+  "remove-member": { right: "root", fields: { id: 1, version: 0 } },
+};
+
+let strangerPort: Server;
+
+beforeAll(async () => {
+  strangerPort = createServer((socket) => socket.destroy());
+  const port = Number(stranger.address.split(":")[1]);
+  await new Promise<void>((resolve) => strangerPort.listen(port, "127.0.0.1", resolve));
+});
+
+afterAll(() => void strangerPort.close());
+
+describe("the table of methods", () => {
+  it("has every method of every service", () => {
+    expect([...new Set(rows.map(({ name }) => name))].sort()).toEqual(
+      [...declaredMethods()].sort(),
+    );
+  });
+
+  it("has every kind of session operation", () => {
+    const kinds = session.OperationSchema.oneofs[0]?.fields.map(({ localName }) => localName);
+    expect([...SESSION_OPERATIONS.map((kind) => kind.case), "cancel"].sort()).toEqual(
+      kinds?.sort(),
+    );
+  });
+
+  it("has every call of the console", () => {
+    const paths = [...callsOf({} as Overview).keys()];
+    expect(
+      Object.keys(consoleRows)
+        .map((name) => `/api/${name}`)
+        .sort(),
+    ).toEqual(paths.sort());
+  });
+});
+
+it("does not start the revisions of an empty store for a caller without a user", async () => {
+  await using node = await leaderOf([await startFullNode()]);
+  await enableAuth(node);
+  const before = stateOf(node);
+  for (const at of rows.keys()) await callGrpc(node, at, undefined);
+  expect(stateOf(node)).toEqual(before);
+});
+
+describe.each(callers)("a node with users, called with $name", ({ level, token }) => {
+  const indexed = rows.map((row, at) => ({ ...row, at }));
+  const refused = indexed.filter(({ right }) => !allows(right, level));
+  const isPublic = ({ right }: { readonly right: Right }): boolean => typeof right === "object";
+  let node: FullNode;
+  beforeAll(async () => {
+    node = await startWithData();
+  });
+  afterAll(() => node[Symbol.asyncDispose]());
+
+  async function withoutEffect(call: () => Promise<string>): Promise<void> {
+    const before = stateOf(node);
+    expectNothingDisclosed(node, await call());
+    expect(stateOf(node)).toEqual(before);
+  }
+
+  it.each(refused)("refuses $name", (row) =>
+    withoutEffect(async () => {
+      const outcome = await callGrpc(node, row.at, token(node));
+      expect(verdictOf(row, outcome)).toMatch(refusalFor(row, level));
+      return disclosedBy(outcome);
+    }),
+  );
+
+  it.each(indexed.filter(isPublic))("discloses no key in the public method $name", (row) =>
+    withoutEffect(async () => {
+      const disclosed = disclosedBy(await callGrpc(node, row.at, token(node)));
+      expect(disclosed).not.toContain("hidden-key");
+      return disclosed;
+    }),
+  );
+
+  const routes = Object.entries(ROUTES).flatMap(([path, method]) =>
+    refused.filter((row) => row.method === method).map((row) => ({ ...row, path })),
+  );
+
+  it.each(routes)("refuses $path on the JSON gateway", (row) =>
+    withoutEffect(async () => {
+      const { input } = row.method;
+      const body = JSON.stringify(etcd.toJson(input, fromBinary(input, row.request)));
+      const request = { method: "POST", body, headers: authorization(token(node)) };
+      const response = await fetch(`http://${node.address}/v3${row.path}`, request);
+      // A watch stays open after it has refused a request.
+      const reader = response.body!.getReader();
+      const text = Buffer.from((await reader.read()).value ?? []).toString();
+      await reader.cancel();
+      expect(text).toMatch(refusalFor(row, level));
+      return text;
+    }),
+  );
+
+  const consoleCalls = Object.entries(consoleRows).map(([path, row]) => ({ ...row, path }));
+
+  it.each(consoleCalls.filter((row) => isPublic(row) || !allows(row.right, level)))(
+    "discloses and changes nothing through /api/$path of the console",
+    (row) =>
+      withoutEffect(async () => {
+        const headers = authorization(token(node));
+        const { status, body } = await consoleCall(
+          node.adminAddress,
+          row.path,
+          row.fields,
+          headers,
+        );
+        const mayAnswer = isPublic(row) || (row.filtered === true && level !== "anonymous");
+        if (!mayAnswer) expect(status).toBe(level === "anonymous" ? 401 : 403);
+        return JSON.stringify(body);
+      }),
+  );
+
+  // These come last because they change the node. They show that the refusals above depend on the caller alone.
+  it.each(indexed.filter((row) => !isPublic(row) && allows(row.right, level)))(
+    "serves $name",
+    async (row) => {
+      expect(verdictOf(row, await callGrpc(node, row.at, token(node), true))).not.toMatch(
+        anyRefusal,
+      );
+    },
+  );
+});

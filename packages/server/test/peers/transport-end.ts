@@ -1,0 +1,152 @@
+import { createServer } from "node:net";
+import { type LogIndex, type Message, type NodeId, nodeId } from "@d-engine/core";
+import { onTestFinished } from "vitest";
+import { silentLogger } from "../../../core/src/ports/logger.js";
+import { FEATURE_LEVEL } from "../../../node/src/kv-node/feature-gate.js";
+import type { PeerIdentity } from "../../../node/src/members/handshake.js";
+import { peerServices } from "../../src/peers/peer-services.js";
+import { PeerTransport, type PeerTransportOptions } from "../../src/peers/peer-transport.js";
+import type { SnapshotSource } from "../../src/peers/snapshot-source.js";
+import { dialer } from "../../src/wire/dial.js";
+import { freePort } from "../free-port.js";
+import { startLibraryServer } from "../library-server.js";
+
+interface Received {
+  readonly from: NodeId;
+  readonly message: Message;
+}
+
+/** One end: a transport behind a real server, and what it was told. */
+export class End {
+  readonly transport: PeerTransport;
+  readonly received: Received[] = [];
+  readonly unreachable: NodeId[] = [];
+  readonly contacts: PeerIdentity[] = [];
+  readonly instances = new Map<NodeId, string>();
+  /** The entry up to which `instances` is complete. */
+  lastApplied = 0 as LogIndex;
+  /** The instances that were removed, and by which entry. */
+  readonly removals = new Map<string, LogIndex>();
+  /** The entries by which this node was told to be removed. */
+  readonly toldRemovals: LogIndex[] = [];
+  address = "";
+  nowMs = 0;
+  /** Errors of ours that callers were not told. */
+  readonly bugs: unknown[] = [];
+  #stop: (() => void) | undefined;
+  #waiting: (() => void)[] = [];
+
+  constructor(id: number, clusterId = "c".repeat(32), options: Partial<PeerTransportOptions> = {}) {
+    const identity: PeerIdentity = {
+      clusterId,
+      nodeId: nodeId(id),
+      instanceId: String(id).repeat(32),
+      featureLevel: FEATURE_LEVEL,
+    };
+    const { instances, removals } = this;
+    const lastApplied = (): LogIndex => this.lastApplied;
+    this.transport = new PeerTransport({
+      identity,
+      directory: {
+        get lastApplied() {
+          return lastApplied();
+        },
+        instanceOf: (peer) => instances.get(peer),
+        removalOf: (_, instanceId) => removals.get(instanceId),
+      },
+      onContact: (peer) => this.#note(() => this.contacts.push(peer)),
+      dial: dialer(),
+      logger: silentLogger,
+      nowMs: () => this.nowMs,
+      random: Math.random,
+      electionTimeoutMs: 1000,
+      peerQueueBytesMax: 32 * 1024 * 1024,
+      ...options,
+    });
+    this.transport.start({
+      receive: (from, message) => this.#note(() => this.received.push({ from, message })),
+      unreachable: (peer) => this.#note(() => this.unreachable.push(peer)),
+      removed: (by) => this.#note(() => this.toldRemovals.push(by)),
+    });
+  }
+
+  /** `without`: a method that this version does not know. */
+  async listen(source?: SnapshotSource, { without = "", requestBytesMax = 4 * 2 ** 20 } = {}) {
+    const onBug = (error: unknown) => void this.bugs.push(error);
+    const services = peerServices(this.transport, source);
+    const server = await startLibraryServer(services, { onBug, without, requestBytesMax });
+    this.address = server.address;
+    this.#stop = server.stop;
+  }
+
+  /** Resolves once `enough` holds; asked again after every event, or in every turn. */
+  async until(enough: () => boolean, { poll = false } = {}): Promise<void> {
+    while (!enough()) {
+      await new Promise<void>((resolve) => {
+        if (poll) setImmediate(resolve);
+        else this.#waiting.push(resolve);
+      });
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.transport.close();
+    this.#stop?.();
+  }
+
+  #note(event: () => void): void {
+    event();
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (const wake of waiting) wake();
+  }
+}
+
+/** What is pushed here is closed after the test that is running. */
+export const open = {
+  push(...ends: readonly End[]): void {
+    onTestFinished(async () => {
+      await Promise.all(ends.map((end) => end.close()));
+    });
+  },
+};
+
+export async function cluster(count: number): Promise<End[]> {
+  const ends = Array.from({ length: count }, (_, at) => new End(at + 1));
+  open.push(...ends);
+  await Promise.all(ends.map((end) => end.listen()));
+  const members = ends.map(({ address, transport }) => {
+    return { id: transport.identity.nodeId, address };
+  });
+  for (const { transport } of ends) transport.setMembers(members);
+  return ends;
+}
+
+export async function pair(
+  options: {
+    readonly secondCluster?: string;
+    readonly first?: Partial<PeerTransportOptions>;
+    readonly second?: Partial<PeerTransportOptions>;
+  } = {},
+): Promise<[End, End]> {
+  const one = new End(1, undefined, options.first);
+  const two = new End(2, options.secondCluster, options.second);
+  open.push(one, two);
+  await Promise.all([one.listen(), two.listen()]);
+  const members = [
+    { id: nodeId(1), address: one.address },
+    { id: nodeId(2), address: two.address },
+  ];
+  one.transport.setMembers(members);
+  two.transport.setMembers(members);
+  return [one, two];
+}
+
+/** Where somebody listens who ends every connection at once. */
+export async function deafAddress(): Promise<string> {
+  const server = createServer((socket) => socket.destroy());
+  const port = await freePort();
+  await new Promise<void>((resolve) => server.listen(port, "127.0.0.1", resolve));
+  onTestFinished(() => new Promise<void>((resolve) => server.close(() => resolve())));
+  return `127.0.0.1:${port}`;
+}

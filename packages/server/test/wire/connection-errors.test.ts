@@ -1,0 +1,92 @@
+import { gzipSync } from "node:zlib";
+import { silentLogger } from "@d-engine/core";
+import type { ServedCall, ServeHttp, ServeStream } from "@d-engine/node";
+import { KV, Watch } from "@d-engine/proto/etcd";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { nodePorts } from "../../src/wire/node-ports.js";
+import { PORT_DEFAULTS } from "../../src/wire/port-settings.js";
+import { callHeaders, FRAME, frame, grpcFrame, RawSocket } from "../raw-socket.js";
+import { startTestServer } from "../test-server.js";
+
+const WRITE = "/d_engine.client.RaftClientService/HandleClientWrite";
+const putKV = Buffer.from("12080a060a016b120176", "hex");
+const bug = new TypeError("a bug");
+const fail = (): never => {
+  throw bug;
+};
+const quiet = { received: () => undefined, inputEnded: () => undefined, closed: () => undefined };
+const open = (headers = {}, path = "/etcdserverpb.Watch/Watch"): Buffer =>
+  frame(FRAME.HEADERS, 4, 1, callHeaders(path, headers));
+const data = (bytes: Buffer, flags = 0): Buffer => frame(FRAME.DATA, flags, 1, bytes);
+
+/** A node with one more stream method and HTTP handler, and a connection to it. */
+async function start(serve: ServeStream, http: ServeHttp = fail) {
+  const logged: unknown[] = [];
+  const logger = { ...silentLogger, error: (...line: unknown[]) => void logged.push(line) };
+  const ports = nodePorts(PORT_DEFAULTS, logger, () => performance.now());
+  const services = [
+    { service: Watch, streams: { Watch: serve } },
+    { service: KV, unary: { Put: fail } },
+  ];
+  const test = await startTestServer({ ports, other: () => ({ services, http }), onBug: fail });
+  const socket = await RawSocket.open(test.server.address);
+  onTestFinished(async () => {
+    socket.close();
+    await test[Symbol.asyncDispose]();
+  });
+  return { test, socket, ports, logged };
+}
+
+const failsToClose: ServeStream = () => ({ ...quiet, closed: fail });
+
+describe("an exception closes its connection, and is logged and counted", () => {
+  it.each<{ name: string; serve?: ServeStream; bytes: readonly Buffer[] | string }>([
+    { name: "on a reset", bytes: [open(), frame(FRAME.RST_STREAM, 0, 1, Buffer.alloc(4))] },
+    { name: "on a protocol error", bytes: [open(), frame(FRAME.PING, 0, 1, Buffer.alloc(8))] },
+    { name: "at a deadline", bytes: [open({ "grpc-timeout": "1m" })] },
+    {
+      name: "after a decompression",
+      serve: () => ({ ...quiet, received: fail }),
+      bytes: [open({ "grpc-encoding": "gzip" }), data(grpcFrame(gzipSync("a"), 1))],
+    },
+    {
+      name: "when a response has left",
+      serve: (call) => ({ ...quiet, received: () => call.send(putKV, fail) }),
+      bytes: [open(), data(grpcFrame(putKV))],
+    },
+    {
+      name: "at the end of a unary call",
+      bytes: [open({}, "/etcdserverpb.KV/Put"), data(grpcFrame(putKV), 1)],
+    },
+    { name: "in plain HTTP/2", bytes: [open({ "content-type": "" }, "/"), data(putKV, 1)] },
+    { name: "in HTTP/1.1", bytes: "GET / HTTP/1.1\r\nhost: n\r\n\r\n" },
+  ])("$name", async ({ serve = failsToClose, bytes }) => {
+    const { test, socket, ports, logged } = await start(serve);
+    if (typeof bytes === "string") socket.send(Buffer.from(bytes));
+    else {
+      socket.greet();
+      socket.send(...bytes);
+    }
+    await socket.closed;
+    expect(ports.metrics.connectionErrors).toBe(1);
+    expect(logged).toEqual([[expect.stringContaining("because of a bug"), { error: bug }]]);
+    expect((await test.raw.unary(WRITE, putKV)).status).toBe("OK");
+  });
+});
+
+it("stops reading the requests of a stream whose responses are not read", async () => {
+  let served = 0;
+  const echo = (call: ServedCall) => () => {
+    served += 1;
+    call.send(putKV);
+  };
+  const { socket } = await start((call) => ({ ...quiet, received: echo(call) }));
+  socket.greet();
+  const requests = Array.from({ length: 10 }, () => data(Buffer.alloc(15_000)));
+  socket.send(open(), ...requests, frame(FRAME.PING, 0, 0, Buffer.alloc(8)));
+  await socket.next(frame(FRAME.PING, 1, 0, Buffer.alloc(8)));
+  expect(served).toBeLessThan(15_000);
+  const credit = Buffer.from("7f000000", "hex");
+  socket.send(frame(FRAME.WINDOW_UPDATE, 0, 0, credit), frame(FRAME.WINDOW_UPDATE, 0, 1, credit));
+  await expect.poll(() => served).toBe(30_000);
+});

@@ -1,0 +1,91 @@
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { ServerCredentials } from "@grpc/grpc-js";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { silentLogger } from "../../../core/src/ports/logger.js";
+import { type NodePorts, nodePorts } from "../../src/wire/node-ports.js";
+import { PORT_DEFAULTS, type PortSettings } from "../../src/wire/port-settings.js";
+import { Authority, hasOpenssl, type Issued } from "../certificates.js";
+import { grpcFrame } from "../raw-socket.js";
+import { startTestServer, type TestServer } from "../test-server.js";
+
+const READ = "/d_engine.client.RaftClientService/HandleClientRead";
+const readK = Buffer.from("12016b", "hex");
+
+describe.runIf(hasOpenssl)("limits of connections over TLS", () => {
+  let directory: string;
+  let authority: Authority;
+  let issued: Issued;
+  let test: TestServer;
+  let ports: NodePorts;
+  let session: ClientHttp2Session;
+
+  beforeAll(() => {
+    directory = mkdtempSync(join(tmpdir(), "limits-tls-"));
+    authority = new Authority(directory);
+    issued = authority.issue("node", "IP:127.0.0.1");
+  });
+  afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+  async function serve(limits: Partial<PortSettings>, settings = {}): Promise<void> {
+    ports = nodePorts({ ...PORT_DEFAULTS, ...limits }, silentLogger, () => performance.now());
+    const pair = { private_key: issued.key, cert_chain: issued.cert };
+    const server = ServerCredentials.createSsl(null, [pair], false);
+    const security = { server, secret: undefined };
+    test = await startTestServer({ limits, ports, security });
+    session = connect(`https://${test.server.address}`, { ca: authority.ca, settings });
+    session.on("error", () => undefined);
+    await once(session, "remoteSettings");
+  }
+
+  afterEach(async () => {
+    session.destroy();
+    await test[Symbol.asyncDispose]();
+  });
+
+  function read(): ClientHttp2Stream {
+    const call = session.request({
+      ":method": "POST",
+      ":path": READ,
+      "content-type": "application/grpc",
+      te: "trailers",
+    });
+    call.on("error", () => undefined).end(grpcFrame(readK));
+    return call;
+  }
+
+  it("idlePingsMax counts pings, however many bytes one takes", async () => {
+    await serve({ idlePingsMax: 20, slowReaderMs: 50 });
+    const reasons: string[] = [];
+    session.on("goaway", (_code, _last, reason) => reasons.push(String(reason)));
+    let pings = 0;
+    while (!session.destroyed) {
+      pings += 1;
+      await new Promise((resolve) => {
+        session.once("close", resolve);
+        if (!session.destroyed) session.ping(resolve);
+      });
+      session.removeAllListeners("close");
+    }
+    expect(pings).toBeGreaterThan(20);
+    expect(reasons).toEqual(["too_many_pings"]);
+    expect(ports.metrics.pingFloods).toBe(1);
+  });
+
+  it("slowReaderMs ends the answer of who reads nothing", async () => {
+    await serve({ slowReaderMs: 200 }, { initialWindowSize: 0 });
+    test.shared.data.set("k", Buffer.alloc(1024 * 1024, 1));
+    read();
+    await expect.poll(() => ports.metrics.slowReaders).toBe(1);
+  });
+
+  it("unsentBytesMax counts what is unread", async () => {
+    await serve({ unsentBytesMax: 3 * 1024 * 1024 }, { initialWindowSize: 0 });
+    test.shared.data.set("k", Buffer.alloc(1024 * 1024, 1));
+    for (let at = 0; at < 4; at += 1) read();
+    await expect.poll(() => ports.metrics.unreadAnswers).toBe(2);
+  });
+});

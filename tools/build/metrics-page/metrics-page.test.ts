@@ -1,0 +1,15 @@
+import { HISTOGRAMS, METRICS } from "@d-engine/server/internal";
+import { expect, it } from "vitest";
+import { readText } from "../../checks/tidy/checkout.js";
+import { ADVICE } from "./advice.js";
+import { metricsPage } from "./metrics-page.js";
+
+it("docs/metrics.md has the metrics that a node shows (npm run metrics-page)", async () => {
+  const page = metricsPage(readText("docs/metrics.md"));
+  await expect(page).toMatchFileSnapshot("../../../docs/metrics.md");
+});
+
+it("gives advice on metrics that there are", () => {
+  const names = new Set([...METRICS, ...Object.values(HISTOGRAMS)].map(({ name }) => name));
+  expect(Object.keys(ADVICE).filter((name) => !names.has(name))).toEqual([]);
+});

@@ -1,0 +1,110 @@
+/**
+ * Gives all packages one version, and publishes them. docs/releasing.md has the steps around it.
+ *
+ *   node tools/build/release.mjs VERSION                writes it into manifests, lock, image and changelog
+ *   node tools/build/release.mjs --next VERSION         starts work on the version after a release
+ *   node tools/build/release.mjs --publish [--dry-run]  publishes what is checked out and built
+ */
+import { execFileSync } from "node:child_process";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
+const manifests = readdirSync(join(root, "packages")).map(
+  (name) => `packages/${name}/package.json`,
+);
+
+/** @param {string} path */
+const read = (path) => readFileSync(join(root, path), "utf8");
+
+/**
+ * @param {string} path
+ * @param {(text: string) => string} change
+ */
+function edit(path, change) {
+  const text = read(path);
+  const changed = change(text);
+  if (changed === text) throw new Error(`${path}: nothing to be changed; is it prepared already?`);
+  writeFileSync(join(root, path), changed);
+}
+
+/** @param {string} command @param {readonly string[]} args */
+function run(command, args) {
+  execFileSync(command, args, { cwd: root, stdio: "inherit" });
+}
+
+/** @param {string} version */
+function prepare(version) {
+  const today = new Date().toISOString().slice(0, 10);
+  edit("CHANGELOG.md", (text) => text.replace(/^## Unreleased.*$/m, `## ${version} (${today})`));
+  setVersion(version);
+}
+
+/** @param {string} version */
+function startNext(version) {
+  edit("CHANGELOG.md", (text) => text.replace(/^## /m, `## Unreleased (${version})\n\n## `));
+  setVersion(version);
+}
+
+/** @param {string} version */
+function setVersion(version) {
+  const before = JSON.parse(read("packages/core/package.json")).version;
+  if (before === version) return;
+  edit("packages/server/src/version.ts", (text) => text.replace(`"${before}"`, `"${version}"`));
+  for (const path of ["package.json", ...manifests]) {
+    edit(path, (text) => {
+      const manifest = { ...JSON.parse(text), version };
+      /** @param {Record<string, string>} [needed] */
+      const pinned = (needed = {}) =>
+        Object.fromEntries(
+          Object.entries(needed).map(([other, range]) => {
+            return [other, other.startsWith("@d-engine/") ? version : range];
+          }),
+        );
+      for (const kind of ["dependencies", "devDependencies"]) {
+        if (manifest[kind] !== undefined) manifest[kind] = pinned(manifest[kind]);
+      }
+      return `${JSON.stringify(manifest, undefined, 2)}\n`;
+    });
+  }
+  const withImage = ["kubernetes.yaml", "compose.yaml", "d-engine.nomad.hcl"];
+  for (const path of [...withImage.map((name) => `deploy/${name}`), "docs/deployment.md"]) {
+    edit(path, (text) => text.replaceAll(`d-engine:${before}`, `d-engine:${version}`));
+  }
+  run("npm", ["install", "--package-lock-only", "--ignore-scripts"]);
+}
+
+/** @param {boolean} dryRun */
+function publish(dryRun) {
+  const packages = manifests.map((path) => JSON.parse(read(path)));
+  const [{ version }] = packages;
+  const problems = [
+    ...packages
+      .filter((manifest) => manifest.repository === undefined)
+      .map(({ name }) => `${name} names no repository, without which nobody can prove its origin`),
+    ...(read("CHANGELOG.md").includes(`\n## ${version} (`)
+      ? []
+      : [`no ${version} in CHANGELOG.md`]),
+    ...(execFileSync("git", ["status", "--porcelain"], { cwd: root }).length === 0
+      ? []
+      : ["there are changes that are not committed"]),
+  ];
+  for (const problem of problems) process.stderr.write(`${problem}\n`);
+  if (problems.length > 0 && !dryRun) throw new Error("nothing was published");
+  const selected = packages.flatMap(({ name }) => ["--workspace", name]);
+  const how = dryRun ? ["--dry-run"] : ["--provenance"];
+  run("npm", ["publish", "--access", "public", ...how, ...selected]);
+}
+
+const [what = "", option = ""] = process.argv.slice(2);
+const versionPattern = /^\d+\.\d+\.\d+(-[\w.]+)?$/;
+if (what === "--publish") publish(option === "--dry-run");
+else if (what === "--next" && versionPattern.test(option)) startNext(option);
+else if (versionPattern.test(what)) prepare(what);
+else {
+  process.stderr.write(
+    "usage: npm run release -- VERSION | --next VERSION | --publish [--dry-run]\n",
+  );
+  process.exitCode = 2;
+}

@@ -1,0 +1,106 @@
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { type Block, blocksOf } from "../../readme/blocks.js";
+import { listPages, readBlocks } from "../../readme/pages.js";
+import { Rehearsal } from "../../readme/rehearsal.js";
+import { exists, readText } from "../../tidy/checkout.js";
+import { corrections } from "./corrections.js";
+import { type Release, readReleases } from "./releases.js";
+import { runExample, typeCheckedFiles, writeExamples } from "./run-example.js";
+import { changedExamples, goneFrom } from "./standing.js";
+
+const lanes = 2;
+/** Others may need the machine too; what a program takes by itself is a few seconds. */
+const timeoutMs = 600_000;
+/** `ALL_RELEASED=1` also runs what is unchanged, to show that a new record works. */
+const runsAll = process.env.ALL_RELEASED === "1";
+
+/**
+ * Declares the tests of a release's programs. They leave out what `tools/checks/readme.test.ts`,
+ * `examples/*.test.ts` or the tests of an earlier release already run word for word.
+ */
+export function describePrograms(version: string): void {
+  const releases = readReleases(corrections);
+  const index = releases.findIndex(({ name }) => name === version);
+  const release = releases[index]!;
+  const { blocks, examples } = leftToRun(release, releases.slice(0, index));
+
+  describe(`programs of ${version} that no current page or example has`, () => {
+    let rehearsal: Rehearsal | undefined;
+    let compilerSays: string[] = [];
+
+    beforeAll(async () => {
+      if (blocks.length + examples.length === 0) return;
+      const files = examples.length === 0 ? [] : typeCheckedFiles(release);
+      rehearsal = new Rehearsal(
+        blocks,
+        new Map(files.map(([path, text]) => [`${version}/${path}`, text])),
+      );
+      compilerSays = await rehearsal.compile();
+      writeExamples(release, join(rehearsal.folder, version));
+      rehearsal.start(lanes);
+    }, timeoutMs);
+    // Also fails when a program leaves something open.
+    afterAll(() => rehearsal?.end(), timeoutMs);
+
+    it("are looked for among all that were released", () => {
+      expect(blocksIn(release).length).toBeGreaterThan(50);
+      expect(release.files.has("examples/quick-start/main.mjs")).toBe(true);
+    });
+
+    it("type-check against today's packages", () => expect(compilerSays).toEqual([]));
+
+    // Loads the whole command line, which is not worth it for nothing.
+    it.runIf(blocks.length > 0)(
+      "have settings, data and command lines that are still understood",
+      () => expectUnderstood(blocks),
+      timeoutMs,
+    );
+
+    it.each(blocks.filter(({ mark }) => mark === "run"))(
+      "do what they said: $language in $page, line $line",
+      async (block) => {
+        const { output, error } = await rehearsal!.outcomeOf(block);
+        expect(error).toBe(undefined);
+        const expected = rehearsal!.expected(block);
+        if (expected !== undefined) expect(output).toBe(expected);
+      },
+      timeoutMs,
+    );
+
+    it.each(examples)(
+      "do what their tests said: examples/%s",
+      async (example) => {
+        expect(await runExample(release, example, join(rehearsal!.folder, version))).toEqual([]);
+      },
+      timeoutMs,
+    );
+  });
+}
+
+function leftToRun(release: Release, earlier: readonly Release[]) {
+  const covered = runsAll ? [] : [...readBlocks(listPages()), ...earlier.flatMap(blocksIn)];
+  const changedAgainst = (textOf: (path: string) => string | undefined): string[] =>
+    changedExamples(release.files, runsAll ? () => undefined : textOf);
+  const examples = changedAgainst((path) => (exists(path) ? readText(path) : undefined)).filter(
+    (name) =>
+      earlier.every(({ files }) => changedAgainst((path) => files.get(path)).includes(name)),
+  );
+  return { blocks: goneFrom(covered, blocksIn(release)), examples };
+}
+
+function blocksIn({ name, files }: Release): Block[] {
+  return [...files]
+    .filter(([path]) => path.endsWith(".md"))
+    .flatMap(([path, text]) => blocksOf(`${name}/${path}`, text));
+}
+
+async function expectUnderstood(blocks: readonly Block[]): Promise<void> {
+  const { checkData } = await import("../../readme/data.js");
+  const { findBadCommands } = await import("../../readme/command-lines.js");
+  for (const block of blocks) {
+    const place = `${block.page}:${block.line}`;
+    expect(() => checkData(block), place).not.toThrow();
+    if (block.language === "sh") expect(await findBadCommands(block.code), place).toEqual([]);
+  }
+}

@@ -1,0 +1,41 @@
+import { execFileSync } from "node:child_process";
+
+/** Pages whose blocks are run or checked: those of `tools/checks/readme/pages.ts`. */
+const pages = /^(?:README|docs\/.+|deploy\/.+|packages\/[\w-]+\/README)\.md$/;
+/** Helpers that the tests of the examples import from elsewhere in the repository. */
+const helpers = /from "\.\.\/(packages\/[\w./-]+)\.js"/g;
+
+/** A page without its prose, whose blocks stand in the lines where they stood. */
+function onlyBlocks(markdown: string): string {
+  let isInside = false;
+  const lines = markdown.split("\n").map((line) => {
+    const isFence = line.startsWith("```");
+    const isKept = isInside || isFence;
+    if (isFence) isInside = !isInside;
+    return isKept ? line : "";
+  });
+  return `${lines.join("\n").trimEnd()}\n`;
+}
+
+/**
+ * The programs that a commit shows its users: the blocks of its pages, and its examples with their
+ * tests. Each path ends in `.txt`, so that no compiler, linter, test runner or link check mistakes
+ * these files for current ones.
+ */
+export function freezePrograms(root: string, revision: string): Map<string, string> {
+  const git = (...args: string[]): string =>
+    execFileSync("git", args, { cwd: root, encoding: "utf8", maxBuffer: 64 * 1024 * 1024 });
+  const found = new Map<string, string>();
+  for (const path of git("ls-tree", "-r", "--name-only", revision).split("\n")) {
+    if (!pages.test(path) && !path.startsWith("examples/")) continue;
+    const text = git("show", `${revision}:${path}`);
+    const kept = pages.test(path) ? onlyBlocks(text) : text;
+    if (kept.trim() !== "") found.set(path, kept);
+  }
+  for (const text of [...found.values()]) {
+    for (const [, helper] of text.matchAll(helpers)) {
+      found.set(`${helper}.ts`, git("show", `${revision}:${helper}.ts`));
+    }
+  }
+  return new Map([...found].map(([path, text]) => [`${path}.txt`, text]));
+}

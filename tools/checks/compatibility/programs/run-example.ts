@@ -1,0 +1,123 @@
+import { execFile } from "node:child_process";
+import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import type { Release } from "./releases.js";
+
+const root = join(import.meta.dirname, "..", "..", "..", "..");
+const vitest = join(root, "node_modules/vitest/vitest.mjs");
+const timeoutMs = 300_000;
+
+/** Nothing of this repository's settings, by which tests meet the sources instead of the packages. */
+const settings = `export default {
+  test: { include: ["examples/**/*.test.ts"], pool: "forks", testTimeout: 60_000 },
+};
+`;
+
+/**
+ * `examples/next` has no test of its own: the one in `tools/checks/packages` installs Next.js, which takes
+ * minutes. This one calls the two functions that Next.js would call.
+ */
+const nextTest = `import { join } from "node:path";
+import { expect, it } from "vitest";
+import { POST } from "./app/visits/route.js";
+import { register } from "./instrumentation.js";
+
+it("examples/next counts visits", async () => {
+  process.env.NEXT_RUNTIME = "nodejs";
+  process.env.DATA_DIR = join(import.meta.dirname, "data");
+  await register();
+  expect(await (await POST()).json()).toEqual({ visits: 1 });
+  expect(await (await POST()).json()).toEqual({ visits: 2 });
+});
+`;
+
+/** `examples/web-app` stores this field in its sessions; in the checkout a test of the adapters declares it. */
+const sessionTypes = `import "express-session";
+
+declare module "express-session" {
+  interface SessionData {
+    views: number;
+  }
+}
+`;
+
+/** The examples of a release with their tests and support files, by path. */
+function exampleFiles({ files }: Release): Map<string, string> {
+  const found = new Map([...files].filter(([path]) => !path.endsWith(".md")));
+  if (found.has("examples/next/package.json")) found.set("examples/next/next.test.ts", nextTest);
+  if (found.has("examples/web-app/app.mjs")) found.set("session-data.d.ts", sessionTypes);
+  return found.set("vitest.config.mjs", settings);
+}
+
+/** The same without examples that have their own tsconfig.json, which their tests compile. */
+export function typeCheckedFiles(release: Release): [string, string][] {
+  const isOwnProject = (path: string): boolean =>
+    release.files.has(`${path.split("/", 2).join("/")}/tsconfig.json`);
+  return [...exampleFiles(release)].filter(([path]) => !isOwnProject(path));
+}
+
+/** Lays out a release's examples in `folder`, with the compiler where their tests look for it. */
+export function writeExamples(release: Release, folder: string): void {
+  for (const [path, text] of exampleFiles(release)) {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), text);
+  }
+  const compiler = join("node_modules", "typescript");
+  mkdirSync(join(folder, "node_modules"));
+  symlinkSync(join(root, compiler), join(folder, compiler), "junction");
+}
+
+/**
+ * Lets the tests of a release say whether one of its examples still does what they expect.
+ *
+ * @param folder prepared by `writeExamples`
+ * @returns what failed, and how; nothing if all is well
+ */
+export async function runExample(
+  release: Release,
+  name: string,
+  folder: string,
+): Promise<string[]> {
+  const tests = [...exampleFiles(release)].filter(([path]) => path.endsWith(".test.ts"));
+  const own = tests.filter(([path]) => path.startsWith(`examples/${name}/`));
+  // Those that lie beside the folders have titles that begin with its name, in quotes if it was filled in.
+  const shared = tests.filter(
+    ([path, text]) => path.split("/").length === 2 && text.includes(name),
+  );
+  const which =
+    own.length > 0
+      ? own.map(([path]) => path)
+      : [...shared.map(([path]) => path), "--testNamePattern", `^examples/'?${name}'? `];
+  const report = join(folder, `${name}.json`);
+  const args = ["run", "--root", folder, "--reporter=json", `--outputFile=${report}`, ...which];
+  const said = await runNode([vitest, ...args], folder);
+  if (!existsSync(report)) return [said];
+  const { testResults } = JSON.parse(readFileSync(report, "utf8")) as Report;
+  const ran = testResults
+    .flatMap(({ assertionResults }) => assertionResults)
+    .filter(({ status }) => status === "passed" || status === "failed");
+  if (ran.length === 0) return [`no test of examples/${name} was run\n${said}`];
+  return ran.flatMap(({ fullName, failureMessages }) =>
+    failureMessages.map((message) => `${fullName}: ${message}`),
+  );
+}
+
+interface Report {
+  readonly testResults: readonly {
+    readonly assertionResults: readonly {
+      readonly fullName: string;
+      readonly status: string;
+      readonly failureMessages: readonly string[];
+    }[];
+  }[];
+}
+
+/** Resolves to all that was printed, whatever came of it. */
+function runNode(args: readonly string[], cwd: string): Promise<string> {
+  // What a runner of tests tells its workers is not for one that runs within.
+  const env = Object.entries(process.env).filter(([name]) => !/^(?:VITEST|NODE_ENV)/.test(name));
+  const options = { cwd, env: Object.fromEntries(env), timeout: timeoutMs };
+  return new Promise((resolve) => {
+    execFile(process.execPath, args, options, (_, stdout, stderr) => resolve(stdout + stderr));
+  });
+}

@@ -1,0 +1,279 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { buildOf, commitOf } from "../../../faults/chaos/versions/old-build.js";
+import { runTool } from "../../packages/run-tool.js";
+import { RELEASES } from "../releases.mjs";
+import { AppProcess } from "./app-process.js";
+
+// Processes of a release and of this checkout use one data directory. These tests use only the public
+// API and the command line and never look into the directory, so they hold for any design of its lock.
+
+const root = join(import.meta.dirname, "..", "..", "..", "..");
+/** The first run installs and compiles the release. */
+const buildTimeoutMs = 600_000;
+const locked = { code: "DATA_DIR_LOCKED" };
+/** Locks have a TTL of an hour, so only the death of a holder can free one this quickly. */
+const lockPassesWithinMs = 5_000;
+
+describe.each(RELEASES)("a data directory used by $version and this checkout", (release) => {
+  const checkouts = { old: "", new: root };
+  let dataDir: string;
+
+  beforeAll(async () => {
+    const commit = await commitOf(release.commit, root).catch(() => undefined);
+    if (commit === undefined) return;
+    checkouts.old = (
+      await buildOf(commit, { root, folder: join(root, ".chaos", "versions") })
+    ).root;
+  }, buildTimeoutMs);
+
+  beforeEach((context) => {
+    const why = `this clone does not have commit ${release.commit}; run git fetch --unshallow`;
+    context.skip(checkouts.old === "", why);
+    const folder = mkdtempSync(join(tmpdir(), "d-engine-mixed-"));
+    // Registered first, so it runs after the processes are killed.
+    onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+    dataDir = join(folder, "data");
+  });
+
+  type Version = keyof typeof checkouts;
+  const spawn = (version: Version) => AppProcess.spawn(checkouts[version]);
+  const share = async (version: Version, options: { mayHost?: boolean } = {}) => {
+    const app = await spawn(version);
+    await app.call("startShared", dataDir, options);
+    return app;
+  };
+  const embed = async (version: Version) => {
+    const app = await spawn(version);
+    await app.call("startEmbedded", dataDir);
+    return app;
+  };
+  const cli = (version: Version, ...args: string[]) => {
+    const program = join(checkouts[version], "packages", "d-engine", "bin", "d-engine.js");
+    const [command, ...rest] = args;
+    const line = [program, ...command!.split(" "), "--data-dir", dataDir, ...rest];
+    return runTool(process.execPath, line, { env: { PATH: process.env.PATH } });
+  };
+
+  describe.each([
+    ["old", "new"],
+    ["new", "old"],
+  ] as const)("%s host, %s second process", (first, second) => {
+    it("refuses a second EmbeddedEngine, even while the host is frozen, until the host dies", async () => {
+      const [host, other] = await Promise.all([embed(first), spawn(second)]);
+      await host.call("put", "key", "value");
+      await expect(other.call("startEmbedded", dataDir)).rejects.toMatchObject(locked);
+      host.signal("SIGSTOP");
+      await expect(other.call("startEmbedded", dataDir)).rejects.toMatchObject(locked);
+      host.signal("SIGCONT");
+      expect(await host.call("get", "key")).toBe("value");
+
+      await host.kill();
+      await other.call("startEmbedded", dataDir);
+      expect(await other.call("get", "key")).toBe("value");
+    });
+
+    if (release.sharesDirectories || first === "new") {
+      it("refuses an EmbeddedEngine while a SharedEngine hosts, until that closes", async () => {
+        const [host, other] = await Promise.all([share(first), spawn(second)]);
+        await host.call("put", "key", "value");
+        await expect(other.call("startEmbedded", dataDir)).rejects.toMatchObject(locked);
+        await host.close();
+        await other.call("startEmbedded", dataDir);
+        expect(await other.call("get", "key")).toBe("value");
+      });
+    }
+
+    if (!release.sharesDirectories) return;
+
+    it.each([
+      ["a SharedEngine", share],
+      ["an EmbeddedEngine", embed],
+    ])("serves a guest and commands with --data-dir from %s", async (_, start) => {
+      const host = await start(first);
+      const guest = await share(second);
+      await guest.call("put", "from guest", "1");
+      expect(await host.call("get", "from guest")).toBe("1");
+      expect(await cli(second, "get", "from guest")).toBe("1\n");
+      await cli(second, "put", "from command", "2");
+      expect(await guest.call("get", "from command")).toBe("2");
+      expect(JSON.parse(await cli(second, "member list", "--json"))).toMatchObject({ leaderId: 1 });
+      const child = [process.execPath, "--print", "process.env.D_ENGINE_NAME"];
+      expect(await cli(second, "lock", "job", "--", ...child)).toBe("job\n");
+      expect(await agreedHost([host, guest])).toBe(host);
+    });
+
+    it.each(["kill", "close"] as const)(
+      "hands over to the guest after %s, and loses no acknowledged write",
+      async (leave) => {
+        const host = await share(first);
+        const guest = await share(second);
+        expect(await agreedHost([host, guest])).toBe(host);
+        await Promise.all([host, guest].map((app) => app.call("startWriting")));
+        await moreWrites([host, guest]);
+        await host[leave]();
+        expect(await agreedHost([guest])).toBe(guest);
+        // The first version comes back, now as a guest.
+        const returned = await share(first);
+        await returned.call("startWriting");
+        await moreWrites([guest, returned]);
+        expect(await agreedHost([guest, returned])).toBe(guest);
+        await expectAllWrites([guest, returned], [host]);
+        expectOneHostAtATime([host, guest, returned], 2);
+      },
+    );
+
+    it("serves a guest that may not host, and tells it who does", async () => {
+      await (await share(first)).close();
+      const host = await share(first);
+      const guest = await share(second, { mayHost: false });
+      expect(await agreedHost([host, guest])).toBe(host);
+    });
+
+    it("passes on the lock of a killed guest at once", async () => {
+      const host = await share(first);
+      const guest = await share(second);
+      const token = await guest.call("lock", "job");
+      expect(await host.call("isLocked", "job")).toBe(true);
+      expect(await takeLockFrom(guest, host, "job")).toBeGreaterThan(token);
+    });
+
+    it("passes on the lock of a killed host at once, and keeps that of a living guest", async () => {
+      const host = await share(first);
+      const [successor, bystander] = await Promise.all([
+        share(second),
+        share(first, { mayHost: false }),
+      ]);
+      await Promise.all([host.call("lock", "of host"), bystander.call("lock", "of guest")]);
+      await takeLockFrom(host, successor, "of host");
+      expect(await agreedHost([successor, bystander])).toBe(successor);
+      expect(await successor.call("isLocked", "of guest")).toBe(true);
+      // The new host also watches the guests that it has inherited.
+      await takeLockFrom(bystander, successor, "of guest");
+    });
+  });
+
+  it("lets at most one of the EmbeddedEngines that start together open it", async () => {
+    const apps = await Promise.all((["old", "new", "old", "new"] as const).map(spawn));
+    let opened = 0;
+    for (let round = 0; round < 10; round++) {
+      const outcomes = await Promise.allSettled(
+        apps.map((app) => app.call("startEmbedded", dataDir)),
+      );
+      const winners = apps.filter((_, at) => outcomes[at]!.status === "fulfilled");
+      expect(winners.length).toBeLessThanOrEqual(1);
+      for (const [at, outcome] of outcomes.entries()) {
+        if (outcome.status === "fulfilled") continue;
+        // 0.1.0 reports an I/O error if the winner cleans up while it is still setting up its own
+        // attempt. It does so against itself too; later versions retry.
+        const isFirstRelease = release.version === "0.1.0" && apps[at]!.checkout !== root;
+        if (isFirstRelease && /^locking .* ENOENT/.test(outcome.reason.message)) continue;
+        expect(outcome.reason).toMatchObject(locked);
+      }
+      opened += winners.length;
+      await winners[0]?.close();
+      apps.push(apps.shift()!);
+    }
+    expect(opened).toBeGreaterThan(0);
+  });
+
+  if (!release.sharesDirectories) return;
+
+  it.each([
+    ["a short path", ""],
+    ["a path too long for a socket", "-".repeat(120)],
+  ])("has one host at a time while both versions compete for %s", async (_, suffix) => {
+    dataDir += suffix;
+    const versions = ["old", "new", "old", "new"] as const;
+    let alive = await Promise.all(versions.map(spawn));
+    await Promise.all(alive.map((app) => app.call("startShared", dataDir)));
+    await Promise.all(alive.map((app) => app.call("startWriting")));
+    const all = [...alive];
+    for (const leave of ["kill", "close", "kill", "kill", "close", "kill"] as const) {
+      const host = await agreedHost(alive);
+      await moreWrites(alive);
+      // Replace it with its own version, so that both keep competing.
+      const replacement = await share(host.checkout === root ? "new" : "old");
+      await replacement.call("startWriting");
+      all.push(replacement);
+      await host[leave]();
+      alive = [...alive.filter((app) => app !== host), replacement];
+    }
+    await agreedHost(alive);
+    await moreWrites(alive);
+    await expectAllWrites(
+      alive,
+      all.filter((app) => !alive.includes(app)),
+    );
+    expectOneHostAtATime(all, 7);
+  });
+});
+
+/** Waits until all these processes name the same one of them as the host. */
+async function agreedHost(apps: readonly AppProcess[]): Promise<AppProcess> {
+  let host: AppProcess | undefined;
+  const disagreement = async () => {
+    const pids = await Promise.all(apps.map((app) => app.call("hostPid")));
+    host = apps.find(({ pid }) => pids.every((named) => named === pid));
+    return host === undefined ? pids : undefined;
+  };
+  await expect.poll(disagreement).toBeUndefined();
+  return host!;
+}
+
+/** Waits until each of these processes has had more writes acknowledged. */
+async function moreWrites(apps: readonly AppProcess[]): Promise<void> {
+  const progress = apps.map(async (app) => {
+    const before = app.acknowledged.length;
+    const count = async () => {
+      // Fails with the output of a process that a failed write has ended.
+      await app.call("hostPid");
+      return app.acknowledged.length;
+    };
+    await expect.poll(count).toBeGreaterThan(before + 5);
+  });
+  await Promise.all(progress);
+}
+
+/** Every living process reads every acknowledged write, at its revision and applied once. */
+async function expectAllWrites(
+  alive: readonly AppProcess[],
+  gone: readonly AppProcess[],
+): Promise<void> {
+  await Promise.all(alive.map((app) => app.call("stopWriting")));
+  const acknowledged = [...alive, ...gone].flatMap((app) => app.acknowledged);
+  for (const app of alive) {
+    const stored = await app.call("readWrites");
+    const revisions = new Map(stored.map(({ key, revision }) => [key, revision]));
+    expect(acknowledged.filter(({ key, revision }) => revisions.get(key) !== revision)).toEqual([]);
+    expect(stored.filter(({ version }) => version !== 1)).toEqual([]);
+  }
+}
+
+/** `count` processes have hosted, and none began before the previous one was killed or closed. */
+function expectOneHostAtATime(apps: readonly AppProcess[], count: number): void {
+  const hosts = apps
+    .filter(({ hostingSinceNs }) => hostingSinceNs !== undefined)
+    .sort((a, b) => Number(a.hostingSinceNs! - b.hostingSinceNs!));
+  const overlapping = hosts.slice(1).filter(({ hostingSinceNs }, at) => {
+    const { leftAtNs } = hosts[at]!;
+    return leftAtNs === undefined || hostingSinceNs! < leftAtNs;
+  });
+  expect(overlapping.map(({ pid }) => pid)).toEqual([]);
+  expect(hosts).toHaveLength(count);
+}
+
+/** Kills the holder of a lock that `waiter` asks for, and returns the waiter's fencing token. */
+async function takeLockFrom(holder: AppProcess, waiter: AppProcess, name: string): Promise<number> {
+  let token: number | undefined;
+  const taken = waiter.call("lock", name).then((granted) => {
+    token = granted;
+  });
+  // If the lock never comes, the poll below reports it, not the end of the waiter.
+  taken.catch(() => undefined);
+  await holder.kill();
+  await expect.poll(() => token, { timeout: lockPassesWithinMs }).toBeDefined();
+  return token!;
+}

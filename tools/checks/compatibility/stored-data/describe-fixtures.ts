@@ -1,0 +1,217 @@
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { connect } from "@d-engine/client";
+import * as packages from "d-engine";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { freePort } from "../../../../packages/server/test/free-port.js";
+import { readEtcdContent } from "./etcd-content.js";
+import { readContent, readOwnKeys, type StoreContent } from "./store-content.js";
+import {
+  countSystemRecords,
+  type Expectation,
+  locksReleased,
+  nodesReady,
+  readAddresses,
+  readFeatureLevel,
+  startNodes,
+  unpackNodes,
+} from "./stored-nodes.js";
+
+/** Time passes while a node runs, and not while fixtures lie in a repository. */
+const passedMsMax = 600_000;
+
+/** The names of the fixtures that a release has written. */
+export function fixturesOf(version: string): string[] {
+  return readdirSync(join(import.meta.dirname, "released", version));
+}
+
+/** Declares the tests that open each fixture of a release with today's packages. */
+export function describeFixtures(version: string): void {
+  describe.each(fixturesOf(version))(`${version}/%s, opened with today's packages`, (name) => {
+    const fixture = new Fixture(join(import.meta.dirname, "released", version, name));
+    beforeAll(async () => {
+      await fixture.unpack();
+      await fixture.open();
+    });
+    afterAll(() => fixture.remove());
+    testContent(fixture);
+    testRecords(fixture);
+    testWrites(fixture);
+  });
+}
+
+/** The nodes of one fixture, and what was read from them when they were last opened. */
+class Fixture {
+  readonly expected: Expectation;
+  readonly temporary = mkdtempSync(join(tmpdir(), "d-engine-stored-"));
+  configs: readonly packages.EngineConfig[] = [];
+  engines: readonly packages.EmbeddedEngine[] = [];
+  ownKeys: readonly (readonly string[])[] = [];
+  contents: readonly StoreContent[] = [];
+  /** The start counts of the directories as they were packed. */
+  packedStarts: readonly (number | undefined)[] = [];
+  readonly #folder: string;
+
+  constructor(folder: string) {
+    this.#folder = folder;
+    this.expected = JSON.parse(readFileSync(join(folder, "expected.json"), "utf8")) as Expectation;
+  }
+
+  /** How often each directory was started, if it counts that. */
+  get starts(): (number | undefined)[] {
+    return this.configs.map(({ dataDir }) => {
+      // Since 0.3.0, a node that has always been alone counts in the first of these.
+      const file = [".starts", ".starts.json"].map((name) => join(dataDir, name)).find(existsSync);
+      return file && JSON.parse(readFileSync(file, "utf8")).own.count;
+    });
+  }
+
+  async unpack(): Promise<void> {
+    this.configs = await this.unpackTo(this.temporary);
+    this.packedStarts = this.starts;
+  }
+
+  async unpackTo(folder: string): Promise<readonly packages.EngineConfig[]> {
+    const packed = readdirSync(this.#folder).filter((name) => name.endsWith(".gz"));
+    const addresses: string[] = [];
+    for (const _ of packed) addresses.push(`127.0.0.1:${await freePort()}`);
+    const files = packed.sort().map((name) => readFileSync(join(this.#folder, name)));
+    return await unpackNodes(packages, files, { folder, addresses }, this.expected.opening);
+  }
+
+  async open(): Promise<void> {
+    this.engines = await startNodes(packages, this.configs);
+    if (this.expected.opening?.hasDeadHolders) await locksReleased(this.engines[0]!.client());
+    this.ownKeys = await Promise.all(this.engines.map(readOwnKeys));
+    await nodesReady(this.engines);
+    this.contents = await Promise.all(this.engines.map(readContent));
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.engines.map((engine) => engine.close()));
+  }
+
+  async remove(): Promise<void> {
+    await this.close();
+    rmSync(this.temporary, { recursive: true, force: true });
+  }
+}
+
+function testContent(fixture: Fixture): void {
+  const { expected } = fixture;
+  const parts = Object.keys(expected.content) as (keyof StoreContent)[];
+  it.each(parts.filter((part) => part !== "leases"))("has the same %s on every node", (part) => {
+    for (const content of fixture.contents) expect(content[part]).toEqual(expected.content[part]);
+  });
+
+  it("has every key in each directory by itself", () => {
+    for (const keys of fixture.ownKeys) expect(keys).toEqual(expected.content.keys);
+  });
+
+  it("has the same leases, of which no time has passed", () => {
+    for (const { leases } of fixture.contents) {
+      const wanted = expected.content.leases.map(({ remainingMs, ...lease }) => lease);
+      expect(leases.map(({ remainingMs, ...lease }) => lease)).toEqual(wanted);
+      for (const [at, { remainingMs }] of leases.entries()) {
+        const passedMs = expected.content.leases[at]!.remainingMs - remainingMs;
+        expect(Math.abs(passedMs)).toBeLessThan(passedMsMax);
+      }
+    }
+  });
+
+  it("has every write that was acknowledged before the node was killed", () => {
+    const events = fixture.contents[0]!.events.map((event) => event.replace(/\(.*/, ""));
+    expect(events).toEqual(expect.arrayContaining([...expected.acknowledged]));
+  });
+}
+
+/** Tests of records that only some fixtures have. They run before anything is written. */
+function testRecords(fixture: Fixture): void {
+  const { addresses, etcd, featureLevel, opening } = fixture.expected;
+
+  it("continues the start count of each directory that has one", () => {
+    for (const [at, count] of fixture.packedStarts.entries()) {
+      if (count !== undefined) expect(fixture.starts[at]).toBe(count + 1);
+    }
+  });
+
+  if (featureLevel !== undefined) {
+    it("keeps the recorded feature level", async () => {
+      const file = join(fixture.temporary, "level");
+      await countSystemRecords(packages, fixture.engines[0]!, file);
+      // A node that is opened at a new address may raise it, to record that.
+      expect(await readFeatureLevel(packages, file)).toBeGreaterThanOrEqual(featureLevel);
+    });
+  }
+
+  if (addresses !== undefined) {
+    it("keeps the recorded addresses and zones", async () => {
+      expect(await readAddresses(fixture.engines[0]!)).toEqual(addresses);
+    });
+  }
+
+  if (etcd !== undefined) {
+    it("shows etcd clients the same keys, lease ids and users", async () => {
+      expect(await readEtcdContent(fixture.engines[0]!.address!)).toEqual(etcd);
+    });
+  }
+
+  if (opening?.hasDeadHolders) {
+    it("opens with SharedEngine too, which frees the lock of the killed guest", async () => {
+      const [config] = await fixture.unpackTo(join(fixture.temporary, "shared"));
+      await using engine = await packages.SharedEngine.start(config!);
+      expect(engine.host?.isSelf).toBe(true);
+      await locksReleased(engine.client());
+      const { entries } = await engine.client().range({ prefix: "" });
+      expect(entries).toHaveLength(fixture.expected.content.keys.length);
+    });
+  }
+}
+
+function testWrites(fixture: Fixture): void {
+  const { expected } = fixture;
+
+  it("answers a write that is repeated as the first time, and does not execute it again", async () => {
+    const leader = fixture.engines.find((engine) => engine.isLeader)!;
+    for (const { command, succeeded, revision } of expected.repeatable) {
+      const answer = await leader.localNode.write(Buffer.from(command, "base64"));
+      expect(answer).toMatchObject({ succeeded, revision });
+    }
+    expect(await readOwnKeys(leader)).toEqual(expected.content.keys);
+  });
+
+  it("knows users by their passwords and tokens, and what they may do", async () => {
+    const addresses = fixture.engines.map((engine) => engine.address!);
+    for (const { credentials, writes, mayNotWrite } of expected.logins) {
+      await using client = await connect(addresses, credentials);
+      await client.put(writes, "new");
+      await expect(client.put(mayNotWrite, "new")).rejects.toMatchObject({
+        code: "PERMISSION_DENIED",
+      });
+    }
+  });
+
+  it("takes new writes, and opens again with them", async () => {
+    for (const [at, engine] of fixture.engines.entries()) {
+      const { revision } = await engine.client().put(`new/${at}`, "written today");
+      expect(revision).toBeGreaterThan(expected.content.revision);
+    }
+    const before = await readContent(fixture.engines[0]!);
+    await fixture.close();
+    await fixture.open();
+    for (const { leases, ...content } of fixture.contents) expect(before).toMatchObject(content);
+    expect(fixture.contents[0]!.leases).toHaveLength(before.leases.length);
+  });
+
+  it("remembers its members, and those that were removed", async () => {
+    for (const engine of fixture.engines) {
+      const records = await countSystemRecords(
+        packages,
+        engine,
+        join(fixture.temporary, "of-today"),
+      );
+      expect(records).toBeGreaterThanOrEqual(expected.systemRecords);
+    }
+  });
+}

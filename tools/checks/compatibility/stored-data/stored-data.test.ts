@@ -1,0 +1,22 @@
+import { SNAPSHOT_FORMAT } from "@d-engine/codec";
+import { expect, it } from "vitest";
+import { DIRECTORY_FORMAT } from "../../../../packages/storage/src/directory/identity-file.js";
+import { FORMAT_VERSION } from "../../../../packages/storage/src/format/log-format.js";
+import { RELEASES, VERSIONS, versionsBefore } from "../releases.mjs";
+import { describeFixtures, fixturesOf } from "./describe-fixtures.js";
+import { SCENARIOS } from "./write-scenarios.js";
+
+it("there are fixtures of the format that is written today (see docs/releasing.md)", () => {
+  const today = { log: FORMAT_VERSION, directory: DIRECTORY_FORMAT, snapshot: SNAPSHOT_FORMAT };
+  expect(RELEASES.map(({ formats }) => formats)).toContainEqual(today);
+});
+
+it.each(VERSIONS)("%s has every kind of fixture that it could write", (version) => {
+  const kinds = Object.entries(SCENARIOS)
+    .filter(([, { since }]) => !versionsBefore(since).includes(version))
+    .map(([name]) => name);
+  expect(fixturesOf(version)).toEqual(expect.arrayContaining(kinds));
+});
+
+// `npm test` has time for one release; later-releases.test.ts covers the others.
+describeFixtures(VERSIONS[0]!);

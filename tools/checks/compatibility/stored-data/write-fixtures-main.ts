@@ -1,0 +1,119 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { isDeepStrictEqual, parseArgs } from "node:util";
+import { readEtcdContent } from "./etcd-content.js";
+import { packDirectory } from "./packed-directory.js";
+import { loadReleased, type Released } from "./released.js";
+import { readContent, readOwnKeys } from "./store-content.js";
+import {
+  countSystemRecords,
+  type Expectation,
+  locksReleased,
+  nodesReady,
+  type Opening,
+  readAddresses,
+  readFeatureLevel,
+  startNodes,
+  unpackNodes,
+} from "./stored-nodes.js";
+import { SCENARIOS } from "./write-scenarios.js";
+
+const help = `Writes data directories with a release, and what that release reads back from them.
+
+Usage: node tools/checks/compatibility/stored-data/dist/write-fixtures-main.js --checkout DIR --to DIR [options]
+
+  --checkout DIR     a checkout of the released commit, built (npm ci && npm run build)
+  --to DIR           where the fixtures go, such as tools/checks/compatibility/stored-data/released/0.3.0
+  --first-port N     the first of three free ports of 127.0.0.1 (default 19081)
+  --only NAME        one of ${Object.keys(SCENARIOS).join(", ")}
+
+tools/checks/compatibility/record-main.mjs runs this for a release. Afterwards "npm run fix" lays out the JSON.`;
+
+interface Settings {
+  readonly released: Released;
+  readonly checkout: string;
+  readonly to: string;
+  readonly addresses: readonly string[];
+}
+
+async function writeFixture(name: string, settings: Settings): Promise<void> {
+  const { released, checkout, to, addresses } = settings;
+  const folder = mkdtempSync(join(tmpdir(), "d-engine-fixture-"));
+  try {
+    const written = await SCENARIOS[name]!.write({ released, checkout, folder, addresses });
+    const packed = written.directories.map(packDirectory);
+    const { repeatable = [], logins = [], acknowledged = [], opening } = written;
+    const read = await readBack(packed, settings, join(folder, "copy"), opening);
+    const expectation: Expectation = {
+      ...read,
+      repeatable,
+      logins,
+      acknowledged,
+      ...(opening && { opening }),
+    };
+    const target = join(to, name);
+    rmSync(target, { recursive: true, force: true });
+    mkdirSync(target, { recursive: true });
+    packed.forEach((bytes, at) => {
+      writeFileSync(join(target, `${at + 1}.json.gz`), bytes);
+    });
+    writeFileSync(join(target, "expected.json"), `${JSON.stringify(expectation, undefined, 2)}\n`);
+    const bytes = packed.reduce((sum, { length }) => sum + length, 0);
+    console.log(`${name}: ${read.content.keys.length} keys, ${bytes} bytes packed`);
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/** From a copy: what is packed is as it was when its node ended. */
+async function readBack(
+  packed: readonly Uint8Array[],
+  { released, addresses }: Settings,
+  folder: string,
+  opening: Opening = {},
+): Promise<Omit<Expectation, "repeatable" | "logins" | "acknowledged">> {
+  const configs = await unpackNodes(released.engine, packed, { folder, addresses }, opening);
+  const engines = await startNodes(released.engine, configs);
+  try {
+    if (opening.hasDeadHolders) await locksReleased(engines[0]!.client());
+    const own = await Promise.all(engines.map(readOwnKeys));
+    await nodesReady(engines);
+    const content = await readContent(engines[0]!);
+    if (!own.every((keys) => isDeepStrictEqual(keys, content.keys))) {
+      throw new Error("one of the directories does not hold everything by itself");
+    }
+    const file = join(folder, "of-today");
+    return {
+      content,
+      systemRecords: await countSystemRecords(released.engine, engines[0]!, file),
+      featureLevel: await readFeatureLevel(released.engine, file),
+      ...(opening.offline && { addresses: await readAddresses(engines[0]!) }),
+      ...(opening.etcd && { etcd: await readEtcdContent(engines[0]!.address!) }),
+    };
+  } finally {
+    await Promise.all(engines.map((engine) => engine.close()));
+  }
+}
+
+const { values } = parseArgs({
+  options: {
+    checkout: { type: "string" },
+    to: { type: "string" },
+    "first-port": { type: "string", default: "19081" },
+    only: { type: "string" },
+    help: { type: "boolean", default: false },
+  },
+});
+const { checkout, to, only } = values;
+if (values.help || checkout === undefined || to === undefined) {
+  console.log(help);
+  process.exitCode = values.help ? 0 : 2;
+} else {
+  const port = Number(values["first-port"]);
+  const addresses = [port, port + 1, port + 2].map((at) => `127.0.0.1:${at}`);
+  const settings = { released: await loadReleased(checkout), checkout, to: resolve(to), addresses };
+  for (const name of only === undefined ? Object.keys(SCENARIOS) : [only]) {
+    await writeFixture(name, settings);
+  }
+}

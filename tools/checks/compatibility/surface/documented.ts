@@ -1,0 +1,98 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { capture } from "../../../../packages/d-engine/test/captured-io.js";
+import type { SurfaceList } from "./frozen-list.js";
+import type { Product } from "./product.js";
+
+/**
+ * A command of ours up to where the shell takes over: a pipe, a redirection, a comment. Of the scripts of
+ * npm those that users run; the others are for work on the project.
+ */
+const command =
+  /(?:^|[\s`(])((?:d-engine|npm (?:start|test|run (?:cluster|example:\w+)))(?: (?:"[^"]*"|'[^']*'|[^\s"'`|;&<>#()]+))*)/g;
+/** About work on the project itself. */
+const forDevelopers =
+  /^(?:docs\/(?:testing|mutations|releasing|benchmarks|soak)\.md|CHANGELOG\.md)$/;
+
+/**
+ * What the pages of a checkout and the help of its commands show, as users have copied it: commands,
+ * scripts of npm, and files of settings. Programs are looked at elsewhere.
+ */
+export async function collectDocumented(product: Product): Promise<string[]> {
+  const texts = [...pagesOf(product.root), ...(await helpOf(product))];
+  const found = texts.flatMap((text) => [
+    ...[...text.replace(/\\\n\s*/g, "").matchAll(command)].map(([, line = ""]) => line.trim()),
+    ...[...text.matchAll(/^```toml\n(.*?)^```$/gms)].map(([, toml = ""]) => toml),
+  ]);
+  const checked = await readDocumented(product, [...new Set(found)]);
+  // The rest is prose, as in "d-engine needs", or shows what is refused.
+  return Object.keys(checked).filter(
+    (text) => checked[text] === understood && (text.includes("\n") || !/[[…]/.test(text)),
+  );
+}
+
+const understood = "understood";
+
+/** Whether a checkout understands each of them, or why not. Nothing is run. */
+export async function readDocumented(
+  product: Product,
+  documented: readonly string[],
+): Promise<SurfaceList> {
+  const manifest = readFileSync(join(product.root, "package.json"), "utf8");
+  const { scripts } = JSON.parse(manifest) as { readonly scripts: object };
+  const outcomeOf = async (text: string): Promise<string> => {
+    const words = (text.match(/(?:"[^"]*"|'[^']*'|[^\s"'])+/g) ?? []).map(unquoted);
+    if (text.includes("\n")) return tryToml(product, text);
+    if (words[0] === "d-engine") return await tryCommand(product, words.slice(1));
+    const script = words[1] === "run" ? words[2] : words[1];
+    return Object.hasOwn(scripts, script ?? "") ? understood : "no such script";
+  };
+  const found: [string, string][] = [];
+  for (const text of documented) found.push([text, await outcomeOf(text)]);
+  return Object.fromEntries(found);
+}
+
+async function tryCommand(product: Product, args: readonly string[]): Promise<string> {
+  // A command that lacks what it is to do shows its help, which is no error to the parser.
+  if (args.length === 0) return "no command";
+  const { io, result } = capture();
+  try {
+    await product.buildProgram(io, async () => undefined).parseAsync(args, { from: "user" });
+    return understood;
+  } catch (error) {
+    if ((error as { readonly exitCode?: number }).exitCode === 0) return understood;
+    return result().err.split("\n")[0] || String(error);
+  }
+}
+
+function tryToml(product: Product, text: string): string {
+  try {
+    product.resolveConfig([product.readToml(text, "node.toml")]);
+    return understood;
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
+function pagesOf(root: string): string[] {
+  const below = (folder: string): string[] =>
+    readdirSync(join(root, folder)).map((name) => `${folder}/${name}`);
+  return ["README.md", "packages/d-engine/README.md", ...below("docs"), ...below("deploy")]
+    .filter((path) => /\.(?:md|service|yaml)$/.test(path) && !forDevelopers.test(path))
+    .map((path) => readFileSync(join(root, path), "utf8"));
+}
+
+async function helpOf(product: Product): Promise<string[]> {
+  const names = product.buildProgram(capture().io, async () => undefined).commands;
+  const texts = names.map(async (one) => {
+    const { io, result } = capture();
+    await product.runCli([one.name(), "--help"], io);
+    return result().out;
+  });
+  return await Promise.all(texts);
+}
+
+/** Variables of the shell count as 1, which ids, keys and files alike can be. */
+function unquoted(word: string): string {
+  return word.replace(/["']/g, "").replace(/\$\{?\w+\}?/g, "1");
+}

@@ -1,0 +1,20 @@
+import type { EngineErrorCode } from "../../../../packages/core/src/errors.js";
+import type { SurfaceList } from "./frozen-list.js";
+import type { Product } from "./product.js";
+
+/** What programs match on: codes, whether a call may have had an effect, and numbers and status on the wire. */
+export function readErrors(product: Product): SurfaceList {
+  const { ENGINE_ERRORS, WIRE_ERRORS, sessionNumberOf } = product;
+  const codes = Object.keys(ENGINE_ERRORS) as EngineErrorCode[];
+  return Object.fromEntries(
+    codes.flatMap((code) => {
+      const { number, status } = WIRE_ERRORS[code];
+      return [
+        [code, ENGINE_ERRORS[code].outcome],
+        [`${code}, status of gRPC`, status],
+        [`${code}, number in ClientResponse`, String(number ?? "none")],
+        [`${code}, number in a session`, String(sessionNumberOf(code))],
+      ];
+    }),
+  );
+}

@@ -1,0 +1,146 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { capture } from "../../../../packages/d-engine/test/captured-io.js";
+import { runTool } from "../../packages/run-tool.js";
+import type { SurfaceList } from "./frozen-list.js";
+import { shapeOf } from "./json-shape.js";
+import type { Product } from "./product.js";
+
+/**
+ * In this order, as each meets what those before it have left. `FOLDER` stands for a folder of its own, in
+ * which `secret` holds a password.
+ */
+const commands = `
+  put a hello --json
+  put a goodbye --json
+  put b 1 --json
+  get a
+  get a --json
+  get missing
+  get missing --json
+  get a --prefix --json
+  get a --prefix --rev 3 --json
+  get a --count-only --json
+  scan
+  scan --json
+  cas a goodbye hello --json
+  cas a nonsense hello --json
+  txn FOLDER/script.txt
+  txn FOLDER/script.json --json
+  watch "" --prefix --rev 1 --count 1 --json
+  lease grant 60s --id 42 --json
+  put c 1 --lease 42 --json
+  lease list --json
+  lease time-to-live 42 --keys --json
+  lease keep-alive 42 --once --json
+  lease revoke 42 --json
+  lease revoke 42
+  delete b --json
+  delete b
+  compact 2 --json
+  get a --rev 1 --json
+  status --json
+  member list --json
+  snapshot save FOLDER/backup --json
+  snapshot inspect FOLDER/backup --json
+  snapshot restore FOLDER/backup --data-dir FOLDER/restored --json
+  repair --data-dir FOLDER/restored --json
+  config check --json
+  config print --json
+  config defaults --json
+  role add readers --json
+  role grant-permission readers read config/ --prefix --json
+  role get readers --json
+  role list --json
+  role revoke-permission readers config/ --prefix --json
+  user add root --new-password-file FOLDER/secret --json
+  user grant-role root root --json
+  user passwd root --new-password-file FOLDER/secret --json
+  user create-token root build --json
+  user delete-token root build --json
+  user get root --json
+  user list --json
+  auth status --json
+  auth enable --json
+  put a 1 --json
+  put a 1 --user root --password-file FOLDER/secret --json`;
+
+/** How commands end, and what those that were asked for JSON print, against nodes that run. */
+export async function readOutputs(
+  product: Product,
+  endpoints: string,
+  folder: string,
+): Promise<SurfaceList> {
+  writeFileSync(join(folder, "secret"), "a good password\n");
+  writeFileSync(join(folder, "script.txt"), 'exists("a")\n\nget a\n\n');
+  const steps =
+    '{"then": [{"kind": "put", "key": "d", "value": "1"}, {"kind": "range", "keys": "a"}]}';
+  writeFileSync(join(folder, "script.json"), steps);
+  return await runAll(product, commands, folder, ["-e", endpoints]);
+}
+
+/** Commands that reach the node through its data directory, and those that 0.1.0 did not have. */
+const localCommands = `
+  put local 1 --ttl 60s --json
+  put local 2 --keep-lease --json
+  get local
+  get local --json
+  member list --json
+  member replace 9 --json
+  snapshot save FOLDER/backup --json
+  etcd export FOLDER/etcd.db --json
+  etcd import --from FOLDER/etcd.db --data-dir FOLDER/imported --json`;
+
+/** The same as `readOutputs` for `--data-dir`, and the variables that `lock` and `elect` set. */
+export async function readLocalOutputs(
+  product: Product,
+  dataDir: string,
+  folder: string,
+): Promise<SurfaceList> {
+  const target = ["--data-dir", dataDir];
+  const found = { ...(await runAll(product, localCommands, folder, target)) };
+  // Real processes, because the child inherits their stdout.
+  const program = join(product.root, "packages", "d-engine", "bin", "d-engine.js");
+  const child = [process.execPath, "--print", "Object.keys(process.env).join(' ')"];
+  for (const command of ["lock job", "elect job"]) {
+    const args = [program, ...command.split(" "), ...target, "--", ...child];
+    const printed = await runTool(process.execPath, args, { env: { PATH: process.env.PATH } });
+    found[`d-engine ${command}, variables`] = (printed.match(/\bD_ENGINE_\w+/g) ?? []).sort();
+  }
+  return found;
+}
+
+/** `target` is appended to each command that needs a node. */
+async function runAll(
+  product: Product,
+  lines: string,
+  folder: string,
+  target: readonly string[],
+): Promise<SurfaceList> {
+  const found: [string, readonly string[]][] = [];
+  for (const command of lines.split("\n").map((line) => line.trim())) {
+    if (command === "") continue;
+    const words = command
+      .split(" ")
+      .map((word) => word.replace("FOLDER", folder).replace('""', ""));
+    const isRemote = !/^(?:config|repair|snapshot (?:inspect|restore)|etcd import)/.test(command);
+    const { io, result } = capture();
+    const code = await product.runCli([...words, ...(isRemote ? target : [])], io);
+    const { out } = result();
+    const printed = words.includes("--json")
+      ? shapeOfLines(out)
+      : [`prints ${JSON.stringify(out)}`];
+    found.push([`d-engine ${command}`, [`exit code ${code}`, ...printed]]);
+  }
+  return Object.fromEntries(found);
+}
+
+/** One value of JSON, over one line or many, or one on each line. */
+function shapeOfLines(out: string): string[] {
+  try {
+    return out === "" ? [] : shapeOf(JSON.parse(out));
+  } catch {
+    const lines = out.split("\n").filter((line) => line !== "");
+    return [...new Set(lines.flatMap((line) => shapeOf(JSON.parse(line))))];
+  }
+}

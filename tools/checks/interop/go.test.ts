@@ -1,0 +1,83 @@
+import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { Authority, hasOpenssl } from "../../../packages/server/test/certificates.js";
+import { checkWire } from "./check-wire.js";
+import { isOnPath, runClient, runTool, tellSkipped } from "./foreign-client.js";
+import { ThreeNodes } from "./three-nodes.js";
+
+const root = join(import.meta.dirname, "..", "..", "..");
+const protoRoot = join(root, "packages/proto/proto");
+/** Where Debian installs the sources of Go packages; nothing is downloaded. */
+const systemGoPath = "/usr/share/gocode";
+
+const absent = ["go", "protoc"].find((name) => !isOnPath(name));
+const missing =
+  absent !== undefined
+    ? `no ${absent} (Debian: golang-go, protobuf-compiler)`
+    : ["google.golang.org/grpc", "google.golang.org/protobuf"].every((name) =>
+          existsSync(join(systemGoPath, "src", name)),
+        )
+      ? undefined
+      : "no gRPC sources (Debian: golang-google-grpc-dev, golang-google-protobuf-dev)";
+if (missing !== undefined) tellSkipped("Go", missing);
+
+describe.skipIf(missing !== undefined)("a Go client made from the proto files alone", () => {
+  let folder: string;
+  let cluster: ThreeNodes;
+  let program: string;
+
+  beforeAll(async () => {
+    folder = mkdtempSync(join(tmpdir(), "interop-go-"));
+    program = build(folder);
+    cluster = await ThreeNodes.start(root, join(folder, "data"));
+  }, 300_000); // the first time, Go compiles gRPC itself
+
+  afterAll(async () => {
+    await cluster?.stop();
+    rmSync(folder, { recursive: true, force: true });
+  });
+
+  it("is served as the contract says, starting from a follower", async () => {
+    const endpoints = (await cluster.followersFirst()).join(",");
+    expect(runClient(program, [endpoints], { timeoutMs: 60_000 })).toHaveLength(7);
+  });
+
+  it("finds nothing amiss with its connection", async () => {
+    expect(await checkWire([program], join(folder, "plain"), undefined)).toHaveLength(5);
+  });
+
+  it.runIf(hasOpenssl)("finds nothing amiss with its connection over TLS", async () => {
+    const authority = new Authority(folder);
+    expect(await checkWire([program], join(folder, "encrypted"), authority)).toHaveLength(5);
+  });
+});
+
+/**
+ * Generates the stubs and compiles the client, as of the time before Go modules. The generators are
+ * compiled too: beside other packages Debian has one that knows no optional fields.
+ */
+function build(folder: string): string {
+  const sources = join(folder, "go/src");
+  const program = join(folder, "client");
+  mkdirSync(sources, { recursive: true });
+  const env = { GO111MODULE: "off", GOPATH: `${join(folder, "go")}:${systemGoPath}`, GOFLAGS: "" };
+  const compile = (out: string, name: string): void => {
+    runTool("go", ["build", "-o", out, name], { env, cwd: sources, timeoutMs: 270_000 });
+  };
+  const generators = ["protobuf/cmd/protoc-gen-go", "grpc/cmd/protoc-gen-go-grpc"].map((name) => {
+    const generator = join(folder, basename(name));
+    compile(generator, `google.golang.org/${name}`);
+    return `--plugin=${generator}`;
+  });
+  const out = [...generators, `--go_out=${sources}`, `--go-grpc_out=${sources}`];
+  const files = ["error.proto", "client/client_api.proto"];
+  // One at a time: each is a Go package of its own, and older plugins take one package a run.
+  for (const file of files) {
+    runTool("protoc", ["-I", protoRoot, ...out, file], { timeoutMs: 30_000 });
+  }
+  symlinkSync(join(import.meta.dirname, "go"), join(sources, "interop"));
+  compile(program, "interop");
+  return program;
+}

@@ -1,0 +1,200 @@
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { build } from "rolldown";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { freePort } from "../../../packages/server/test/free-port.js";
+import { NodeProcess } from "../../faults/crash-test/node-process.js";
+import { type Block, blocksOf } from "../readme/blocks.js";
+import { readText } from "../tidy/checkout.js";
+import { nodeBinary } from "./node-binary.mjs";
+import { type PackedPackage, packPackages } from "./pack-packages.js";
+import { PackageRegistry } from "./package-registry.js";
+import { runTool } from "./run-tool.js";
+import { UserProject } from "./user-project.js";
+
+const root = join(import.meta.dirname, "..", "..", "..");
+const timeoutMs = 600_000; // others may need the machine, too
+
+let folder: string;
+let packages: PackedPackage[];
+let registry: PackageRegistry;
+let project: UserProject;
+/** Where a node listens while the examples run, in place of the address that they show. */
+let address: string;
+
+/** The examples of the packages' own pages: what somebody tries who has just installed them. */
+const examples = ["d-engine", "client", "coordination", "testing"].flatMap((name) => {
+  const page = `packages/${name}/README.md`;
+  return blocksOf(page, readText(page)).filter(({ mark }) => mark === "run");
+});
+const fileOf = ({ page, line }: Block) => `${page.split("/")[1]}-${line}`;
+
+/** A star in a path of `exports` stands for the name of one folder. */
+function isAmong(files: readonly string[], path: string): boolean {
+  const [before = "", after] = path.split("*");
+  if (after === undefined) return files.includes(path);
+  return files.some((file) => file.startsWith(before) && file.endsWith(after));
+}
+
+beforeAll(async () => {
+  folder = mkdtempSync(join(tmpdir(), "packages-"));
+  address = `127.0.0.1:${await freePort()}`;
+  packages = await packPackages(root, join(folder, "archives"));
+  registry = await PackageRegistry.serve(packages);
+  project = new UserProject({ folder: join(folder, "project"), packages, registry });
+  const ours = ["d-engine", "@d-engine/client", "@d-engine/coordination", "@d-engine/testing"];
+  await project.install(...ours, "@types/node@20");
+  for (const example of examples.filter(({ language }) => language === "ts")) {
+    const code = example.code.replaceAll("127.0.0.1:9081", address);
+    project.write(`${fileOf(example)}.ts`, code);
+  }
+}, timeoutMs);
+
+afterAll(async () => {
+  await registry?.[Symbol.asyncDispose]();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+describe("the archives", () => {
+  it("hold what their manifests name, a page and the licence, and no tests", () => {
+    const problems = packages.flatMap(({ manifest: { name, ...manifest }, files }) => {
+      const { exports = {}, bin = {} } = manifest;
+      const targets = [...Object.values(exports).flatMap(Object.values), ...Object.values(bin)];
+      const wanted = ["README.md", "LICENSE", ...targets.map((path) => path.replace(/^\.\//, ""))];
+      const missing = wanted.filter((path) => !isAmong(files, path));
+      const unwanted = files.filter((path) => /\.test\.|\/test\/|tsbuildinfo|tsconfig/.test(path));
+      return [
+        ...missing.map((path) => `${name} lacks ${path}`),
+        ...unwanted.map((path) => `${name} holds ${path}`),
+      ];
+    });
+    expect(problems).toEqual([]);
+  });
+
+  it("need each other in exactly their own version", () => {
+    const versions = new Map(packages.map(({ manifest }) => [manifest.name, manifest.version]));
+    expect(new Set(versions.values()).size).toBe(1);
+    for (const { manifest } of packages) {
+      for (const [name, range] of Object.entries(manifest.dependencies ?? {})) {
+        if (versions.has(name))
+          expect(range, `${manifest.name} on ${name}`).toBe(versions.get(name));
+      }
+    }
+  });
+});
+
+describe("an installation", () => {
+  it(
+    "of the client alone brings no server",
+    async () => {
+      const alone = new UserProject({ folder: join(folder, "client"), packages, registry });
+      await alone.install("@d-engine/client");
+      const ours = alone.installed().filter((name) => name.includes("d-engine"));
+      expect(ours).toEqual(["client", "codec", "core", "proto"].map((name) => `@d-engine/${name}`));
+    },
+    timeoutMs,
+  );
+
+  it.each([
+    { moduleResolution: "nodenext", typescript: "node_modules" },
+    { moduleResolution: "bundler", typescript: "node_modules" },
+    { moduleResolution: "node16", typescript: "tools/build/api-docs/node_modules" }, // the 5 of typedoc
+  ])(
+    "has types for moduleResolution $moduleResolution, with the TypeScript of $typescript",
+    async ({ moduleResolution, typescript }) => {
+      const compilerOptions = {
+        target: "es2022",
+        module: moduleResolution === "bundler" ? "esnext" : moduleResolution,
+        moduleResolution,
+        strict: true,
+        skipLibCheck: false,
+        types: ["node"],
+        noEmit: moduleResolution !== "nodenext",
+        outDir: "out",
+      };
+      project.write("tsconfig.json", JSON.stringify({ compilerOptions, include: ["*.ts"] }));
+      const compiler = join(root, typescript, "typescript", "bin", "tsc");
+      await runTool(process.execPath, [compiler, "-p", project.folder]);
+    },
+    timeoutMs,
+  );
+});
+
+describe("a program in one file", () => {
+  it(
+    "has an engine that serves, and is told why it has no console, and none in a thread",
+    async () => {
+      const main = project.write(
+        "one-file.js",
+        `import { EmbeddedEngine, ThreadedEngine } from "d-engine";
+        const engine = await EmbeddedEngine.start("./embedded");
+        await engine.client().put("k", "v");
+        console.log(await engine.client().getString("k"));
+        await engine.close();
+        const adminListen = "127.0.0.1:${await freePort()}";
+        for (const start of [
+          () => EmbeddedEngine.start({ dataDir: "./embedded", adminListen }),
+          () => EmbeddedEngine.start({ dataDir: "./embedded", listen: adminListen, etcd: true }),
+          () => ThreadedEngine.start("./threaded"),
+        ]) await start().catch(({ code, message }) => console.log(code, message));`,
+      );
+      const file = join(folder, "one-file", "main.mjs");
+      await build({ input: main, platform: "node", output: { file, format: "esm" } });
+      const printed = await runTool(process.execPath, [file], { cwd: dirname(file) });
+      expect(printed.split("\n")).toEqual([
+        "v",
+        expect.stringMatching(
+          /^INVALID_REQUEST the console .* leave the package out of the bundle/,
+        ),
+        expect.stringMatching(/^INVALID_REQUEST etcd's API .* leave d-engine out of the bundle/),
+        expect.stringMatching(/^INVALID_REQUEST an engine in a thread .* leave the package out/),
+        "",
+      ]);
+    },
+    timeoutMs,
+  );
+});
+
+describe.each([22, 24])("on Node.js %i, an installation", (major) => {
+  it(
+    "does what the packages' pages say, and can be required",
+    async (context) => {
+      const node = await nodeBinary(root, major).catch((error: unknown) => {
+        process.stderr.write(`packages on Node.js ${major} skipped: ${String(error)}\n`);
+        return context.skip();
+      });
+      const cwd = join(folder, `run-${major}`);
+      mkdirSync(cwd);
+      const main = "node_modules/d-engine/bin/d-engine.js";
+      const dataDir = join(cwd, "server");
+      const operators = `127.0.0.1:${await freePort()}`;
+      const server = new NodeProcess({
+        root: project.folder,
+        main,
+        node,
+        dataDir,
+        listen: address,
+        flags: ["--admin-listen", operators],
+      });
+      onTestFinished(async () => void (await server.end("SIGTERM")));
+      await server.ready();
+      for (const example of examples) {
+        const { page, language, code, prints } = example;
+        if (language === "sh") {
+          const env = { ...project.environment(node), D_ENGINE_ENDPOINTS: address };
+          await runTool("sh", ["-ec", code], { cwd: project.folder, env });
+        } else if (example === examples.find((other) => other.page === page)) {
+          const script = join(project.folder, "out", `${fileOf(example)}.js`);
+          expect(await runTool(node, [script], { cwd }), page).toBe(prints);
+        }
+      }
+      for (const path of ["/", "/console/main.js", "/console/uplot.js"]) {
+        expect((await fetch(`http://${operators}${path}`)).status, path).toBe(200);
+      }
+      const script = project.write("required.cjs", "require('d-engine').EmbeddedEngine.start.name");
+      await runTool(node, [script]);
+    },
+    timeoutMs,
+  );
+});

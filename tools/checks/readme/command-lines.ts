@@ -1,0 +1,63 @@
+import { CommanderError } from "commander";
+import { buildProgram } from "../../../packages/d-engine/src/cli/run-cli.js";
+import { capture } from "../../../packages/d-engine/test/captured-io.js";
+
+/** Words of the shell before a command. */
+const prefixes =
+  /^(?:(?:npx|exec|do|then|else|time|sudo|!|if|while)\s+|[A-Za-z_]\w*=(?:"[^"]*"|'[^']*'|\S*)\s+|[({]\s*)+/;
+
+/**
+ * What is wrong with the commands of a script that are ours: unknown commands and options, values
+ * that cannot be, scripts of npm that are not among `npmScripts`, if those are given. Nothing is run.
+ * Variables count as `1`.
+ */
+export async function findBadCommands(
+  script: string,
+  npmScripts?: ReadonlySet<string>,
+): Promise<string[]> {
+  const found: string[] = [];
+  for (const command of commandsOf(script)) {
+    const words = wordsOf(command);
+    if (words[0] === "d-engine") {
+      const problem = await parseOnly(words.slice(1));
+      if (problem !== undefined) found.push(`${command}: ${problem}`);
+    }
+    const name = words[0] === "npm" ? npmScript(words) : undefined;
+    if (name !== undefined && npmScripts?.has(name) === false)
+      found.push(`${command}: no such script`);
+  }
+  return found;
+}
+
+/** The single commands: lines that go on are joined; comments, texts within and redirections go. */
+function commandsOf(script: string): string[] {
+  return script
+    .replace(/\\\n\s*/g, " ")
+    .replace(/<<-?\s*['"]?(\w+)['"]?([^\n]*)\n.*?\n\1(?=\n|$)/gs, "$2")
+    .replace(/(^|\s)#.*$/gm, "$1")
+    .split(/\n|&&|\|\|?|;|&(?!\d|>)|\$\(/)
+    .map((part) => part.replace(/\s\d?(?:>>?|<)(?:&\d|\s*[^\s)]+)/g, " ").trim())
+    .map((part) => part.replace(prefixes, "").replace(/\)+$/, "").trim())
+    .filter((part) => part !== "");
+}
+
+function wordsOf(command: string): string[] {
+  const words = command.match(/(?:"[^"]*"|'[^']*'|[^\s"'])+/g) ?? [];
+  return words.map((word) => word.replace(/["']/g, "").replace(/\$\{?[A-Za-z_]\w*\}?/g, "1"));
+}
+
+function npmScript([, verb = "", name]: readonly string[]): string | undefined {
+  return verb === "run" ? name : ["start", "test"].includes(verb) ? verb : undefined;
+}
+
+/** Gives the words to the real command line, whose work is left undone. */
+async function parseOnly(args: readonly string[]): Promise<string | undefined> {
+  const { io, result } = capture();
+  try {
+    await buildProgram(io, async () => undefined).parseAsync(args, { from: "user" });
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof CommanderError)) throw error;
+    return error.exitCode === 0 ? undefined : (result().err.split("\n")[0] ?? error.message);
+  }
+}

@@ -1,0 +1,24 @@
+import { parse as parseTomlText } from "smol-toml";
+import { parseAllDocuments } from "yaml";
+import { readToml, resolveConfig } from "../../../packages/d-engine/src/internal.js";
+import type { Block } from "./blocks.js";
+
+/**
+ * Throws what is wrong with a block of data. TOML is taken for settings of a node and checked as
+ * `d-engine config check` does, unless it is marked as an `example` of something else.
+ */
+export function checkData({ language, mark, code, page }: Block): void {
+  switch (language) {
+    case "json":
+      JSON.parse(code);
+      return;
+    case "yaml":
+      for (const { errors } of parseAllDocuments(code))
+        if (errors[0] !== undefined) throw errors[0];
+      return;
+    case "toml":
+      if (mark === "example") parseTomlText(code);
+      else resolveConfig([readToml(code, page)]);
+      return;
+  }
+}

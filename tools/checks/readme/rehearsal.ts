@@ -1,0 +1,181 @@
+import { spawnSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { freePort } from "../../../packages/server/test/free-port.js";
+import { type Block, type Scene, scenesOf } from "./blocks.js";
+import { ExampleHost, type Outcome } from "./example-host.js";
+import { installCommands, Shell } from "./shell.js";
+
+/** Within the checkout, so that the examples find the packages as a user's program would. */
+const root = join(import.meta.dirname, "..", "..", "..");
+const cli = join(root, "packages/d-engine/bin/d-engine.js");
+/** Where readers are told to find a node. */
+const shownAddress = "127.0.0.1:9081";
+
+const extensions: Readonly<Record<string, string>> = { ts: "ts", js: "mjs" };
+
+/**
+ * Type-checks and compiles all programs of the pages at once, then runs the scenes, `lanes` of them
+ * at a time. The addresses that stand in them are replaced by free ones.
+ */
+export class Rehearsal {
+  /** Where all of it lies until the end. */
+  readonly folder: string;
+  readonly #outcomes = new Map<Block, PromiseWithResolver>();
+  readonly #scenes: readonly Scene[];
+  /** What to write in place of each address that is shown, scene by scene. */
+  readonly #addresses = new Map<Block, ReadonlyMap<string, string>>();
+  readonly #blocks: readonly Block[];
+  readonly #files: ReadonlyMap<string, string>;
+  #running: Promise<unknown> = Promise.resolve();
+
+  /** `files` are more programs, by their paths in `folder`: they are type-checked, and left to the caller. */
+  constructor(blocks: readonly Block[], files: ReadonlyMap<string, string> = new Map()) {
+    mkdirSync(join(root, ".tmp"), { recursive: true });
+    this.folder = mkdtempSync(join(root, ".tmp", "readme-"));
+    this.#blocks = blocks;
+    this.#files = files;
+    this.#scenes = scenesOf(blocks);
+    for (const block of this.#scenes.flat()) this.#outcomes.set(block, withResolver());
+  }
+
+  /** @returns what the compiler has to say, with the places in the pages; nothing if all is well */
+  async compile(): Promise<string[]> {
+    for (const scene of this.#scenes) await this.#chooseAddresses(scene);
+    const programs = this.#blocks.filter(({ language }) => extensions[language] !== undefined);
+    for (const block of programs) {
+      writeFileSync(join(this.folder, fileOf(block)), this.#withAddresses(block, block.code));
+    }
+    for (const [path, text] of this.#files) {
+      mkdirSync(dirname(join(this.folder, path)), { recursive: true });
+      writeFileSync(join(this.folder, path), text);
+    }
+    writeFileSync(join(this.folder, "given.d.ts"), given);
+    // Outside of the package that the checkout is, whose own name would be found before others.
+    writeFileSync(join(this.folder, "package.json"), JSON.stringify({ type: "module" }));
+    const compilerOptions = {
+      ...{ composite: false, declaration: false, declarationMap: false, sourceMap: false },
+      ...{ allowJs: true, checkJs: true, noImplicitAny: false, outDir: "out", rootDir: "." },
+      moduleDetection: "force",
+    };
+    const config = {
+      extends: join(root, "tsconfig.base.json"),
+      compilerOptions,
+      include: ["**/*"],
+    };
+    writeFileSync(join(this.folder, "tsconfig.json"), JSON.stringify(config));
+    // The compiled packages are what an installed example would meet.
+    const compiler = join(root, "node_modules/typescript/bin/tsc");
+    const { stdout } = spawnSync(process.execPath, [compiler, "-p", this.folder], {
+      encoding: "utf8",
+    });
+    return stdout.split("\n").filter((line) => line !== "");
+  }
+
+  /** Begins to run everything that is marked so. */
+  start(lanes: number): void {
+    installCommands(join(this.folder, "bin"), cli);
+    const waiting = [...this.#scenes];
+    const lane = async (_: unknown, number: number): Promise<void> => {
+      const host = new ExampleHost(join(this.folder, `lane-${number}`));
+      for (let scene = waiting.shift(); scene !== undefined; scene = waiting.shift()) {
+        await this.#play(scene, host);
+      }
+      await host.end();
+    };
+    this.#running = Promise.all(Array.from({ length: lanes }).map(lane));
+    // Told by `end`; until then nobody listens.
+    this.#running.catch(() => undefined);
+  }
+
+  /** What came of a block that is run. */
+  outcomeOf(block: Block): Promise<Outcome> {
+    return this.#outcomes.get(block)!.promise;
+  }
+
+  /** What the block should print, with the addresses that it had. */
+  expected(block: Block): string | undefined {
+    return block.prints === undefined ? undefined : this.#withAddresses(block, block.prints);
+  }
+
+  /** Waits for the end of all; rejects when an example has left something open. */
+  async end(): Promise<void> {
+    try {
+      await this.#running;
+    } finally {
+      rmSync(this.folder, { recursive: true, force: true });
+    }
+  }
+
+  async #play(scene: Scene, host: ExampleHost): Promise<void> {
+    const folder = join(this.folder, `scene-${this.#scenes.indexOf(scene)}`);
+    mkdirSync(folder);
+    const address = this.#addresses.get(scene[0]!)?.get(shownAddress) ?? shownAddress;
+    const shell = new Shell({
+      folder,
+      commands: join(this.folder, "bin"),
+      environment: { D_ENGINE_ENDPOINTS: address, LANE_SOCKET: host.socket },
+    });
+    const needsServer = scene.some((block) => block.needsServer);
+    try {
+      await host.ready();
+      if (needsServer) await host.serve(address, join(folder, ".node"));
+      for (const block of scene) {
+        this.#outcomes.get(block)!.resolve(await this.#perform(block, folder, host, shell));
+      }
+    } catch (error) {
+      for (const block of scene)
+        this.#outcomes.get(block)!.resolve({ output: "", error: String(error) });
+    } finally {
+      shell.close();
+      if (needsServer) await host.closeNode();
+    }
+  }
+
+  async #perform(block: Block, folder: string, host: ExampleHost, shell: Shell): Promise<Outcome> {
+    const code = this.#withAddresses(block, block.code);
+    if (block.file !== undefined) {
+      writeFileSync(join(folder, block.file), code);
+      return { output: "" };
+    }
+    if (block.language === "sh") return await shell.run(code);
+    const compiled = fileOf(block).replace(/\.ts$/, ".js");
+    return await host.run(join(this.folder, "out", compiled), folder);
+  }
+
+  async #chooseAddresses(scene: Scene): Promise<void> {
+    const text = scene.map(({ code }) => code).join("\n");
+    const shown = new Set([shownAddress, ...(text.match(/\b127\.0\.0\.1:9\d{3}\b/g) ?? [])]);
+    const addresses = new Map<string, string>();
+    for (const address of shown) addresses.set(address, `127.0.0.1:${await freePort()}`);
+    for (const block of scene) this.#addresses.set(block, addresses);
+  }
+
+  #withAddresses(block: Block, text: string): string {
+    const addresses = this.#addresses.get(block) ?? new Map<string, string>();
+    return text.replace(/\b127\.0\.0\.1:9\d{3}\b/g, (shown) => addresses.get(shown) ?? shown);
+  }
+}
+
+/** A name from which the compiler's messages lead to the place in the page. */
+const fileOf = ({ page, line, language }: Block): string =>
+  `${page.replaceAll("/", "-")}-line-${line}.${extensions[language]}`;
+
+/** What an `example` need not declare again. */
+const given = `
+declare const engine: import("d-engine").EmbeddedEngine;
+declare const client: import("d-engine").EngineClient;
+`;
+
+interface PromiseWithResolver {
+  readonly promise: Promise<Outcome>;
+  readonly resolve: (outcome: Outcome) => void;
+}
+
+function withResolver(): PromiseWithResolver {
+  let resolve: (outcome: Outcome) => void = () => undefined;
+  const promise = new Promise<Outcome>((settle) => {
+    resolve = settle;
+  });
+  return { promise, resolve };
+}

@@ -1,0 +1,125 @@
+import { describe, expect, it } from "vitest";
+import {
+  exists,
+  listPaths,
+  readEntryPoints,
+  readManifests,
+  readPackageIndexes,
+  readSources,
+  readText,
+} from "./tidy/checkout.js";
+import { findUndocumented } from "./tidy/doc-rules.js";
+import {
+  findCycles,
+  findForbiddenDependencies,
+  findForbiddenImports,
+  findUnusedFiles,
+} from "./tidy/import-rules.js";
+import {
+  deprecatedExports,
+  findDeprecatedImports,
+  findLayerViolations,
+  findMapMismatches,
+  findNetworkImports,
+} from "./tidy/layers.js";
+import { findRepeatedSizes, findStrayConnections } from "./tidy/network.js";
+import { findImpurity } from "./tidy/purity.js";
+import type { Violation } from "./tidy/source.js";
+import {
+  findDeadLinks,
+  findDefaultExports,
+  findLeftovers,
+  findLockGaps,
+  findMisplacedTests,
+  findRegistryHosts,
+  findStarExports,
+} from "./tidy/text-rules.js";
+import { findBareTimers, findIdlePlaces } from "./tidy/timers.js";
+
+const files = readSources();
+const manifests = readManifests();
+const byPath = new Map(files.map((file) => [file.path, file]));
+
+/** One readable line per finding, so that a failure says where to look. */
+function expectNone(violations: readonly Violation[]): void {
+  expect(violations.map(({ path, line, message }) => `${path}:${line} ${message}`)).toEqual([]);
+}
+
+describe("the sources of this checkout", () => {
+  it("are read at all", () => {
+    expect(files.length).toBeGreaterThan(30);
+    expect(manifests.map(({ folder }) => folder)).toContain("core");
+  });
+
+  it("keep clocks, chance and the platform out of core, codec, kv and the driver", () => {
+    expectNone(files.flatMap(findImpurity));
+  });
+
+  it("wait by clocks, which can wait for longer than a timer", () => {
+    expectNone(files.flatMap(findBareTimers));
+    expect(findIdlePlaces(byPath)).toEqual([]);
+  });
+
+  it("open connections in few places, and give each size of a message one value", () => {
+    expectNone(files.flatMap(findStrayConnections));
+    expectNone(findRepeatedSizes(files));
+  });
+
+  it("import along the arrows between packages only", () => {
+    expectNone(files.flatMap((file) => findForbiddenImports(file, manifests)));
+    expectNone(manifests.flatMap((manifest) => findForbiddenDependencies(manifest, manifests)));
+  });
+
+  it("have no cycles among files", () => expectNone(findCycles(files)));
+
+  it("have no file that nothing imports", () => {
+    expectNone(findUnusedFiles(files, readEntryPoints()));
+  });
+
+  it("hold no focused or skipped test, no FIXME, no TODO without an issue", () => {
+    expectNone(files.flatMap(findLeftovers));
+  });
+
+  it("export names, listed one by one in each index", () => {
+    expectNone(files.flatMap(findDefaultExports));
+    expectNone(files.flatMap(findStarExports));
+  });
+
+  it("keep tests that need sockets or processes in test/", () => {
+    expectNone(files.flatMap(findMisplacedTests));
+  });
+
+  it("respect the layers inside rpc, client and node", () => {
+    const paths = new Set(byPath.keys());
+    expectNone(files.flatMap((file) => findLayerViolations(file, paths)));
+    expectNone(files.flatMap(findNetworkImports));
+  });
+
+  it("match the table of packages in ARCHITECTURE.md", () => {
+    expectNone(findMapMismatches(readText("ARCHITECTURE.md"), files));
+  });
+
+  it("neither use nor extend the deprecated exports of the client", () => {
+    const deprecated = deprecatedExports(byPath.get("packages/client/src/index.ts")!);
+    expectNone(files.flatMap((file) => findDeprecatedImports(file, deprecated)));
+    expect(deprecated.size).toBe(156);
+  });
+
+  const offered =
+    /^packages\/(?:(?:d-engine|client|coordination|testing)\/src|adapters\/src\/[\w-]+)\/index\.ts$/;
+  it.each([...byPath.keys()].filter((path) => offered.test(path)))(
+    "document every public name of %s",
+    (path) => expectNone(findUndocumented(byPath.get(path)!, byPath, readPackageIndexes())),
+  );
+
+  it("lock every package, and no download host", () => {
+    const lock = readText("package-lock.json");
+    expectNone(findRegistryHosts("package-lock.json", lock));
+    expectNone(findLockGaps("package-lock.json", lock));
+  });
+
+  it("link only to what exists", () => {
+    const pages = listPaths().filter((path) => path.endsWith(".md"));
+    expectNone(pages.flatMap((path) => findDeadLinks(path, readText(path), exists)));
+  });
+});

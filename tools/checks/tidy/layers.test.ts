@@ -1,0 +1,66 @@
+import { describe, expect, it } from "vitest";
+import {
+  deprecatedExports,
+  findDeprecatedImports,
+  findLayerViolations,
+  findMapMismatches,
+  findNetworkImports,
+} from "./layers.js";
+import { sourceFile } from "./source.js";
+
+const client = "packages/client/src";
+
+describe("findLayerViolations", () => {
+  const paths = new Set(
+    ["api/a", "remote/a", "legacy/a", "index"].map((name) => `${client}/${name}.ts`),
+  );
+  it.each([
+    { from: "remote", to: "api/a", found: 0 },
+    { from: "remote", to: "remote/a", found: 0 },
+    { from: "api", to: "remote/a", found: 1 },
+    { from: "remote", to: "legacy/a", found: 1 },
+    { from: "remote", to: "index", found: 1 },
+    { from: "unlisted", to: "api/a", found: 1 },
+  ])("finds $found when $from imports a type from $to", ({ from, to, found }) => {
+    const file = sourceFile(`${client}/${from}/b.ts`, `import type { A } from "../${to}.js";`);
+    expect(findLayerViolations(file, paths)).toHaveLength(found);
+  });
+});
+
+describe("findNetworkImports", () => {
+  it.each([
+    { folder: "api", statement: '{ a } from "node:net"', found: 1 },
+    { folder: "api", statement: '{ a } from "@d-engine/rpc/http2"', found: 1 },
+    { folder: "api", statement: '{ a } from "@d-engine/rpc"', found: 0 },
+    { folder: "remote", statement: 'type { A } from "@grpc/grpc-js"', found: 1 },
+    { folder: "legacy", statement: 'type { A } from "@grpc/grpc-js"', found: 0 },
+    { folder: "legacy", statement: '{ a } from "@grpc/grpc-js"', found: 1 },
+  ])("finds $found when $folder imports $statement", ({ folder, statement, found }) => {
+    const file = sourceFile(`${client}/${folder}/b.ts`, `import ${statement};`);
+    expect(findNetworkImports(file)).toHaveLength(found);
+  });
+});
+
+it("finds an import of a deprecated name from the client", () => {
+  const index = sourceFile("index.ts", 'export { a, /** @deprecated */ type B } from "./a.js";');
+  const file = sourceFile(
+    "packages/node/src/a.ts",
+    'import { a, type B } from "@d-engine/client";',
+  );
+  expect(findDeprecatedImports(file, deprecatedExports(index))).toMatchObject([
+    { message: expect.stringContaining("imports B") },
+  ]);
+});
+
+it.each([
+  { row: "core, proto", found: false },
+  { row: "core", found: true },
+  { row: "core, kv, proto", found: true },
+])("compares a package's imports with its row: $row", ({ row, found }) => {
+  const file = sourceFile(
+    "packages/rpc/src/a.ts",
+    'import "@d-engine/core";\nimport "@d-engine/proto";',
+  );
+  const mismatches = findMapMismatches(`| \`rpc\` | gRPC | ${row} |`, [file]);
+  expect(mismatches.some(({ message }) => message.startsWith("rpc "))).toBe(found);
+});

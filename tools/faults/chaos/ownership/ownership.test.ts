@@ -1,0 +1,22 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { it } from "vitest";
+import { FAULTS, runOwnership } from "./run-ownership.js";
+
+it.skipIf(process.platform !== "linux").concurrent.for([
+  { seed: 1, processes: 2, platform: "darwin" },
+  { seed: 2, processes: 8, platform: "linux" },
+])(
+  "has one writer and keeps every acknowledged write through all faults: $processes processes, $platform",
+  { timeout: 300_000 },
+  async (options, { expect, onTestFinished }) => {
+    const folder = mkdtempSync(join(tmpdir(), "d-engine-ownership-"));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const root = join(import.meta.dirname, "../../../..");
+    const given = { ...options, root, folder, faults: FAULTS.length, progress: () => undefined };
+    const report = await runOwnership(given);
+    expect(Object.keys(report.faults).sort()).toEqual([...FAULTS].sort());
+    expect(report.acknowledged).toBeGreaterThan(500);
+  },
+);

@@ -1,0 +1,47 @@
+import { execFile } from "node:child_process";
+import { existsSync } from "node:fs";
+import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import type { NodeBuild } from "../chaos-cluster.js";
+import { lockTheSame, shareInstalled } from "./share-installed.js";
+
+const run = promisify(execFile);
+
+/** The whole name of a commit of this repository; rejects when this clone does not have it. */
+export async function commitOf(revision: string, root: string): Promise<string> {
+  const asked = ["rev-parse", "--verify", "--end-of-options", `${revision}^{commit}`];
+  return (await run("git", asked, { cwd: root })).stdout.trim();
+}
+
+/**
+ * An earlier commit of this repository, installed and compiled in a folder of its own, which is kept
+ * for the next time. Rejects when it does not build.
+ */
+export async function buildOf(
+  commit: string,
+  { root, folder }: { readonly root: string; readonly folder: string },
+): Promise<NodeBuild> {
+  const checkout = join(folder, commit);
+  const lockFile = "package-lock.json";
+  const lock = (await run("git", ["show", `${commit}:${lockFile}`], { cwd: root })).stdout;
+  const mayShare = lockTheSame(lock, await readFile(join(root, lockFile), "utf8"));
+  // Written last, as a build may be interrupted. One that shares is none of that commit any more
+  // when something else is installed here.
+  const doneFile = join(checkout, ".built");
+  const done = await readFile(doneFile, "utf8").catch(() => undefined);
+  if (done === "alone" || (done === "shares" && mayShare)) return { root: checkout };
+
+  await rm(checkout, { recursive: true, force: true });
+  await mkdir(checkout, { recursive: true });
+  const archive = join(folder, `${commit}.tar`);
+  await run("git", ["archive", "--output", archive, commit], { cwd: root });
+  await run("tar", ["-xf", archive, "-C", checkout]);
+  await rm(archive);
+  if (mayShare) await shareInstalled(root, checkout, lock);
+  // Up to 0.2.0 the script was directly in `tools`.
+  const tools = existsSync(join(checkout, "tools", "build")) ? join("tools", "build") : "tools";
+  await run(process.execPath, [join(tools, "ensure-built.mjs")], { cwd: checkout });
+  await writeFile(doneFile, mayShare ? "shares" : "alone");
+  return { root: checkout };
+}

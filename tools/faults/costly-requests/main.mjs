@@ -1,0 +1,174 @@
+/**
+ * `npm run costly-requests`: sends the costliest requests of every method to a node on loopback, with
+ * authentication off, without a user and as a user. Fails if one holds the event loop for more than
+ * 100 ms of CPU time, or raises resident memory by more than 20 times `request_bytes_max`. Linux only.
+ *
+ *   npm run costly-requests -- --only "Txn|txn" --repo ../older-checkout --port 23480
+ */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { connect } from "node:http2";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
+import * as own from "@d-engine/proto";
+import * as etcd from "@d-engine/proto/etcd";
+import { ROUTES } from "../../../packages/etcd/dist/json/routes.js";
+import { largestRequests, storedKeys } from "./largest.mjs";
+import { binaryShapes, jsonShapes } from "./shapes.mjs";
+
+const [turnMsMax, mibMax] = [100, 80];
+
+const { values: options } = parseArgs({
+  options: {
+    only: { type: "string", default: "" },
+    repo: { type: "string", default: fileURLToPath(new URL("../../..", import.meta.url)) },
+    port: { type: "string", default: "23480" },
+  },
+});
+const address = `127.0.0.1:${options.port}`;
+
+/** @returns {Generator<import("./largest.mjs").Request>} */
+function* requests() {
+  /** @type {import("@d-engine/proto").DescService[]} */
+  const services = [etcd, ...Object.values(own)]
+    .flatMap((file) => Object.values(file))
+    .filter((value) => value.kind === "service");
+  for (const { parent, name, input } of services.flatMap(({ methods }) => methods)) {
+    const path = `/${parent.typeName}/${name}`;
+    for (const shape of binaryShapes(input)) yield { path, ...shape };
+  }
+  for (const [route, { input }] of Object.entries(ROUTES)) {
+    for (const shape of jsonShapes(input)) yield { path: `/v3${route}`, ...shape };
+  }
+  yield* largestRequests();
+}
+
+/** Resolves to the response. @param {string} path @param {Buffer | string} body */
+async function post(path, body, authorization = "") {
+  const headers = authorization === "" ? {} : { authorization };
+  const signal = AbortSignal.timeout(/watch|observe/.test(path) ? 3_000 : 120_000);
+  try {
+    const request = { method: "POST", body: new Uint8Array(Buffer.from(body)), headers, signal };
+    return await (await fetch(`http://${address}${path}`, request)).text();
+  } catch (error) {
+    if (signal.aborted) return "still open";
+    throw error;
+  }
+}
+
+/** Resolves to the status of a gRPC call. @param {string} path @param {Buffer} body */
+async function call(path, body, authorization = "") {
+  const connection = connect(`http://${address}`);
+  const stream = connection.request({
+    ...{ ":method": "POST", ":path": path, "content-type": "application/grpc" },
+    ...(authorization === "" ? {} : { authorization }),
+  });
+  const prefix = Buffer.alloc(5);
+  prefix.writeUInt32BE(body.length, 1);
+  let status = "still open";
+  for (const event of ["response", "trailers"]) {
+    stream.on(event, ({ "grpc-status": code, "grpc-message": text = "" }) => {
+      if (code !== undefined) status = `${code} ${decodeURIComponent(text)}`;
+    });
+  }
+  for (const emitter of [stream, connection]) {
+    emitter.on("error", (error) => {
+      status = String(error);
+    });
+  }
+  if (/Watch|Observe/.test(path)) stream.setTimeout(500, () => stream.close());
+  stream.resume().end(Buffer.concat([prefix, body]));
+  await new Promise((resolve) => stream.on("close", resolve));
+  connection.destroy();
+  return status;
+}
+
+/** Enables authentication, and resolves to the token of a user who may read and write all keys. */
+async function enableUsers() {
+  const steps = {
+    "user/add": [
+      { name: "root", password: "secret" },
+      { name: "app", password: "secret" },
+    ],
+    "role/add": [{ name: "root" }, { name: "all" }],
+    "role/grant": [{ name: "all", perm: { permType: 2, key: "AA==", range_end: "AA==" } }],
+    "user/grant": [
+      { user: "root", role: "root" },
+      { user: "app", role: "all" },
+    ],
+    enable: [{}],
+  };
+  for (const [route, bodies] of Object.entries(steps)) {
+    for (const body of bodies) await post(`/v3/auth/${route}`, JSON.stringify(body));
+  }
+  const given = await post("/v3/auth/authenticate", '{"name":"app","password":"secret"}');
+  return String(JSON.parse(given).token);
+}
+
+const directory = mkdtempSync(join(tmpdir(), "costly-requests-"));
+const node = spawn(
+  process.execPath,
+  [
+    ...["--expose-gc", "--import", new URL("probe-main.mjs", import.meta.url).href],
+    ...[join(options.repo, "packages/d-engine/bin/d-engine.js"), "start", "--etcd", "true"],
+    ...["--listen", address, "--data-dir", directory],
+  ],
+  { stdio: ["ignore", "ignore", "ignore", "ipc"] },
+);
+process.on("exit", () => {
+  node.kill("SIGKILL");
+  rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
+});
+process.on("SIGTERM", () => process.exit(2));
+node.on("exit", (code, signal) => {
+  throw new Error(`the node exited with ${signal ?? code}`);
+});
+
+/** @param {"start" | "stop"} message @returns {Promise<Record<"longestMs" | "totalMs" | "mib", number>>} */
+async function probe(message) {
+  node.send(message);
+  return (await once(node, "message"))[0];
+}
+
+let hasKeys = false;
+
+/** Resolves to the number of requests beyond the limits. @param {string} mode */
+async function measureAll(mode, token = "") {
+  const only = new RegExp(options.only);
+  let failures = 0;
+  for (const { path, name, body } of requests()) {
+    const title = `${mode}: ${path} ${name}`;
+    if (!only.test(title) || /(?:Auth|auth\/)(?:enable|disable)/i.test(path)) continue;
+    const isOverStore = name.endsWith("of all keys");
+    if (isOverStore && !hasKeys)
+      for (const put of storedKeys()) await call(put.path, put.body, token);
+    hasKeys ||= isOverStore;
+    const bytes = body();
+    await probe("start");
+    const result = await (path.startsWith("/v3/") ? post : call)(path, bytes, token);
+    const { longestMs, totalMs, mib } = await probe("stop");
+    const isWithin = longestMs <= turnMsMax && mib <= mibMax;
+    if (!isWithin) failures += 1;
+    const [turn, total, memory, size] = [longestMs, totalMs, mib, bytes.length / 1024].map(
+      Math.round,
+    );
+    const figures = `${turn} ms\t${total} ms in all\t${memory} MiB\t${size} KiB`;
+    console.log(
+      `${isWithin ? "ok" : "FAIL"}\t${figures}\t${title}\t${result.slice(0, 110).trim()}`,
+    );
+  }
+  return failures;
+}
+
+const isUp = () => post("/v3/kv/put", '{"key":"YQ=="}').then(Boolean, () => false);
+while (!(await isUp())) await sleep(100);
+let failures = await measureAll("open");
+const token = await enableUsers();
+failures += await measureAll("anonymous");
+failures += await measureAll("user", token);
+console.log(`${failures} requests beyond ${turnMsMax} ms or ${mibMax} MiB`);
+process.exit(failures === 0 ? 0 : 1);

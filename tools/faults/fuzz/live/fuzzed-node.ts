@@ -1,0 +1,156 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { randomInt } from "node:crypto";
+import { once } from "node:events";
+import { mkdtemp, rm } from "node:fs/promises";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+/** V8 aborts the node beyond the first; the second also covers buffers. */
+const heapMiB = 192;
+const residentMiBMax = 448;
+const requestTimeoutMs = 10_000;
+
+/** A standalone node in its own process, with a memory cap, etcd's API, the console and users. */
+export class FuzzedNode implements AsyncDisposable {
+  readonly address: string;
+  readonly adminAddress: string;
+  /** Login tokens: `root` may do everything, `writer` may only read and write keys. */
+  tokens = { root: "", writer: "" };
+  residentMiBPeak = 0;
+  readonly #directory: string;
+  readonly #child: ChildProcess;
+  readonly #exited: Promise<unknown>;
+  #log = "";
+
+  private constructor(directory: string, address: string, adminAddress: string) {
+    this.address = address;
+    this.adminAddress = adminAddress;
+    this.#directory = directory;
+    const launcher = new URL("bin/d-engine.js", packageRoot());
+    const ports = ["--listen", address, "--admin-listen", adminAddress];
+    const flags = [...ports, "--data-dir", directory, "--etcd", "true", "--console", "full"];
+    const args = [`--max-old-space-size=${heapMiB}`, fileURLToPath(launcher), "start", ...flags];
+    this.#child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "pipe"] });
+    this.#child.stderr?.on("data", (text: Buffer) => {
+      this.#log = (this.#log + text.toString()).slice(-16_384);
+    });
+    this.#exited = once(this.#child, "close");
+  }
+
+  static async start(): Promise<FuzzedNode> {
+    const directory = await mkdtemp(join(tmpdir(), "fuzz-node-"));
+    const node = new FuzzedNode(directory, await freeAddress(20_000), await freeAddress(26_000));
+    try {
+      await node.#ready();
+      await node.#addUsers();
+      return node;
+    } catch (error) {
+      await node[Symbol.asyncDispose]();
+      throw error;
+    }
+  }
+
+  get socketPath(): string {
+    return join(this.#directory, "lock", "node");
+  }
+
+  /** @throws Error if the node has exited, has logged a bug, or does not serve a put */
+  async check(): Promise<void> {
+    const failure = await this.#post("kv/put", { key: btoa("alive"), value: "" }).then(
+      () => undefined,
+      (error: unknown) => error,
+    );
+    if (failure === undefined && !/because of a bug|D_ENGINE_BUG/.test(this.#log)) return;
+    const what = failure === undefined ? "the node logged a bug" : `a put failed: ${failure}`;
+    throw new Error(`${what}\n${this.#log.slice(-3_000)}`);
+  }
+
+  /**
+   * Deletes the keys and leases that valid inputs have left, so that only leaks can fill the memory.
+   *
+   * @throws Error if the node is above its cap
+   */
+  async tidy(): Promise<void> {
+    const metrics = await (await fetch(`http://${this.adminAddress}/metrics`)).text();
+    const residentBytes = /^process_resident_memory_bytes\S* (\S+)/m.exec(metrics)?.[1];
+    const residentMiB = Number(residentBytes) / 2 ** 20;
+    if (!(residentMiB <= residentMiBMax)) throw new Error(`the node uses ${residentMiB} MiB`);
+    this.residentMiBPeak = Math.max(this.residentMiBPeak, Math.round(residentMiB));
+    const { leases = [] } = await this.#post("lease/leases", {});
+    // Short leases may have expired meanwhile.
+    await Promise.allSettled(
+      (leases as object[]).map((lease) => this.#post("lease/revoke", lease)),
+    );
+    await this.#post("kv/deleterange", { key: "AA==", range_end: "AA==" });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#child.kill("SIGKILL");
+    await this.#exited;
+    await rm(this.#directory, { recursive: true });
+  }
+
+  async #ready(): Promise<void> {
+    let output = "";
+    for await (const text of this.#child.stdout!.iterator({ destroyOnReturn: false })) {
+      output += text;
+      if (output.includes("ready:")) return;
+    }
+    throw new Error(`the node did not start: ${this.#log}`);
+  }
+
+  async #addUsers(): Promise<void> {
+    const names = ["root", "writer"] as const;
+    for (const name of names) {
+      await this.#post("auth/user/add", { name, password: name });
+      await this.#post("auth/role/add", { name });
+      await this.#post("auth/user/grant", { user: name, role: name });
+    }
+    const perm = { permType: "READWRITE", key: "AA==", range_end: "AA==" };
+    await this.#post("auth/role/grant", { name: "writer", perm });
+    await this.#post("auth/enable", {});
+    await this.logIn();
+  }
+
+  /** Logins last an hour. */
+  async logIn(): Promise<void> {
+    for (const name of ["root", "writer"] as const) {
+      const { token } = await this.#post("auth/authenticate", { name, password: name });
+      this.tokens[name] = String(token);
+    }
+  }
+
+  async #post(path: string, fields: object): Promise<Record<string, unknown>> {
+    const response = await fetch(`http://${this.address}/v3/${path}`, {
+      method: "POST",
+      headers: this.tokens.root === "" ? {} : { authorization: this.tokens.root },
+      body: JSON.stringify(fields),
+      signal: AbortSignal.timeout(requestTimeoutMs),
+    });
+    if (!response.ok) throw new Error(`${path}: ${response.status} ${await response.text()}`);
+    return (await response.json()) as Record<string, unknown>;
+  }
+}
+
+/** This module runs from its source in tests, and from `dist` as a command. */
+function packageRoot(): URL {
+  return new URL(
+    "packages/d-engine/",
+    import.meta.url.replace(/tools\/faults\/fuzz\/(dist\/)?live\/[^/]*$/, ""),
+  );
+}
+
+/** A free loopback port among the 6,000 from `first`, which the system does not give to connections. */
+async function freeAddress(first: number): Promise<string> {
+  for (let tries = 0; tries < 100; tries++) {
+    const port = first + randomInt(6_000);
+    const probe = createServer().listen(port, "127.0.0.1");
+    const [listening] = await Promise.allSettled([once(probe, "listening")]);
+    if (listening.status === "rejected") continue;
+    await once(probe.close(), "close");
+    return `127.0.0.1:${port}`;
+  }
+  throw new Error(`no free port from ${first} up`);
+}

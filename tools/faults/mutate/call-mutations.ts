@@ -1,0 +1,273 @@
+import type { Mutation } from "./mutation.js";
+
+const codec = "packages/codec/src";
+const client = "packages/client/src";
+const node = "packages/node/src";
+const server = "packages/server/src";
+const services = "packages/server/test/services";
+
+/** How a node serves calls, whatever carries them. */
+const served: readonly Mutation[] = [
+  {
+    name: "answers-behind-the-end",
+    breaks: "what a call has to say after its end is no error",
+    file: `${node}/streams/carried-call.ts`,
+    find: "if (!this.#isOver) this.write(message, taken);",
+    replace: "this.write(message, taken);",
+    tests: [`${node}/streams/carried-call.test.ts`],
+  },
+  {
+    name: "call-refused-at-its-start-stays-open",
+    breaks: "a call that ends while it is taken up is let go",
+    file: `${node}/streams/carried-call.ts`,
+    find: "if (this.#isOver) stream.closed();\n      else this.#stream = stream;",
+    replace: "this.#stream = stream;",
+    tests: [`${node}/streams/carried-call.test.ts`],
+  },
+  {
+    name: "ended-streams-count-on",
+    breaks: "sessionsMax, watchStreamsMax: in the end the node takes no more",
+    file: `${node}/streams/open-calls.ts`,
+    find: "this.#calls.delete(call);",
+    replace: "",
+    tests: [`${node}/streams/open-calls.test.ts`],
+  },
+  {
+    name: "stopping-node-drops-its-operations",
+    breaks: "a node that stops answers what it has taken in",
+    file: `${node}/streams/open-calls.ts`,
+    find: "if (stream.drain === undefined) call.end(shuttingDown());\n      else stream.drain();",
+    replace: "call.end(shuttingDown());",
+    tests: [`${node}/streams/open-calls.test.ts`],
+  },
+  {
+    name: "reader-loses-its-stream-in-time",
+    breaks: "who reads all it is told is never cut off",
+    file: `${node}/streams/one-request.ts`,
+    find: "      unsent -= 1;\n",
+    replace: "",
+    tests: [`${node}/streams/one-request.test.ts`],
+  },
+  {
+    name: "watch-outlives-its-call",
+    breaks: "a call that ends with its first answer leaves nothing behind",
+    file: `${node}/streams/one-request.ts`,
+    find: "else close();",
+    replace: "",
+    tests: [`${node}/streams/one-request.test.ts`],
+  },
+  {
+    name: "unknown-outcome-by-a-number",
+    breaks: "R20: clients of the contract do not know the number",
+    file: `${node}/streams/call-end.ts`,
+    find: 'code === "OUTCOME_UNKNOWN" && !ownCodes',
+    replace: 'code === "OUTCOME_UNKNOWN" && ownCodes',
+    tests: [`${node}/streams/call-end.test.ts`],
+  },
+  {
+    name: "scans-wait-for-ever",
+    breaks: "sessionScansMax bounds the scans at a time, not those of a session",
+    file: `${node}/streams/operations/node-operations.ts`,
+    find: "    this.#scans -= 1;\n",
+    replace: "",
+    tests: [`${node}/streams/operations/node-operations.test.ts`],
+  },
+  {
+    name: "contract-watches-never-leave",
+    breaks: "a watch that has ended counts on",
+    file: `${node}/streams/watch/contract-watch.ts`,
+    find: "      quota.leave(connection);\n",
+    replace: "",
+    tests: [`${node}/streams/watch/contract-watch.test.ts`],
+  },
+  {
+    name: "node-that-is-not-ready-gets-calls",
+    breaks: "a load balancer sends writes where nobody leads",
+    file: `${node}/services/health.ts`,
+    find: "(needsReady ? ready : live)",
+    replace: "(needsReady ? live : ready)",
+    tests: [`${services}/health-service.test.ts`],
+  },
+  {
+    name: "leader-in-no-trailer",
+    breaks: "clients of the contract are led to the leader",
+    file: `${server}/wire/http2/served-calls.ts`,
+    find: "this.exchange.end(leader === undefined ? undefined : leaderTrailers(leader));",
+    replace: "this.exchange.end();",
+    tests: [`${services}/raft-client-service.test.ts`],
+  },
+];
+
+/** Whom a member lets in, and what it records of others. */
+const members: readonly Mutation[] = [
+  {
+    name: "removed-member-is-let-in",
+    breaks: "R12: a removed directory speaks, and is never told to stop",
+    file: `${node}/members/peer-admission.ts`,
+    find: "if (by === undefined) return this.#refuseFormer(peer) ?? this.#metCaller(peer);",
+    replace: "return this.#refuseFormer(peer) ?? this.#metCaller(peer);",
+    tests: [`${node}/members/peer-admission.test.ts`],
+  },
+  {
+    name: "removal-told-by-a-stranger",
+    breaks: "R13: anybody stops a member for good",
+    file: `${node}/members/handshake.ts`,
+    find: "return refusePeer(local, read.identity, directory) === undefined ? by : undefined;",
+    replace: "return by;",
+    tests: [`${node}/members/handshake.test.ts`],
+  },
+  {
+    name: "first-contacts-not-recorded",
+    breaks: "R13, scenario 35: a replaced directory votes again",
+    file: `${node}/members/start-member.ts`,
+    find: "registrar = instances;",
+    replace: "",
+    tests: [`${node}/members/start-member.test.ts`],
+  },
+  {
+    name: "stranger-lets-itself-in",
+    breaks: "who does not know the secret is sent every key",
+    file: `${node}/services/join-cluster.ts`,
+    find: "refuseStranger(secret, headers, joiner);",
+    replace: "",
+    tests: [`${node}/services/join-cluster.test.ts`],
+  },
+];
+
+/** What members tell each other, over which connection. */
+const peers: readonly Mutation[] = [
+  {
+    name: "vote-of-a-replaced-directory-counts",
+    breaks: "R13, scenario 35",
+    file: `${server}/peers/peer-connection.ts`,
+    find: "accepted = this.#options.refuse(headers) === undefined;",
+    replace: "accepted = this.#options.refuse(headers) !== headers;",
+    tests: [`${server}/peers/peer-link.test.ts`],
+  },
+  {
+    name: "sent-bytes-stay-queued",
+    breaks: "a follower loses its connection every few megabytes",
+    file: `${server}/peers/peer-connection.ts`,
+    find: "if (this.#stream === stream) this.#queuedBytes -= bytes.length;",
+    replace: "",
+    tests: [`${server}/peers/peer-link.test.ts`],
+  },
+  {
+    name: "answer-counted-for-another-member",
+    breaks: "I7: one copy counts as two",
+    file: `${server}/peers/peer-link.ts`,
+    find: "if (nodeId === this.#peer) return response;",
+    replace: "if (nodeId > 0) return response;",
+    tests: [`${server}/peers/peer-link.test.ts`],
+  },
+  {
+    name: "old-stream-takes-the-new-one-along",
+    breaks: "a leader that connects anew gets answers",
+    file: `${server}/peers/inbound-streams.ts`,
+    find: "if (this.#streams.get(peer)?.stream === stream) this.#streams.delete(peer);",
+    replace: "this.#streams.delete(peer);",
+    tests: [`${server}/peers/inbound-streams.test.ts`],
+  },
+  {
+    name: "chunk-waits-for-who-has-gone",
+    breaks: "a snapshot that nobody takes is closed",
+    file: `${server}/peers/snapshot-learner.ts`,
+    find: "    this.#reject(gone());\n    this.#giveUpChunk(gone());",
+    replace: "    this.#reject(gone());",
+    tests: [`${server}/peers/snapshot-learner.test.ts`],
+  },
+  {
+    name: "broken-call-repeated",
+    breaks: "a write that the node has done is done again",
+    file: "packages/rpc/src/client/client-connection.ts",
+    find: "isUntouched: code === H2_CODE.refusedStream",
+    replace: "isUntouched: true",
+    tests: ["packages/rpc/test/http2-calls.test.ts"],
+  },
+  {
+    name: "peers-dialed-in-plaintext",
+    breaks: "what members say is encrypted where that is asked for",
+    file: `${server}/wire/dial.ts`,
+    find: "const tls = security?.tlsFor();",
+    replace: "const tls = undefined;",
+    tests: [`${server}/wire/dial.test.ts`],
+  },
+  {
+    name: "appends-as-large-as-a-request",
+    breaks: "what is in the log can be replicated",
+    file: `${server}/wire/message-sizes.ts`,
+    find: "Math.max(partBytesMin, room)",
+    replace: "Math.max(partBytesMin, requestBytesMax)",
+    tests: [`${server}/wire/message-sizes.test.ts`],
+  },
+];
+
+/** How calls are made, by programs and by members for them. */
+const made: readonly Mutation[] = [
+  {
+    name: "forwarded-although-it-may-be-done",
+    breaks: "C2: a write of a lost leader is done twice",
+    file: `${node}/clients/forwarding-client.ts`,
+    find: '!isEngineError(error) || error.outcome !== "rejected"',
+    replace: "!isEngineError(error)",
+    tests: [`${node}/clients/forwarding-client.test.ts`],
+  },
+  {
+    name: "forwarded-call-begins-its-time-anew",
+    breaks: "a call ends within the time that it was given",
+    file: `${node}/clients/forwarding-client.ts`,
+    find: "timeoutMs: remainingMs",
+    replace: "timeoutMs: options?.timeoutMs ?? timeoutMs",
+    tests: [`${node}/clients/forwarding-client.test.ts`],
+  },
+  {
+    name: "process-let-go-by-one-of-two",
+    breaks: "a program does not exit while it awaits an answer",
+    file: `${node}/clients/process-ref.ts`,
+    find: "if (!held) return;",
+    replace: "",
+    tests: [`${server}/process-ref.test.ts`],
+  },
+  {
+    name: "connection-closed-under-its-calls",
+    breaks: "a change of the members breaks no call",
+    file: `${client}/connections/node-connections.ts`,
+    find: "if (wanted.has(address) || !connection.isIdle) continue;",
+    replace: "if (wanted.has(address)) continue;",
+    tests: [`${client}/connections/node-connections.test.ts`],
+  },
+  {
+    name: "aborted-write-is-sent",
+    breaks: "what was given up before it was sent has no effect",
+    file: `${client}/connections/connection.ts`,
+    find: "      if (options.signal?.aborted) return this.#abortedBefore();\n      const rest",
+    replace: "      const rest",
+    tests: [`${client}/connections/node-connections.test.ts`],
+  },
+  {
+    name: "end-overtakes-the-last-answers",
+    breaks: "what a node answered before it ended a call is read",
+    file: `${client}/legacy/grpc-calls.ts`,
+    find: 'call.on("end", () =>',
+    replace: 'call.on("status", () =>',
+    tests: ["packages/client/test/grpc-calls.test.ts"],
+  },
+  {
+    name: "put-in-the-form-of-later-versions",
+    breaks: "R14: a plain put is read by every version",
+    file: `${codec}/put-command.ts`,
+    find: "put.lease || undefined",
+    replace: "put.lease",
+    tests: [`${codec}/write-command.test.ts`],
+  },
+  {
+    name: "key-ends-early-at-older-versions",
+    breaks: "R15: seconds are rounded up",
+    file: `${codec}/put-command.ts`,
+    find: "Math.ceil(ttlMs / 1000)",
+    replace: "Math.floor(ttlMs / 1000)",
+    tests: [`${codec}/write-command.test.ts`],
+  },
+];
+
+export const callMutations: readonly Mutation[] = [...served, ...members, ...peers, ...made];

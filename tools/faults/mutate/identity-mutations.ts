@@ -1,0 +1,248 @@
+import type { Mutation } from "./mutation.js";
+
+const client = "packages/client/src";
+const core = "packages/core/src";
+const node = "packages/node/src";
+const storage = "packages/storage/src";
+const moves = "packages/simulator/src/scenarios/moves.test.ts";
+const scenes = "packages/simulator/src/scenarios/directories.test.ts";
+
+/** Which cluster a call is meant for. */
+const clusters: readonly Mutation[] = [
+  {
+    name: "writes-for-another-cluster",
+    breaks: "no write takes effect in a cluster that its caller did not mean",
+    file: `${node}/streams/own-cluster.ts`,
+    find: "if (meant === undefined || meant === clusterId) return;",
+    replace: 'if (meant !== "") return;',
+    tests: [scenes, `${node}/streams/own-cluster.test.ts`],
+  },
+  {
+    name: "client-means-no-cluster",
+    breaks: "a client stays with the cluster that it first reached",
+    file: `${client}/connections/known-cluster.ts`,
+    find: "return this.id === undefined ? own : { ...own, [FOR_CLUSTER_HEADER]: this.id };",
+    replace: "return own;",
+    tests: [scenes, `${client}/connections/known-cluster.test.ts`],
+  },
+];
+
+/** When an empty member may take part. */
+const founding: readonly Mutation[] = [
+  {
+    name: "founds-without-asking",
+    breaks: "F1: an existing cluster wins over a new one",
+    file: `${node}/members/cluster-bootstrap.ts`,
+    find: "this.#mayTakePart = !isFounder || !isEmpty;",
+    replace: "this.#mayTakePart = true;",
+    tests: [scenes, `${node}/members/cluster-bootstrap.test.ts`],
+  },
+  {
+    name: "founds-with-some",
+    breaks: "F2: every first member has said that it is new",
+    file: `${node}/members/cluster-bootstrap.ts`,
+    find: "if (this.#missing.size === 0)",
+    replace: "if (this.#missing.size < this.#others.length)",
+    tests: [scenes, `${node}/members/cluster-bootstrap.test.ts`],
+  },
+  {
+    name: "writes-before-all-are-recorded",
+    breaks: "whoever has data knows the directories of all first members",
+    file: `${node}/members/cluster-bootstrap.ts`,
+    find: "this.#takesCommands = !isFounder;",
+    replace: "this.#takesCommands = true;",
+    tests: [scenes, `${node}/members/cluster-bootstrap.test.ts`],
+  },
+  {
+    name: "caller-counts-as-new",
+    breaks: "F2: a member with entries is asked what it knows",
+    file: `${node}/members/cluster-bootstrap.ts`,
+    find: "if (from.term === 0)",
+    replace: "if (from.term >= 0)",
+    tests: [`${node}/members/cluster-bootstrap.test.ts`],
+  },
+  {
+    name: "joined-node-counts-as-new",
+    breaks: "F2: a node that has joined proves that there is a cluster",
+    file: `${node}/members/cluster-bootstrap.ts`,
+    find: " || identity.joinedAt > 0",
+    replace: "",
+    tests: [scenes],
+  },
+  {
+    name: "former-directory-recorded",
+    breaks: "a node that is added anew can come with a new directory",
+    file: `${node}/members/instance-registrar.ts`,
+    find: "this.#met.delete(nodeId))",
+    replace: "this.#met.has(nodeId))",
+    tests: [`${node}/members/instance-registrar.test.ts`],
+  },
+];
+
+/** Data directories that were set back or copied. */
+const directories: readonly Mutation[] = [
+  {
+    name: "directory-set-back-is-let-in",
+    breaks: "a member that lacks what it acknowledged does not vote",
+    file: `${core}/start-lineage.ts`,
+    find: "if (start.count <= earlier.count) return false;",
+    replace: "if (start.count <= earlier.count) return true;",
+    tests: [scenes, `${node}/members/incarnation-tracker.test.ts`],
+  },
+  {
+    name: "directory-set-back-catches-up-by-restarts",
+    breaks: "no number of starts lets a directory in that was set back",
+    file: `${core}/start-lineage.ts`,
+    find: "earlier.nonce.startsWith(kept)",
+    replace: "true",
+    tests: [scenes, `${node}/members/incarnation-tracker.test.ts`],
+  },
+  {
+    name: "copy-is-let-in-beside-its-member",
+    breaks: "one process is one member",
+    file: `${node}/members/incarnation-tracker.ts`,
+    find: "if (isOther && isCaller && this.isConnected(id))",
+    replace: "if (isOther && !isCaller && this.isConnected(id))",
+    tests: [scenes, `${node}/members/incarnation-tracker.test.ts`],
+  },
+  {
+    name: "lost-log-comes-back",
+    breaks: "no later start of a directory brings back what it lost",
+    file: `${node}/members/incarnation-tracker.ts`,
+    find: "this.#lost.has(instanceId)",
+    replace: "this.#lost.has(start.nonce)",
+    tests: [scenes, `${node}/members/incarnation-tracker.test.ts`],
+  },
+  {
+    name: "lost-log-unnoticed",
+    breaks: "a leader never ignores that a follower lacks what it acknowledged",
+    file: `${core}/handlers/append-entries-response.ts`,
+    find: "if (hasLost(progress, response)) node.outbox.lostLog = from;",
+    replace: "",
+    tests: [scenes, `${core}/handlers/append-entries-response.test.ts`],
+  },
+  {
+    name: "starts-not-counted",
+    breaks: "each start shows a higher count than the one before",
+    file: `${core}/start-lineage.ts`,
+    find: "last.count + 1",
+    replace: "1",
+    tests: [scenes, `${storage}/directory/start-file.test.ts`],
+  },
+  {
+    name: "running-member-is-replaced",
+    breaks: "a copy does not take the place of the member that it was made of",
+    file: `${node}/services/join-cluster.ts`,
+    find: "peer.silentMs < silentMs",
+    replace: "peer.silentMs < 0",
+    tests: [scenes, `${node}/services/join-cluster.test.ts`],
+  },
+  {
+    name: "lost-directory-replaced-at-once",
+    breaks: "a member that was silent for a moment is not replaced by an empty directory",
+    file: `${node}/members/succession.ts`,
+    find: "witnessed.of(silenceOf(id)) < afterMs",
+    replace: "witnessed.of(silenceOf(id)) < 0",
+    tests: [`${node}/members/succession.test.ts`],
+  },
+  {
+    name: "removed-member-comes-back-by-itself",
+    breaks: "what an operator has removed stays away until somebody adds it",
+    file: `${node}/services/join-cluster.ts`,
+    find: "if (known === undefined) throw notAdded(id);",
+    replace: "if (known === undefined) return true;",
+    tests: [`${node}/services/join-cluster.test.ts`],
+  },
+  {
+    name: "former-directory-speaks",
+    breaks: "R13: a directory whose node was removed and added anew is never counted again",
+    file: `${node}/members/member-directories.ts`,
+    find: "if (isAddedAnew && this.instanceOf(id) === instanceId) return true;",
+    replace: "",
+    tests: [`${node}/members/member-directories.test.ts`],
+  },
+  {
+    name: "volume-opened-on-two-machines",
+    breaks: "S12: a volume that two machines have mounted is opened by one",
+    file: `${storage}/node/lock-contender.ts`,
+    find: "if (remote.length === 0) return undefined;",
+    replace: "if (remote.length >= 0) return undefined;",
+    tests: ["packages/storage/test/directory-lock.test.ts"],
+  },
+];
+
+/** Members at other addresses than before. */
+const addresses: readonly Mutation[] = [
+  {
+    name: "whoever-answers-is-the-member",
+    breaks: "a node is no other member because it is where that one was",
+    file: `${node}/members/peer-admission.ts`,
+    find: "if (expected !== undefined && expected !== peer.nodeId) {",
+    replace: "if (expected !== undefined && expected < 0) {",
+    tests: [moves],
+  },
+  {
+    name: "moved-members-searched-late",
+    breaks: "members that all move at once soon have a leader",
+    file: `${node}/members/member-search.ts`,
+    find: "await Promise.all(wanted.map(find));",
+    replace: "wanted.map(() => find);",
+    tests: [moves],
+  },
+  {
+    name: "unreached-address-recorded",
+    breaks: "no address replaces another that members cannot reach",
+    file: `${node}/members/address-recorder.ts`,
+    find: "return isAlone || this.#setup.isReachedAt(id, place.address) ? place : undefined;",
+    replace: "return place;",
+    tests: [`${node}/members/address-recorder.test.ts`],
+  },
+  {
+    name: "client-forgets-former-addresses",
+    breaks: "a new address that a client cannot reach leaves it the one that it can",
+    file: `${client}/routing/leader-cache.ts`,
+    find: "for (const { address } of this.#former) known.add(address);",
+    replace: "",
+    tests: [`${client}/routing/leader-cache.test.ts`],
+  },
+  {
+    name: "unrecorded-member-not-followed",
+    breaks: "a learner is found that moved before the leader met it",
+    file: `${node}/members/cluster-bootstrap.ts`,
+    find: "this.onMember?.(from);",
+    replace: "if (known(from.nodeId)) this.onMember?.(from);",
+    tests: [moves],
+  },
+  {
+    name: "swapped-members-not-searched",
+    breaks: "members are found at each other's former addresses",
+    file: `${node}/members/member-search.ts`,
+    find: "id === undefined || member.id === id",
+    replace: "id !== 0 || member.id === id",
+    tests: [`${node}/members/member-search.test.ts`],
+  },
+  {
+    name: "leader-not-asked-for",
+    breaks: "a member and its leader find each other when both have moved",
+    file: `${node}/members/member-search.ts`,
+    find: "answer?.leaderAddress ?? []",
+    replace: "answer?.from.address ?? []",
+    tests: [moves],
+  },
+  {
+    name: "client-stays-with-cut-off-node",
+    breaks: "a client behind a load balancer leaves a node that cannot serve",
+    file: `${client}/connections/stale-connection-detector.ts`,
+    find: "const patienceMs = 10_000;",
+    replace: "const patienceMs = 1e9;",
+    tests: [moves],
+  },
+];
+
+/** Bugs of who belongs to which cluster, where, and with which data. */
+export const identityMutations: readonly Mutation[] = [
+  ...clusters,
+  ...founding,
+  ...directories,
+  ...addresses,
+];

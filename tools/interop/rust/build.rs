@@ -1,9 +1,0 @@
-//! Makes the client from the contract.
-
-fn main() -> std::io::Result<()> {
-    let root = "../../../packages/proto/proto";
-    tonic_prost_build::configure()
-        .build_server(false)
-        .include_file("contract.rs")
-        .compile_protos(&[format!("{root}/client/client_api.proto")], &[root.into()])
-}
