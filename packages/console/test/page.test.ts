@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import type { MemberEntry } from "../src/api-types.js";
 import { asHex, bestForm, fromBase64, keyLabel, previewOf, toBase64 } from "../web/bytes.js";
 import { bytes, duration, roughly } from "../web/format.js";
-import { summarizeMember } from "../web/standing.js";
+import { summarizeMember } from "../web/member-summary.js";
 
 const utf8 = (text: string): string => Buffer.from(text).toString("base64");
 

@@ -5,8 +5,8 @@ import { confirmed } from "./confirm.js";
 import { button, element, update } from "./element.js";
 import { bytes, count, counted, duration, roughly } from "./format.js";
 import { drawLinks } from "./links.js";
+import { summarizeMember } from "./member-summary.js";
 import type { Page, View } from "./page.js";
-import { summarizeMember } from "./standing.js";
 
 /** Shows the members with their roles and lag, and the serving node's metrics. */
 export function clusterView(page: Page): View {

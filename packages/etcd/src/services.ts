@@ -9,7 +9,7 @@ import type { DescMethod, DescService } from "@d-engine/proto";
 import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch } from "@d-engine/proto/etcd";
 import { serveAuthenticate } from "./auth/authenticate.js";
 import { serveUserChanges } from "./auth/change-users.js";
-import { serveUserViews } from "./auth/look-at-users.js";
+import { serveUserViews } from "./auth/read-users.js";
 import {
   serveMemberAdd,
   serveMemberPromote,
@@ -31,13 +31,13 @@ import { atLeader } from "./leader/at-leader.js";
 import { streamAtLeader } from "./leader/stream-at-leader.js";
 import { serveGrant } from "./lease/grant.js";
 import { serveKeepAlive } from "./lease/keep-alive.js";
-import { serveLeases, serveTimeToLive } from "./lease/look-at-leases.js";
+import { serveLeases, serveTimeToLive } from "./lease/read-leases.js";
 import { serveRevoke } from "./lease/revoke.js";
 import { serveLock, serveUnlock } from "./lock/lock.js";
+import { serveAlarm, serveDefragment, serveMoveLeader } from "./maintenance/admin-calls.js";
 import { serveHash, serveHashKv } from "./maintenance/hash.js";
 import { serveSnapshot } from "./maintenance/snapshot.js";
 import { serveStatus } from "./maintenance/status.js";
-import { serveAlarm, serveDefragment, serveMoveLeader } from "./maintenance/upkeep.js";
 import { ownCalls } from "./own-calls.js";
 import { healthPages } from "./pages/health.js";
 import { metricsPage } from "./pages/metrics.js";

@@ -34,9 +34,13 @@ export type { RecordReader, RecordVisitor } from "./records/ordered-index.js";
 export type { KvRecord } from "./records/record.js";
 export { recordValue } from "./records/record.js";
 export { RecordsWithin } from "./records/records-within.js";
+export type { RoomLevel, RoomReading } from "./room/memory-quota.js";
+export {
+  MemoryQuota,
+  /** @deprecated Use `MemoryQuota`. */
+  MemoryQuota as StoreRoom,
+} from "./room/memory-quota.js";
 export type { MemorySize } from "./room/store-memory.js";
-export type { RoomLevel, RoomReading } from "./room/store-room.js";
-export { StoreRoom } from "./room/store-room.js";
 export type { ForeignLease, ForeignRecord, ForeignState } from "./snapshot/foreign-state.js";
 export { foreignStateRecords } from "./snapshot/foreign-state.js";
 export { KV_NAMESPACE } from "./snapshot/namespaces.js";

@@ -35,7 +35,7 @@ import { QUERY_PART_KEYS } from "./query/select-in-parts.js";
 import { leaseListInParts, type RangeSource, rangeInParts } from "./query-in-parts.js";
 import type { RecordSource } from "./records/ordered-index.js";
 import { recordValue } from "./records/record.js";
-import type { RoomReading } from "./room/store-room.js";
+import type { RoomReading } from "./room/memory-quota.js";
 import { KvRestoration } from "./snapshot/kv-restoration.js";
 import { KvSnapshot } from "./snapshot/kv-snapshot.js";
 import { type StateHash, stateHash } from "./state-hash.js";

@@ -4,8 +4,8 @@ import {
   KV_LIMITS_DEFAULTS,
   type KvLimits,
   KvStateMachine,
+  MemoryQuota,
   resolveKvLimits,
-  StoreRoom,
 } from "./index.js";
 
 describe("resolveKvLimits", () => {
@@ -20,7 +20,7 @@ describe("resolveKvLimits", () => {
   });
 
   it("limits the history to a quarter of the memory quota", () => {
-    const roomOf = (totalBytes: number) => new StoreRoom({ heapBytes: 1, totalBytes });
+    const roomOf = (totalBytes: number) => new MemoryQuota({ heapBytes: 1, totalBytes });
     const { historyBytesMax } = KV_LIMITS_DEFAULTS;
     expect(resolveKvLimits({ room: roomOf(1_000_000) }).historyBytesMax).toBe(250_000);
     expect(resolveKvLimits({ room: roomOf(1) }).historyBytesMax).toBe(1_024);

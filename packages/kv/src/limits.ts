@@ -1,5 +1,5 @@
 import { EngineError } from "@d-engine/core";
-import type { StoreRoom } from "./room/store-room.js";
+import type { MemoryQuota } from "./room/memory-quota.js";
 
 /**
  * Limits on what one node admits to the log. They are checked at validation, never at apply time:
@@ -10,7 +10,7 @@ export interface KvLimits extends KvBounds {
    * The store's memory quota. The history uses at most a quarter of it.
    * @defaultValue no limit
    */
-  readonly room?: StoreRoom | undefined;
+  readonly room?: MemoryQuota | undefined;
 }
 
 /** The numeric limits. */

@@ -49,11 +49,18 @@ export function rangeInParts(
   const first = source.answer(nextStepQuery(query, []), bytesMax);
   if (first.kind !== "range" || !first.more || first.entries.length < QUERY_PART_KEYS) return first;
   if (!isPresent) {
-    return readOn(query, first, bytesMax, (part, left) => source.answer(part, left) as RangeResult);
+    return readRemaining(
+      query,
+      first,
+      bytesMax,
+      (part, left) => source.answer(part, left) as RangeResult,
+    );
   }
   const { records } = source.view();
   const { revision } = first;
-  return readOn(query, first, bytesMax, (part, left) => readRange(records, revision, part, left));
+  return readRemaining(query, first, bytesMax, (part, left) =>
+    readRange(records, revision, part, left),
+  );
 }
 
 /** Like `readRecords`, but incremental. The records must not change. */
@@ -70,7 +77,7 @@ export function* recordsInParts(
   if (selection !== undefined) return yield* selectInParts(state, query, selection, bytesMax);
   const first = readRange(records, revision, nextStepQuery(query, []), bytesMax);
   if (!first.more || first.entries.length < QUERY_PART_KEYS) return first;
-  return yield* readOn(query, { kind: "range", ...first }, bytesMax, (part, left) =>
+  return yield* readRemaining(query, { kind: "range", ...first }, bytesMax, (part, left) =>
     readRange(records, revision, part, left),
   );
 }
@@ -121,7 +128,7 @@ type RangeAnswer = RangeResult & { readonly kind: "range" };
  * Reads the rest of a range after `first`, the result of its first step. The combined result equals
  * that of a single-step query.
  */
-function* readOn(
+function* readRemaining(
   query: SelectiveRangeQuery,
   first: RangeAnswer,
   bytesMax: number,

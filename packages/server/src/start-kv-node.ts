@@ -1,5 +1,5 @@
 import { EngineError, type Logger, type RecoveryProgress, silentLogger } from "@d-engine/core";
-import { KvStateMachine, StoreRoom } from "@d-engine/kv";
+import { KvStateMachine, MemoryQuota } from "@d-engine/kv";
 import { KvNode, kvStamps, type LeaseFeed, type Member, QuotaSync } from "@d-engine/node";
 import { type LogCounters, nodeClock, nodeFileStorage } from "@d-engine/storage";
 import { naming, OwnedDirectory } from "@d-engine/storage/internal";
@@ -96,7 +96,7 @@ async function openKvNode(
   const { path: directory, fileSystem } = owned;
   const logger = hooks.logger ?? silentLogger;
   for (const line of settingAdvice(settings.limits, settings.ports)) logger.warn(line);
-  const room = new StoreRoom(ownRoom(settings.room, hooks.storeCopies));
+  const room = new MemoryQuota(ownRoom(settings.room, hooks.storeCopies));
   const store = new KvStateMachine({ ...settings.limits, room });
   store.appliesInParts = true;
   const storage = nodeFileStorage(directory, { ...settings.storage, clock: nodeClock, fileSystem });

@@ -47,7 +47,7 @@ const adviceByErrno: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Advice for ENOSPC on a write into preallocated space. */
-export const noRoomToOverwrite =
+export const overwriteDiskFullAdvice =
   "the node stops because a write to preallocated space found the disk full: btrfs, ZFS " +
   "and other file systems that copy on write need free blocks even to overwrite. Free " +
   "some space and restart the node; see 'File systems' in docs/deployment.md for how to " +

@@ -106,8 +106,8 @@ export const storageMutations: readonly Mutation[] = [
     name: "failed-write-tried-again",
     breaks: "I7, scenario 55",
     file: `${log}/batch-appender.ts`,
-    find: 'naming("writing", segment.path, write, noRoomToOverwrite)',
-    replace: 'naming("writing", segment.path, () => write().catch(write), noRoomToOverwrite)',
+    find: 'naming("writing", segment.path, write, overwriteDiskFullAdvice)',
+    replace: 'naming("writing", segment.path, () => write().catch(write), overwriteDiskFullAdvice)',
     tests: [`${log}/disk-faults.test.ts`],
   },
   {
@@ -187,10 +187,10 @@ export const storageMutations: readonly Mutation[] = [
   {
     name: "reset-at-start-in-memory",
     breaks: "R9, scenario 48: the reset to a snapshot is not on the disk before an append",
-    file: `${log}/lay-snapshot.ts`,
+    file: `${log}/reconcile-snapshot.ts`,
     find: "await appender.append(builder, lastIncluded.index, pool);",
     replace: 'map.apply({ kind: "reset", base: lastIncluded }, { offset: 0, bytes: 0 });',
-    tests: [`${log}/lay-snapshot.test.ts`],
+    tests: [`${log}/reconcile-snapshot.test.ts`],
   },
   {
     name: "reset-forgets-the-label-term",
@@ -198,7 +198,7 @@ export const storageMutations: readonly Mutation[] = [
     file: `${log}/batch-queue.ts`,
     find: "this.#terms.restart(write.reset);",
     replace: "",
-    tests: [`${log}/lay-snapshot.test.ts`],
+    tests: [`${log}/reconcile-snapshot.test.ts`],
   },
   {
     name: "used-log-replaced",
@@ -219,7 +219,7 @@ export const storageMutations: readonly Mutation[] = [
   {
     name: "snapshot-replaces-committed-entries",
     breaks: "I7, R9: a start resets the log to a snapshot that contradicts it",
-    file: `${log}/lay-snapshot.ts`,
+    file: `${log}/reconcile-snapshot.ts`,
     find: "if (conflict !== undefined) throw conflict;",
     replace: "",
     tests: ["packages/server/src/repair"],

@@ -1,5 +1,5 @@
 import type { NodeReport } from "@d-engine/client";
-import type { StoreRoom } from "@d-engine/kv";
+import type { MemoryQuota } from "@d-engine/kv";
 import { type LocalNodeStatus, reportOf, type StartedKvNode } from "@d-engine/server";
 import type { ClusterEvent, MemberEntry } from "../api-types.js";
 import type { EventStream } from "../http/event-stream.js";
@@ -63,7 +63,7 @@ export class Overview {
 }
 
 /** Returns a warning if the store is running out of its memory quota. */
-function quotaWarnings(room: StoreRoom | undefined): readonly string[] {
+function quotaWarnings(room: MemoryQuota | undefined): readonly string[] {
   return room === undefined || room.reading.level === "ample" ? [] : [String(room)];
 }
 

@@ -8,9 +8,9 @@ import {
 import type { Clock } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { settlesWithin, WaitBounds } from "../internal/waiting.js";
-import { leasePoolOf } from "../ownership/ownerships.js";
+import { leasePoolOf } from "../ownership/shared-lease-pool.js";
+import { QueueEntry } from "../queue/queue-entry.js";
 import type { QueueKeys } from "../queue/queue-keys.js";
-import { QueueEntry } from "../queue/queue-place.js";
 import { Hold } from "./hold.js";
 
 /** How long a canceled waiter waits for its queue entry to be removed. */

@@ -2,8 +2,8 @@ import type { Bytes, CallOptions, PutOptions, PutResult, Txn, TxnResult } from "
 import { checkPut, type TxnParts } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
+import type { QueueEntry } from "../queue/queue-entry.js";
 import type { QueueKeys } from "../queue/queue-keys.js";
-import type { QueueEntry } from "../queue/queue-place.js";
 import type { Lock } from "./held.js";
 import { HeldTxn, type TxnGuard } from "./held-txn.js";
 

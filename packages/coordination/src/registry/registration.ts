@@ -4,8 +4,8 @@ import { EngineError, isEngineError } from "@d-engine/core";
 import { isPassing } from "../internal/passing-errors.js";
 import { RetryPace } from "../internal/retry-pace.js";
 import { abortable, rest, WaitBounds } from "../internal/waiting.js";
-import type { SharedLease } from "../ownership/ownership.js";
-import type { SharedLeasePool } from "../ownership/ownerships.js";
+import type { SharedLease } from "../ownership/shared-lease.js";
+import type { SharedLeasePool } from "../ownership/shared-lease-pool.js";
 import type { RecipePorts } from "../recipe-ports.js";
 
 const checkReady = declareOptions<CallOptions>("ready", CALL_CHECKS);

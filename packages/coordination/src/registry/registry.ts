@@ -5,7 +5,7 @@ import type { CoordinationClient } from "../coordination-client.js";
 import { type Codec, jsonCodec } from "../map/codec.js";
 import { LiveMap } from "../map/live-map.js";
 import { isMapOptions, type MapOptions } from "../map/map-options.js";
-import { leasePoolOf } from "../ownership/ownerships.js";
+import { leasePoolOf } from "../ownership/shared-lease-pool.js";
 import { isClient, isCodec } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
 import { portsOf } from "../recipe-ports.js";

@@ -5,8 +5,8 @@ import { keyString } from "../follow/prefix-follower.js";
 import { isPassing } from "../internal/passing-errors.js";
 import { RetryPace } from "../internal/retry-pace.js";
 import { rest } from "../internal/waiting.js";
-import type { SharedLease } from "../ownership/ownership.js";
-import type { SharedLeasePool } from "../ownership/ownerships.js";
+import type { SharedLease } from "../ownership/shared-lease.js";
+import type { SharedLeasePool } from "../ownership/shared-lease-pool.js";
 import type { RecipePorts } from "../recipe-ports.js";
 import { encodeRecord, type ScheduleState } from "./schedule-record.js";
 

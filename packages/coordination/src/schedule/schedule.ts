@@ -10,7 +10,7 @@ import {
 import { checkTimeout } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { positive } from "../map/map-options.js";
-import { leasePoolOf } from "../ownership/ownerships.js";
+import { leasePoolOf } from "../ownership/shared-lease-pool.js";
 import { recipeChecks } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
 import { portsOf } from "../recipe-ports.js";

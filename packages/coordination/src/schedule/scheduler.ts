@@ -3,7 +3,7 @@ import { PrefixFollower } from "../follow/prefix-follower.js";
 import { isPassing } from "../internal/passing-errors.js";
 import { RetryPace } from "../internal/retry-pace.js";
 import { rest } from "../internal/waiting.js";
-import type { SharedLeasePool } from "../ownership/ownerships.js";
+import type { SharedLeasePool } from "../ownership/shared-lease-pool.js";
 import type { RecipePorts } from "../recipe-ports.js";
 import type { CronTimes } from "./cron-times.js";
 import { decide, nextOpen } from "./decide.js";

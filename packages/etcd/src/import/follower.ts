@@ -1,8 +1,8 @@
 import { type Clock, EngineError, isEngineError } from "@d-engine/core";
 import { clusterNumber } from "../wire/header.js";
-import { Notifier } from "./bell.js";
 import type { EtcdClient } from "./etcd-client.js";
 import { LeaseMirror } from "./lease-mirror.js";
+import { Notifier } from "./notifier.js";
 import { RevisionFeed } from "./revision-feed.js";
 import { RevisionWriter } from "./revision-writer.js";
 import { checkSameKeys } from "./same-keys.js";

@@ -1,7 +1,7 @@
 import { type Clock, isEngineError } from "@d-engine/core";
 import { Lease } from "@d-engine/proto/etcd";
-import { Notifier } from "./bell.js";
 import type { EtcdClient } from "./etcd-client.js";
+import { Notifier } from "./notifier.js";
 import type { Revision } from "./revision-feed.js";
 import { isDelete } from "./revision-txn.js";
 

@@ -1,7 +1,7 @@
 import { type Clock, EngineError, isEngineError } from "@d-engine/core";
 import { type Event, type KeyValue, Watch, type WatchResponse } from "@d-engine/proto/etcd";
-import { Notifier } from "./bell.js";
 import { type EtcdClient, everyKey } from "./etcd-client.js";
+import { Notifier } from "./notifier.js";
 
 /** A change to one key in an etcd revision. */
 export interface Change extends Event {

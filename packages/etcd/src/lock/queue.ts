@@ -29,7 +29,7 @@ interface Span {
 }
 
 /** An entry in a queue. */
-export interface Place {
+export interface QueueEntry {
   readonly key: Uint8Array;
   /** The key's create revision, which determines the queue order. */
   readonly revision: bigint;
@@ -71,7 +71,7 @@ export class Queue {
    * Joins the end of the queue, or reuses the lease's existing entry. @throws StatusError like a
    * put
    */
-  async enter(givenLease: bigint, value: Uint8Array): Promise<Place> {
+  async enter(givenLease: bigint, value: Uint8Array): Promise<QueueEntry> {
     const lease = givenLease === 0n ? await this.#newLease() : givenLease;
     const key = Buffer.concat([this.#prefix, Buffer.from(lease.toString(16))]);
     const { header, succeeded, responses } = await this.#setup.ask(
@@ -104,7 +104,7 @@ export class Queue {
    * Resolves when all earlier entries are gone. Rejects with the abort reason if the call is
    * canceled.
    */
-  async waitForTurn({ revision }: Pick<Place, "revision">): Promise<void> {
+  async waitForTurn({ revision }: Pick<QueueEntry, "revision">): Promise<void> {
     const newest = { limit: 1n, sortOrder: Order.DESCEND, sortTarget: SortTarget.CREATE };
     const before = { ...this.span, ...newest, maxCreateRevision: revision - 1n };
     for (;;) {
@@ -117,7 +117,7 @@ export class Queue {
   }
 
   /** Removes an entry, even if the caller has disconnected. */
-  async leave({ key, revision }: Pick<Place, "key" | "revision">): Promise<Header> {
+  async leave({ key, revision }: Pick<QueueEntry, "key" | "revision">): Promise<Header> {
     // A transport's call object is a class instance, so spreading it would lose fields.
     const { caller, authority, headers } = this.#call;
     const call = { caller, authority, headers, signal: new AbortController().signal };
@@ -136,7 +136,7 @@ export class Queue {
    * Runs the work that follows `enter`. If it fails or the caller has disconnected, removes the
    * entry, because no client would know that it holds it.
    */
-  async holding<T>(place: Place, work: () => Promise<T>): Promise<T> {
+  async holding<T>(place: QueueEntry, work: () => Promise<T>): Promise<T> {
     try {
       const result = await work();
       this.#call.signal.throwIfAborted();

@@ -2,7 +2,7 @@ import { stringToKey } from "@d-engine/codec";
 import { type AuthState, ROOT_ROLE } from "@d-engine/kv";
 import { create, toBinary } from "@d-engine/proto";
 import { StoredRoleSchema, StoredUserSchema } from "@d-engine/proto/etcd";
-import { permissionsOf, textsOf } from "../auth/look-at-users.js";
+import { permissionsOf, textsOf } from "../auth/read-users.js";
 import { type LeafElement, leafElement } from "../bolt/pages.js";
 
 /**

@@ -11,7 +11,7 @@ import { checkCommand } from "./check-command.js";
 import { checkPlainPut } from "./check-put.js";
 import { decodeProposed } from "./decode-command.js";
 import { type CommandDemands, demandsOf, NO_DEMANDS } from "./demands.js";
-import { keysCreated } from "./keys-made.js";
+import { keysCreated } from "./keys-created.js";
 
 /**
  * Decides which commands this node admits to the log. Runs before a command is proposed, never when

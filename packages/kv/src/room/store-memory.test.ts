@@ -4,7 +4,7 @@ import { runInNewContext } from "node:vm";
 import { appendStamp, encodeKvWrite, Slab } from "@d-engine/codec";
 import { afterAll, describe, expect, it } from "vitest";
 import { applyNext, bytes } from "../../test/commands.js";
-import { KvStateMachine, type MemorySize, StoreRoom } from "../index.js";
+import { KvStateMachine, MemoryQuota, type MemorySize } from "../index.js";
 
 setFlagsFromString("--expose-gc");
 const collectGarbage: () => void = runInNewContext("gc");
@@ -50,7 +50,7 @@ describe("the store's memory estimate", () => {
     },
   ])("is between one and two times the actual use for $name", async ({ of }) => {
     const slab = new Slab();
-    const room = new StoreRoom({ heapBytes: 2 ** 40, totalBytes: 2 ** 40 });
+    const room = new MemoryQuota({ heapBytes: 2 ** 40, totalBytes: 2 ** 40 });
     const before = await memory();
     const machine = new KvStateMachine({ room });
     kept.push(machine);

@@ -1,5 +1,5 @@
 import { LOG_ORIGIN, type Logger, type LogIndex, nodeId } from "@d-engine/core";
-import { KvStateMachine, type MemorySize, StoreRoom } from "@d-engine/kv";
+import { KvStateMachine, MemoryQuota, type MemorySize } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
 import { received } from "../../../server/src/peers/testing/received-headers.js";
 import { identityHeaders, type PeerIdentity, readIdentity } from "./handshake.js";
@@ -15,7 +15,7 @@ function memberOfThree(announced: Record<number, MemorySize | undefined>) {
     lines.push(line);
   };
   const logger: Logger = { info: say, warn: say, error: say };
-  const room = new StoreRoom(sizeOf(own));
+  const room = new MemoryQuota(sizeOf(own));
   const store = new KvStateMachine({ room });
   store.apply(1 as LogIndex, Uint8Array.of(0x0a, 3, 0x0a, 1, 0x30));
   const members = [1, 2, 3].map((id) => {

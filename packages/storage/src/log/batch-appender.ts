@@ -3,7 +3,7 @@ import type { BatchBuilder } from "../format/batch-builder.js";
 import { type BatchKind, type Nonce, sealBatch } from "../format/batch-header.js";
 import { BATCH_HEADER_BYTES, SECTOR_BYTES } from "../format/log-format.js";
 import { putSegmentRecord, SEGMENT_RECORD_BYTES, segmentRecord } from "../format/records.js";
-import { naming, noRoomToOverwrite } from "../storage-errors.js";
+import { naming, overwriteDiskFullAdvice } from "../storage-errors.js";
 import { drawNonce, type LogContext } from "./log-context.js";
 import type { LogMap } from "./log-map.js";
 import { type HeldSegment, Segment } from "./segment.js";
@@ -135,7 +135,7 @@ export class BatchAppender {
 
   #write(segment: Segment, source: Uint8Array, bytes: number): Promise<void> {
     const write = (): Promise<void> => segment.file.write(source, 0, bytes, segment.end);
-    return naming("writing", segment.path, write, noRoomToOverwrite);
+    return naming("writing", segment.path, write, overwriteDiskFullAdvice);
   }
 
   #advance(segment: Segment, bytes: number, kind: BatchKind): void {

@@ -12,12 +12,12 @@ import type {
 import { SEGMENT_OVERHEAD_BYTES } from "../format/log-format.js";
 import type { BatchAppender } from "./batch-appender.js";
 import { BatchQueue } from "./batch-queue.js";
-import { type CoveringSnapshot, reconcileSnapshot } from "./lay-snapshot.js";
 import type { LogContext } from "./log-context.js";
 import type { LogMap } from "./log-map.js";
 import { LogReader } from "./log-reader.js";
 import { LogWriter } from "./log-writer.js";
 import { PendingWrites } from "./pending-writes.js";
+import { type CoveringSnapshot, reconcileSnapshot } from "./reconcile-snapshot.js";
 import { type RecoveryReports, recoverLog } from "./recover-log.js";
 import { rewriteNewest } from "./rewrite-newest.js";
 import type { Segment } from "./segment.js";

@@ -8,7 +8,7 @@ import {
   type LogWrite,
   type Term,
 } from "@d-engine/core";
-import { isInLog, refuseGap, withTerm } from "../log/lay-snapshot.js";
+import { isInLog, refuseGap, withTerm } from "../log/reconcile-snapshot.js";
 
 /** A log stored as an array: the simple counterpart of the on-disk log. */
 export interface MemoryLogContent {

@@ -1,6 +1,6 @@
 import type { NodeIdentity } from "@d-engine/core";
-import { refuseGap, snapshotConflict } from "../log/lay-snapshot.js";
 import { LogConflict } from "../log/log-conflict.js";
+import { refuseGap, snapshotConflict } from "../log/reconcile-snapshot.js";
 import { snapshotCorruption } from "../snapshots/snapshot-errors.js";
 import { snapshotName } from "../snapshots/snapshot-name.js";
 import type { FileDamage } from "../storage-errors.js";

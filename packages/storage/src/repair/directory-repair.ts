@@ -29,11 +29,11 @@ import { clearExchange } from "./clear-exchange.js";
 import { type DirectoryFindings, findingsOf } from "./directory-findings.js";
 import { entriesOf } from "./read-entries.js";
 import { fromNewestSnapshot, type ReadableState } from "./readable-state.js";
+import { rewriteLog } from "./rewrite-log.js";
 import { type ReadOnlyLog, stateLog } from "./state-log.js";
 import { surveyLog } from "./survey-log.js";
 import { type RootSurvey, surveyRoot } from "./survey-root.js";
 import { snapshotsToRead, surveySnapshots, withDamagedSnapshot } from "./survey-snapshots.js";
-import { rewriteLog } from "./write-log-anew.js";
 
 /**
  * Exclusive access to a data directory that may be damaged. Examining it changes nothing. Every

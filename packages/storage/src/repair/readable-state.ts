@@ -1,7 +1,7 @@
 import { LOG_ORIGIN, type LogId, type LogIndex, type SnapshotLabel } from "@d-engine/core";
-import { isInLog } from "../log/lay-snapshot.js";
 import type { LogMap } from "../log/log-map.js";
 import type { LogReplay } from "../log/log-replay.js";
+import { isInLog } from "../log/reconcile-snapshot.js";
 import type { LogSurvey } from "./survey-log.js";
 
 /**

@@ -86,7 +86,7 @@ function isSamePosition(a: FilePlace, b: FilePlace): boolean {
 }
 
 /** The position of a valid batch. */
-interface Place {
+interface BatchPosition {
   /** Index of the file. */
   readonly file: number;
   readonly offset: number;
@@ -138,7 +138,7 @@ class LogSurveyor {
   }
 
   /** Reads from a valid batch, or from the start, up to the next damage or the end of the log. */
-  async #readStretch(from: Place | undefined): Promise<StretchEnd> {
+  async #readStretch(from: BatchPosition | undefined): Promise<StretchEnd> {
     const files = this.#withoutGap(from?.file ?? 0);
     const recovery = new LogRecovery(this.#context, files, {}, this.#checkBatch);
     let end: StretchEnd;
@@ -179,7 +179,7 @@ class LogSurveyor {
     return undefined;
   }
 
-  #take(replay: LogReplay, from: Place | undefined): void {
+  #take(replay: LogReplay, from: BatchPosition | undefined): void {
     const read = Math.max(from?.header.sequence ?? 0, replay.newest?.sequence ?? 0);
     this.#sequence = Math.max(this.#sequence, read);
     if (replay.newest === undefined) return;
@@ -201,7 +201,7 @@ class LogSurveyor {
    * Returns the segment to resume in, or `undefined` at a segment's first batch, where reading
    * starts normally.
    */
-  async #resumed({ file, offset, header }: Place): Promise<Segment | undefined> {
+  async #resumed({ file, offset, header }: BatchPosition): Promise<Segment | undefined> {
     if (offset === 0 && header.kind === "segment") return undefined;
     const held = this.#files[file]!;
     const nextNonce = (await this.#nonceOf(file + 1)) ?? unknownNonce;
@@ -212,7 +212,7 @@ class LogSurveyor {
   }
 
   /** Finds the next fully valid batch after the damage. */
-  async #nextValidBatch(damage: FileDamage): Promise<Place | undefined> {
+  async #nextValidBatch(damage: FileDamage): Promise<BatchPosition | undefined> {
     const damaged = this.#files.findIndex(({ path }) => path >= damage.path);
     if (damaged < 0) return undefined;
     for (let file = damaged; file < this.#files.length; file++) {
@@ -226,7 +226,7 @@ class LogSurveyor {
     return undefined;
   }
 
-  async #validIn(file: number, start: number, nonce: Nonce): Promise<Place | undefined> {
+  async #validIn(file: number, start: number, nonce: Nonce): Promise<BatchPosition | undefined> {
     const { crc32 } = this.#context;
     const held = this.#files[file]!;
     const reader = this.#reader(held);

@@ -1,8 +1,8 @@
 import type { LogId, SnapshotLabel, SnapshotWriter } from "@d-engine/core";
 import type { FileHandle } from "../file-system.js";
+import { SerialQueue } from "../serial-queue.js";
 import { type Sha256, sameBytes } from "../sha256.js";
 import { isNoSpace, naming } from "../storage-errors.js";
-import { SerialQueue } from "../turns.js";
 import { writeMark } from "./partial-mark.js";
 import { removeFile, type SnapshotCatalog } from "./snapshot-catalog.js";
 import { PIECE_BYTES, type SnapshotContext } from "./snapshot-context.js";

@@ -1,6 +1,6 @@
 import type { LogId, SnapshotLabel } from "@d-engine/core";
+import { SerialQueue } from "../serial-queue.js";
 import { errnoOf, isNoSpace, naming } from "../storage-errors.js";
-import { SerialQueue } from "../turns.js";
 import { writeChecksum } from "./checksum-file.js";
 import type { SnapshotContext } from "./snapshot-context.js";
 import { snapshotDiskFull } from "./snapshot-errors.js";

@@ -4,7 +4,7 @@ import { type Clock, EngineError, isEngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { isPassing, REPEAT_PAUSE_MS } from "../internal/passing-errors.js";
 import { pause, settlesWithin } from "../internal/waiting.js";
-import type { SharedLease } from "../ownership/ownership.js";
+import type { SharedLease } from "../ownership/shared-lease.js";
 import { awaitTurn } from "./await-turn.js";
 import type { QueueKeys } from "./queue-keys.js";
 import { readQueue } from "./read-queue.js";

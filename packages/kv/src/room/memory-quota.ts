@@ -28,7 +28,7 @@ export interface RoomReading {
  * A full store accepts deletes and any other command that does not grow it. It accepts everything
  * again once 5% is free, so that it does not flap with each key.
  */
-export class StoreRoom {
+export class MemoryQuota {
   /** This node's own quota, which it reports to the other members. */
   readonly own: MemorySize;
   #max: MemorySize;

@@ -2,7 +2,7 @@ import { appendStamp, encodeKvWrite, type KvCommand, Slab } from "@d-engine/code
 import { isEngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { applyNext, bytes, cas, del, put } from "../../test/commands.js";
-import { KvStateMachine, StoreRoom } from "../index.js";
+import { KvStateMachine, MemoryQuota } from "../index.js";
 
 const slab = new Slab();
 const stamped = (command: KvCommand) => appendStamp(slab, encodeKvWrite(slab, command), 1);
@@ -21,7 +21,7 @@ const KIB = 1024;
 
 /** Builds a machine with `keys` keys of 1 KiB each and the given memory quota. */
 function machineOf(keys: number, totalBytes: number, heapBytes = totalBytes) {
-  const room = new StoreRoom({ heapBytes, totalBytes });
+  const room = new MemoryQuota({ heapBytes, totalBytes });
   const machine = new KvStateMachine({ room, historyEventsMax: 1 });
   for (let at = 0; at < keys; at++) applyNext(machine, put(`key${at}`, "v".repeat(KIB)));
   compact(machine);
@@ -84,7 +84,7 @@ describe("a store that is out of memory quota", () => {
   });
 });
 
-describe("StoreRoom", () => {
+describe("MemoryQuota", () => {
   it("is scarce from 80%, full at 100%, and accepts writes again below 95%", () => {
     const { machine, room } = machineOf(400, 2 ** 40);
     const used = machine.room!.used.totalBytes;
@@ -113,7 +113,7 @@ describe("StoreRoom", () => {
 
   it("measures a restored store the same as the original", () => {
     const { machine } = machineOf(300, 2 ** 40);
-    const restored = new KvStateMachine({ room: new StoreRoom({ heapBytes: 1, totalBytes: 1 }) });
+    const restored = new KvStateMachine({ room: new MemoryQuota({ heapBytes: 1, totalBytes: 1 }) });
     const restoration = restored.restore();
     const snapshot = machine.snapshot();
     for (let next = snapshot.next(KIB); next.length > 0; next = snapshot.next(KIB)) {

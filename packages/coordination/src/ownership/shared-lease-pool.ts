@@ -2,7 +2,7 @@ import { AbstractKvClient } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { abortable } from "../internal/waiting.js";
-import { SharedLease } from "./ownership.js";
+import { SharedLease } from "./shared-lease.js";
 
 /** Default time in milliseconds after which a dead process's holds pass to the next waiter. */
 export const TTL_MS_DEFAULT = 10_000;

@@ -9,7 +9,7 @@ import {
   type OpenedStorage,
 } from "@d-engine/core";
 import { FileStorage } from "../file-storage.js";
-import { withTerm } from "../log/lay-snapshot.js";
+import { withTerm } from "../log/reconcile-snapshot.js";
 import type { FileStorageOptions } from "../storage-options.js";
 import type { ReadableState } from "./readable-state.js";
 import type { LogSurvey } from "./survey-log.js";
