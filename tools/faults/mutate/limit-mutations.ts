@@ -83,7 +83,7 @@ export const limitMutations: readonly Mutation[] = [
   {
     name: "port-keeps-slow-requests",
     breaks: "slowRequestMs",
-    file: `${http2}/upkeep.ts`,
+    file: "packages/rpc/src/server/connection-monitor.ts",
     find: "nowMs - stream.openedMs >= slowRequestMs",
     replace: "nowMs - stream.openedMs >= 1_000 * slowRequestMs",
     tests: limits,
@@ -91,7 +91,7 @@ export const limitMutations: readonly Mutation[] = [
   {
     name: "port-keeps-slow-readers",
     breaks: "slowReaderMs",
-    file: `${http2}/upkeep.ts`,
+    file: "packages/rpc/src/server/connection-monitor.ts",
     find: "if (stream.unsentBytes === 0) return false;",
     replace: "return false;",
     tests: limits,
@@ -102,7 +102,7 @@ export const limitMutations: readonly Mutation[] = [
     file: "packages/rpc/src/http2/sending.ts",
     find: "Math.min(FRAME_PAYLOAD_BYTES, this.#window, stream.sendWindow)",
     replace: "Math.min(FRAME_PAYLOAD_BYTES, this.#window)",
-    tests: [`${http2}/server-connection.test.ts`],
+    tests: ["packages/rpc/test/server-connection.test.ts"],
   },
   {
     name: "port-forgets-headers-too-late",
@@ -110,7 +110,7 @@ export const limitMutations: readonly Mutation[] = [
     file: "packages/rpc/src/http2/hpack-decoder.ts",
     find: "while (this.#tableBytes > this.#tableLimit)",
     replace: "while (this.#tableBytes > 2 * this.#tableLimit)",
-    tests: [`${http2}/hpack.test.ts`],
+    tests: ["packages/rpc/test/hpack.test.ts"],
   },
   {
     name: "watches-of-a-connection-not-counted",

@@ -1,6 +1,7 @@
 import type { EngineClient } from "@d-engine/client";
 import { AbstractKvClient, LeaseTime } from "@d-engine/client/internal";
-import { isPassing, pause } from "@d-engine/coordination/internal";
+import { isPassing } from "@d-engine/coordination/internal";
+import { sleep } from "@d-engine/core";
 import { ExecutionError, type ExecutionStats, ResourceLockedError } from "./errors.js";
 import type { Settings } from "./settings.js";
 
@@ -65,7 +66,7 @@ export async function repeat(operation: Operation): Promise<Success> {
       });
     }
     const delayMs = Math.max(0, retryDelay + (Math.random() * 2 - 1) * retryJitter);
-    await pause(clock, delayMs, signal).catch(() => undefined);
+    await sleep(clock, delayMs, { signal }).catch(() => undefined);
   }
 }
 

@@ -6,11 +6,11 @@ import {
   declareOptions,
   isNumber,
 } from "@d-engine/client/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
+import { EngineError, isEngineError, sleep } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { isPassing } from "../internal/passing-errors.js";
-import { RetryPace } from "../internal/retry-pace.js";
-import { pause, WaitBounds } from "../internal/waiting.js";
+import { retryBackoff } from "../internal/retry-backoff.js";
+import { WaitBounds } from "../internal/waiting.js";
 import type { SharedLease } from "../ownership/shared-lease.js";
 import { leasePoolOf } from "../ownership/shared-lease-pool.js";
 import { recipeChecks } from "../recipe-checks.js";
@@ -79,7 +79,7 @@ export class Barrier {
     const clock = AbstractKvClient.clockOf(this.#client);
     const ownerships = leasePoolOf(this.#client, options.ttlMs);
     const bounds = new WaitBounds(clock, options, `${this.#what} did not open`);
-    const pace = new RetryPace(clock);
+    const backoff = retryBackoff(clock);
     try {
       for (;;) {
         try {
@@ -92,7 +92,7 @@ export class Barrier {
           bounds.signal.throwIfAborted();
           if (!isPassing(error)) throw error;
         }
-        await pause(clock, pace.nextMs(), bounds.signal);
+        await sleep(clock, backoff.nextMs(), { signal: bounds.signal });
       }
     } finally {
       bounds.release();

@@ -1,8 +1,7 @@
 import type { KeyRecord } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
+import { abortable, EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { PrefixFollower } from "../follow/prefix-follower.js";
-import { abortable } from "../internal/waiting.js";
 import { portsOf } from "../recipe-ports.js";
 
 export interface PartiesSetup {

@@ -1,10 +1,9 @@
 import type { Bytes, TxnResult } from "@d-engine/client";
 import { AbstractKvClient } from "@d-engine/client/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
+import { EngineError, isEngineError, sleep } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { isPassing } from "../internal/passing-errors.js";
-import { RetryPace } from "../internal/retry-pace.js";
-import { pause } from "../internal/waiting.js";
+import { retryBackoff } from "../internal/retry-backoff.js";
 import { newClaimant } from "./claimant.js";
 
 /** How long to retry a claim while the cluster is unavailable. */
@@ -37,7 +36,7 @@ export async function claim(
   { ttlMs, timeoutMs = timeoutMsDefault }: ClaimOptions,
 ): Promise<boolean> {
   const clock = AbstractKvClient.clockOf(client);
-  const pace = new RetryPace(clock);
+  const backoff = retryBackoff(clock);
   const calledMs = clock.nowMs();
   let id: string | undefined;
   /** The error from an earlier attempt that may still be applied. */
@@ -62,15 +61,13 @@ export async function claim(
     } catch (error) {
       if (id !== undefined && isEngineError(error) && error.outcome === "unknown")
         unknown ??= error;
-      const pauseMs = pace.nextMs();
+      const pauseMs = backoff.nextMs();
       const isOver = clock.nowMs() + pauseMs - calledMs >= timeoutMs;
       if (isOver || !isPassing(error)) throw unknown ?? error;
-      await pause(clock, pauseMs, never);
+      await sleep(clock, pauseMs);
     }
   }
 }
-
-const never = new AbortController().signal;
 
 function claimantOf({ results }: TxnResult): string | undefined {
   const [found] = results;

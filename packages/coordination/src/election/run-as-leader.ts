@@ -1,8 +1,8 @@
 import { AbstractKvClient, declareCall, isFunction, isOptions } from "@d-engine/client/internal";
+import { sleep } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { isPassing } from "../internal/passing-errors.js";
-import { RetryPace } from "../internal/retry-pace.js";
-import { pause } from "../internal/waiting.js";
+import { retryBackoff } from "../internal/retry-backoff.js";
 import { recipeChecks } from "../recipe-checks.js";
 import { campaign, ELECT_CHECKS, type ElectOptions } from "./elect.js";
 import type { HeldLeadership, Leadership } from "./leadership.js";
@@ -111,8 +111,7 @@ async function campaignAgain(
   options: RunAsLeaderOptions,
 ): Promise<HeldLeadership> {
   const clock = AbstractKvClient.clockOf(client);
-  const pace = new RetryPace(clock);
-  const never = new AbortController().signal;
+  const backoff = retryBackoff(clock);
   for (;;) {
     try {
       return await campaign(client, name, options);
@@ -120,6 +119,6 @@ async function campaignAgain(
       options.signal?.throwIfAborted();
       if (!isPassing(error)) throw error;
     }
-    await pause(clock, pace.nextMs(), options.signal ?? never);
+    await sleep(clock, backoff.nextMs(), { signal: options.signal });
   }
 }

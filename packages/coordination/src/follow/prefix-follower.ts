@@ -1,8 +1,7 @@
 import type { KeyRecord, Watch, WatchEvent } from "@d-engine/client";
-import { EngineError, isEngineError } from "@d-engine/core";
+import { type Backoff, EngineError, isEngineError, sleep } from "@d-engine/core";
 import { isPassing } from "../internal/passing-errors.js";
-import { RetryPace } from "../internal/retry-pace.js";
-import { rest } from "../internal/waiting.js";
+import { retryBackoff } from "../internal/retry-backoff.js";
 import type { RecipePorts } from "../recipe-ports.js";
 
 /** The change to one key between two reported states. */
@@ -45,7 +44,7 @@ const pageLimit = 1_000;
 export class PrefixFollower {
   readonly #setup: FollowerSetup;
   readonly #closing = new AbortController();
-  readonly #pace: RetryPace;
+  readonly #backoff: Backoff;
   #records = new Map<string, KeyRecord>();
   #bytes = 0;
   /** Revision of the current records, or `undefined` before the first read. */
@@ -54,7 +53,7 @@ export class PrefixFollower {
 
   constructor(setup: FollowerSetup) {
     this.#setup = setup;
-    this.#pace = new RetryPace(setup.ports.clock);
+    this.#backoff = retryBackoff(setup.ports.clock);
     void this.#run();
   }
 
@@ -128,7 +127,7 @@ export class PrefixFollower {
     try {
       for await (const batch of watch) {
         if (this.#isClosed) return;
-        this.#pace.reset();
+        this.#backoff.reset();
         this.#applyEvents(batch.events, batch.revision);
       }
     } finally {
@@ -184,7 +183,9 @@ export class PrefixFollower {
   async #pause(): Promise<void> {
     const { signal } = this.#closing;
     // Closing cuts the delay short, and the loop then exits.
-    await rest(this.#setup.ports.clock, this.#pace.nextMs(), signal).catch(() => undefined);
+    await sleep(this.#setup.ports.clock, this.#backoff.nextMs(), { signal, ref: false }).catch(
+      () => undefined,
+    );
   }
 
   #fail(error: unknown): void {

@@ -1,6 +1,6 @@
-import type { Clock } from "@d-engine/core";
+import { type Clock, sleep } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { pause, rest, WaitBounds } from "./waiting.js";
+import { WaitBounds } from "./waiting.js";
 
 /** A clock with manually fired timers that counts the handles keeping the process alive. */
 function countingClock() {
@@ -29,12 +29,12 @@ const { signal } = new AbortController();
 
 it("keeps the process alive for awaited delays but not for background delays", async () => {
   const { clock, kept, fire } = countingClock();
-  const awaited = pause(clock, 10, signal);
+  const awaited = sleep(clock, 10, { signal });
   expect(kept()).toBe(1);
   fire();
   await awaited;
   expect(kept()).toBe(0);
-  const background = rest(clock, 10, signal);
+  const background = sleep(clock, 10, { signal, ref: false });
   expect(kept()).toBe(0);
   fire();
   await background;

@@ -1,42 +1,4 @@
-import { type Clock, checkTimeout, EngineError } from "@d-engine/core";
-
-/** Settles like `promise`, or rejects with `signal.reason` as soon as the signal aborts. */
-export function abortable<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const onAbort = (): void => reject(signal.reason);
-    if (signal.aborted) onAbort();
-    signal.addEventListener("abort", onAbort, { once: true });
-    promise.then(resolve, reject).finally(() => signal.removeEventListener("abort", onAbort));
-  });
-}
-
-/**
- * Resolves after `delayMs`, or rejects with `signal.reason` if the signal aborts first. Keeps the
- * process alive, so use it for delays that a caller awaits.
- */
-export async function pause(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
-  const kept = clock.keepProcess?.();
-  try {
-    await rest(clock, delayMs, signal);
-  } finally {
-    kept?.cancel();
-  }
-}
-
-/** Like `pause`, but does not keep the process alive. Use it for background work. */
-export function rest(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const end = (settle: () => void): void => {
-      timer.cancel();
-      signal.removeEventListener("abort", onAbort);
-      settle();
-    };
-    const onAbort = (): void => end(() => reject(signal.reason));
-    const timer = clock.setTimer(delayMs, () => end(resolve));
-    if (signal.aborted) onAbort();
-    else signal.addEventListener("abort", onAbort, { once: true });
-  });
-}
+import { type Clock, checkTimeout, EngineError, sleep } from "@d-engine/core";
 
 /** Returns whether `promise` settles within `delayMs`. The promise must never reject. */
 export async function settlesWithin(
@@ -45,7 +7,7 @@ export async function settlesWithin(
   delayMs: number,
 ): Promise<boolean> {
   const settled = new AbortController();
-  const late = pause(clock, delayMs, settled.signal).then(
+  const late = sleep(clock, delayMs, { signal: settled.signal }).then(
     () => false,
     () => true,
   );

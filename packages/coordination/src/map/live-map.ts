@@ -1,8 +1,8 @@
 import type { CallOptions, KeyRecord } from "@d-engine/client";
 import { toBytes, toText } from "@d-engine/client/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
+import { abortable, EngineError, isEngineError } from "@d-engine/core";
 import { PrefixFollower, type RecordChange } from "../follow/prefix-follower.js";
-import { abortable, WaitBounds } from "../internal/waiting.js";
+import { WaitBounds } from "../internal/waiting.js";
 import type { RecipePorts } from "../recipe-ports.js";
 import { type Codec, checked, jsonCodec } from "./codec.js";
 import { type Held, type MapChanges, MapChangesReader } from "./map-changes.js";

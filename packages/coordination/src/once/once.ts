@@ -1,10 +1,9 @@
 import type { KeyRecord } from "@d-engine/client";
 import { AbstractKvClient, declareCall, isFunction, isOptions } from "@d-engine/client/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
+import { EngineError, isEngineError, sleep } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { isPassing } from "../internal/passing-errors.js";
-import { RetryPace } from "../internal/retry-pace.js";
-import { pause } from "../internal/waiting.js";
+import { retryBackoff } from "../internal/retry-backoff.js";
 import { ACQUIRE_CHECKS, type AcquireOptions, acquire } from "../lock/acquire.js";
 import type { Lock } from "../lock/held.js";
 import { type Check, type Codec, checked, jsonCodec } from "../map/codec.js";
@@ -126,7 +125,7 @@ async function watchResult(
   signal: AbortSignal,
 ): Promise<KeyRecord | undefined> {
   const clock = AbstractKvClient.clockOf(client);
-  const pace = new RetryPace(clock);
+  const backoff = retryBackoff(clock);
   for (;;) {
     try {
       for await (const { events } of client.watch(key, { signal })) {
@@ -138,7 +137,7 @@ async function watchResult(
       if (signal.aborted || !isPassing(error)) return undefined;
     }
     // The watch can miss an earlier write, so the caller checks again after acquiring the lock.
-    await pause(clock, pace.nextMs(), signal).catch(() => undefined);
+    await sleep(clock, backoff.nextMs(), { signal }).catch(() => undefined);
   }
 }
 
@@ -153,7 +152,7 @@ async function storeResult(
   value: ReturnType<Codec["encode"]>,
 ): Promise<KeyRecord> {
   const clock = AbstractKvClient.clockOf(client);
-  const pace = new RetryPace(clock);
+  const backoff = retryBackoff(clock);
   for (;;) {
     try {
       const { results } = await hold
@@ -173,6 +172,6 @@ async function storeResult(
       }
       if (!isPassing(error)) throw error;
     }
-    await pause(clock, pace.nextMs(), hold.signal).catch(() => undefined);
+    await sleep(clock, backoff.nextMs(), { signal: hold.signal }).catch(() => undefined);
   }
 }

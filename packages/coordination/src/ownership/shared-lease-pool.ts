@@ -1,7 +1,6 @@
 import { AbstractKvClient } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
+import { abortable, EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
-import { abortable } from "../internal/waiting.js";
 import { SharedLease } from "./shared-lease.js";
 
 /** Default time in milliseconds after which a dead process's holds pass to the next waiter. */

@@ -1,9 +1,8 @@
 import type { WatchEvent } from "@d-engine/client";
 import { AbstractKvClient } from "@d-engine/client/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
+import { EngineError, isEngineError, sleep } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { isPassing, REPEAT_PAUSE_MS } from "../internal/passing-errors.js";
-import { pause } from "../internal/waiting.js";
 import type { QueueKeys } from "./queue-keys.js";
 import { readPredecessor, readQueue } from "./read-queue.js";
 
@@ -51,7 +50,7 @@ export async function awaitTurn(waiting: Waiting): Promise<"held" | "lost"> {
       const isCompacted = isEngineError(error, "COMPACTED");
       if (!isPassing(error) && !isCompacted) throw error;
       if (isCompacted) ahead = undefined;
-      await pause(clock, REPEAT_PAUSE_MS, signal);
+      await sleep(clock, REPEAT_PAUSE_MS, { signal });
     }
   }
 }

@@ -1,9 +1,9 @@
 import type { Bytes, CallOptions, TxnResult } from "@d-engine/client";
 import { AbstractKvClient, RELEASE_TIMEOUT_MS } from "@d-engine/client/internal";
-import { type Clock, EngineError, isEngineError } from "@d-engine/core";
+import { type Clock, EngineError, isEngineError, sleep } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { isPassing, REPEAT_PAUSE_MS } from "../internal/passing-errors.js";
-import { pause, settlesWithin } from "../internal/waiting.js";
+import { settlesWithin } from "../internal/waiting.js";
 import type { SharedLease } from "../ownership/shared-lease.js";
 import { awaitTurn } from "./await-turn.js";
 import type { QueueKeys } from "./queue-keys.js";
@@ -138,7 +138,7 @@ export class QueueEntry {
         }
         if (!isPassing(error)) throw error;
       }
-      await pause(this.#clock, REPEAT_PAUSE_MS, signal);
+      await sleep(this.#clock, REPEAT_PAUSE_MS, { signal });
     }
   }
 
@@ -218,7 +218,7 @@ export class QueueEntry {
           // If the entry cannot be deleted, end the lease for all of its users.
           if (!over.signal.aborted && !isPassing(error)) this.ownership.end(asEngineError(error));
         }
-        await pause(this.#clock, REPEAT_PAUSE_MS, over.signal).catch(() => undefined);
+        await sleep(this.#clock, REPEAT_PAUSE_MS, { signal: over.signal }).catch(() => undefined);
       }
     } finally {
       forget();

@@ -1,9 +1,9 @@
 import type { Bytes, CallOptions, KeyRecord } from "@d-engine/client";
 import { CALL_CHECKS, declareOptions, RELEASE_TIMEOUT_MS } from "@d-engine/client/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
+import { abortable, type Backoff, EngineError, isEngineError, sleep } from "@d-engine/core";
 import { isPassing } from "../internal/passing-errors.js";
-import { RetryPace } from "../internal/retry-pace.js";
-import { abortable, rest, WaitBounds } from "../internal/waiting.js";
+import { retryBackoff } from "../internal/retry-backoff.js";
+import { WaitBounds } from "../internal/waiting.js";
 import type { SharedLease } from "../ownership/shared-lease.js";
 import type { SharedLeasePool } from "../ownership/shared-lease-pool.js";
 import type { RecipePorts } from "../recipe-ports.js";
@@ -108,24 +108,24 @@ export class Registration<T> implements AsyncDisposable {
   async #run(): Promise<void> {
     const { ports, ownerships } = this.#setup;
     const { signal } = this.#ended;
-    const pace = new RetryPace(ports.clock);
+    const backoff = retryBackoff(ports.clock);
     while (!signal.aborted) {
       try {
         const ownership = await ownerships.enter(signal);
-        await this.#hold(ownership, pace).finally(() => this.#leave(ownership));
+        await this.#hold(ownership, backoff).finally(() => this.#leave(ownership));
       } catch (error) {
         if (!signal.aborted && !isPassing(error)) this.#end("closed", error);
       }
       if (signal.aborted) return;
       this.#state = this.#announced > 0 ? "lost" : "registering";
-      await rest(ports.clock, pace.nextMs(), signal).catch(() => undefined);
+      await sleep(ports.clock, backoff.nextMs(), { signal, ref: false }).catch(() => undefined);
     }
   }
 
   /**
    * Writes the key under one lease, and rewrites it whenever it is deleted or the value changes.
    */
-  async #hold(ownership: SharedLease, pace: RetryPace): Promise<void> {
+  async #hold(ownership: SharedLease, backoff: Backoff): Promise<void> {
     const over = new AbortController();
     const forget = ownership.onLost(() => over.abort(ownership.lease.lost.reason));
     const signal = AbortSignal.any([over.signal, this.#ended.signal]);
@@ -135,9 +135,13 @@ export class Registration<T> implements AsyncDisposable {
         const revision = await this.#announce(ownership, signal);
         if (revision === undefined) return;
         const asked = AbortSignal.any([signal, this.#renew.signal]);
-        if ((await this.#guard(revision, asked)) === "changed") pace.reset();
+        if ((await this.#guard(revision, asked)) === "changed") backoff.reset();
         // Back off, because whatever broke this watch may break the next one too.
-        else await rest(this.#setup.ports.clock, pace.nextMs(), asked).catch(() => undefined);
+        else
+          await sleep(this.#setup.ports.clock, backoff.nextMs(), {
+            signal: asked,
+            ref: false,
+          }).catch(() => undefined);
       }
     } catch (error) {
       if (isEngineError(error, "LEASE_NOT_FOUND")) ownership.end(error);

@@ -1,10 +1,9 @@
 import type { TxnResult } from "@d-engine/client";
 import { RELEASE_TIMEOUT_MS } from "@d-engine/client/internal";
-import { isEngineError, type Timer } from "@d-engine/core";
+import { isEngineError, sleep, type Timer } from "@d-engine/core";
 import { keyString } from "../follow/prefix-follower.js";
 import { isPassing } from "../internal/passing-errors.js";
-import { RetryPace } from "../internal/retry-pace.js";
-import { rest } from "../internal/waiting.js";
+import { retryBackoff } from "../internal/retry-backoff.js";
 import type { SharedLease } from "../ownership/shared-lease.js";
 import type { SharedLeasePool } from "../ownership/shared-lease-pool.js";
 import type { RecipePorts } from "../recipe-ports.js";
@@ -64,7 +63,7 @@ export class RunKeys {
     const { ports, ownerships, ended: signal } = this.#setup;
     const ownership = await ownerships.enter(signal);
     const id = ownership.newId();
-    const pace = new RetryPace(ports.clock);
+    const backoff = retryBackoff(ports.clock);
     for (;;) {
       try {
         const result = await ports.client
@@ -91,7 +90,7 @@ export class RunKeys {
           if (signal.aborted || !ownership.lease.lost.aborted) throw error;
           return undefined;
         }
-        await rest(ports.clock, pace.nextMs(), signal).catch(() => undefined);
+        await sleep(ports.clock, backoff.nextMs(), { signal, ref: false }).catch(() => undefined);
       }
     }
   }
@@ -118,7 +117,7 @@ export class RunKeys {
 
   async #finish({ ownership, token }: Claim, state: ScheduleState): Promise<void> {
     const { client, clock } = this.#setup.ports;
-    const pace = new RetryPace(clock);
+    const backoff = retryBackoff(clock);
     const over = new AbortController();
     const forget = ownership.onLost(() => over.abort());
     try {
@@ -137,7 +136,9 @@ export class RunKeys {
         } catch (error) {
           if (!over.signal.aborted && !isPassing(error)) throw error;
         }
-        await rest(clock, pace.nextMs(), over.signal).catch(() => undefined);
+        await sleep(clock, backoff.nextMs(), { signal: over.signal, ref: false }).catch(
+          () => undefined,
+        );
       }
     } finally {
       forget();

@@ -1,5 +1,4 @@
-import type { Clock } from "@d-engine/core";
-import { rest } from "../internal/waiting.js";
+import { type Clock, sleep } from "@d-engine/core";
 import type { RunReports } from "./run-reports.js";
 import type { RunOutcome } from "./schedule-record.js";
 import type { ScheduledRun } from "./scheduled-run.js";
@@ -56,7 +55,7 @@ export async function runWork(
 /** No caller awaits this, so the timer must not keep the process alive. */
 async function endsWithin(clock: Clock, worked: Promise<void>, delayMs: number): Promise<boolean> {
   const ended = new AbortController();
-  const late = rest(clock, delayMs, ended.signal).then(
+  const late = sleep(clock, delayMs, { signal: ended.signal, ref: false }).then(
     () => false,
     () => true,
   );

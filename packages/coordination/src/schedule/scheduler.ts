@@ -1,8 +1,7 @@
-import { EngineError, isEngineError } from "@d-engine/core";
+import { EngineError, isEngineError, sleep } from "@d-engine/core";
 import { PrefixFollower } from "../follow/prefix-follower.js";
 import { isPassing } from "../internal/passing-errors.js";
-import { RetryPace } from "../internal/retry-pace.js";
-import { rest } from "../internal/waiting.js";
+import { retryBackoff } from "../internal/retry-backoff.js";
 import type { SharedLeasePool } from "../ownership/shared-lease-pool.js";
 import type { RecipePorts } from "../recipe-ports.js";
 import type { CronTimes } from "./cron-times.js";
@@ -106,15 +105,15 @@ export class Scheduler implements Schedule {
   async #run(): Promise<void> {
     const { clock } = this.#setup.ports;
     const { signal } = this.#ended;
-    const pace = new RetryPace(clock);
+    const backoff = retryBackoff(clock);
     while (!signal.aborted) {
       try {
         await this.#step();
-        pace.reset();
+        backoff.reset();
       } catch (error) {
         if (signal.aborted) return;
         if (!isPassing(error)) return this.#fail(error);
-        await rest(clock, pace.nextMs(), signal).catch(() => undefined);
+        await sleep(clock, backoff.nextMs(), { signal, ref: false }).catch(() => undefined);
       }
     }
   }
@@ -180,7 +179,10 @@ export class Scheduler implements Schedule {
     signal.addEventListener("abort", onEnd, { once: true });
     this.#wake = onEnd;
     // Being woken early is not an error.
-    await rest(clock, Math.max(1, Math.min(forMs, pollMsMax)), over.signal).catch(() => undefined);
+    await sleep(clock, Math.max(1, Math.min(forMs, pollMsMax)), {
+      signal: over.signal,
+      ref: false,
+    }).catch(() => undefined);
     this.#wake = undefined;
     signal.removeEventListener("abort", onEnd);
   }

@@ -1,12 +1,13 @@
 import { createHash } from "node:crypto";
 import * as fs from "node:fs/promises";
 import * as net from "node:net";
+import { sleep } from "@d-engine/core";
 import type { DirectoryLock, LockOutcome } from "../file-system.js";
 import { errnoOf } from "../storage-errors.js";
 import { HeldLock, HOST_SOCKET_NAME } from "./held-lock.js";
 import { isCopied, readRecords, recordFor } from "./holder-record.js";
 import type { KernelLock } from "./kernel-lock.js";
-import { type LocalSystem, localSystem, sleep } from "./local-system.js";
+import { type LocalSystem, localSystem } from "./local-system.js";
 import { findRemoteHolder, type Held, heldBy, judgeContender } from "./lock-contender.js";
 import { LockHeartbeat } from "./lock-heartbeat.js";
 import { askOwner } from "./lock-inquiry.js";
@@ -72,7 +73,7 @@ export async function lockDirectory(
     if (kernelLock !== "held") return await contend(attempt, kernelLock);
     // The kernel lock's holder is about to publish a socket or release the lock, or has lost its
     // socket.
-    await sleep(delayMs, system);
+    await sleep(system.clock, delayMs);
   }
   return heldBy(undefined);
 }

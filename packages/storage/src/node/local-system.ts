@@ -73,10 +73,3 @@ export function processExists(pid: number, system: LocalSystem): boolean {
     return errnoOf(error) !== "ESRCH";
   }
 }
-
-/** Waits while keeping the process alive. */
-export async function sleep(delayMs: number, { clock }: LocalSystem): Promise<void> {
-  const process = clock.keepProcess?.();
-  await new Promise<void>((resolve) => clock.setTimer(delayMs, resolve));
-  process?.cancel();
-}

@@ -1,8 +1,8 @@
 import { basename } from "node:path";
-import type { Timer } from "@d-engine/core";
+import { sleep, type Timer } from "@d-engine/core";
 import { isNoSpace } from "../storage-errors.js";
 import { HOLDER_NAME, type HolderFields, type HolderRecord, readRecords } from "./holder-record.js";
-import { type LocalSystem, localSystem, sleep } from "./local-system.js";
+import { type LocalSystem, localSystem } from "./local-system.js";
 import type { Machine } from "./this-machine.js";
 
 const beatMs = 2_000;
@@ -120,7 +120,7 @@ export async function awaitHeartbeat(
   const silentMs = Math.max(0, nowMs - Math.max(lastMs, ...before.map((seen) => seen.changedMs)));
   const deadlineMs = clock.nowMs() + timeoutMs - silentMs;
   while (clock.nowMs() < deadlineMs) {
-    await sleep(pollMs, system);
+    await sleep(system.clock, pollMs);
     const records = await readRecords(lockDirectory, system);
     if (records.length < before.length) return undefined;
     const beat = records.find(isNew);

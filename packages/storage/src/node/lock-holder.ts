@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import { sleep } from "@d-engine/core";
 import { errnoOf } from "../storage-errors.js";
 import { isCopied, isFromMachine, readRecords } from "./holder-record.js";
 import { type LocalSystem, localSystem } from "./local-system.js";
@@ -89,7 +90,7 @@ export async function awaitHolderExit(
     for (;;) {
       const exit = await talkTo(socket, system, (connection) => awaitClose(connection, signal));
       if (exit !== undefined || signal.aborted) return exit;
-      await new Promise<void>((resolve) => system.clock.setTimer(reconnectMs, resolve));
+      await sleep(system.clock, reconnectMs, { ref: false });
     }
   });
   signal.throwIfAborted();

@@ -1,6 +1,7 @@
 import type { Socket } from "node:net";
+import { sleep } from "@d-engine/core";
 import { errnoOf, isResourceShortage } from "../storage-errors.js";
-import { type LocalSystem, sleep } from "./local-system.js";
+import type { LocalSystem } from "./local-system.js";
 import { isRefusal, talkTo } from "./socket-path.js";
 
 /** The state of a lock socket's owner. */
@@ -40,7 +41,7 @@ export async function askOwner(
   system: LocalSystem,
 ): Promise<OwnerStatus> {
   for (let hangUps = 0; hangUps < hangUpsMax; hangUps++) {
-    if (hangUps > 1) await sleep(hangUpDelayMs, system);
+    if (hangUps > 1) await sleep(system.clock, hangUpDelayMs);
     const status = await talkTo(path, system, (socket) => listen(socket, inquiry, system));
     if (status !== "hungUp") return status;
   }

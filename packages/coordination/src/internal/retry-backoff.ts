@@ -1,0 +1,17 @@
+import { Backoff, type Clock } from "@d-engine/core";
+
+/** The backoff that all recipes use between retries. */
+export function retryBackoff(clock: Clock): Backoff {
+  const jitter = (): number => spread(clock.nowMs() + backoff.failures);
+  const backoff: Backoff = new Backoff({ firstMs: 50, maxMs: 5_000 }, jitter);
+  return backoff;
+}
+
+/**
+ * Returns a pseudorandom number in [0, 1). It differs between processes, whose clocks differ by
+ * fractions of a millisecond, but is deterministic with a test clock.
+ */
+function spread(seed: number): number {
+  const scattered = Math.sin(seed * 12.9898) * 43_758.5453;
+  return scattered - Math.floor(scattered);
+}
