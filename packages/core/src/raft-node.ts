@@ -233,10 +233,10 @@ function dispatch(node: RaftState, input: Input): void {
  * The largest term jump that a node accepts. No real cluster holds this many elections while a
  * member is down, and adopting a huge term could exhaust the 2^53 available.
  */
-const termLeapMax = 2 ** 32;
+const termJumpMax = 2 ** 32;
 
 function isPlausible(node: RaftState, term: Term): boolean {
-  return term <= node.term + termLeapMax;
+  return term <= node.term + termJumpMax;
 }
 
 function receive(node: RaftState, from: NodeId, message: Message): void {

@@ -117,7 +117,7 @@ const directories: readonly Mutation[] = [
     name: "lost-log-unnoticed",
     breaks: "a leader never ignores that a follower lacks what it acknowledged",
     file: `${core}/handlers/append-entries-response.ts`,
-    find: "if (hasLost(progress, response)) node.outbox.lostLog = from;",
+    find: "if (hasLostEntries(progress, response)) node.outbox.lostLog = from;",
     replace: "",
     tests: [scenes, `${core}/handlers/append-entries-response.test.ts`],
   },

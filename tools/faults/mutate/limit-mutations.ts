@@ -156,7 +156,7 @@ export const limitMutations: readonly Mutation[] = [
     name: "any-term-believed",
     breaks: "a member leads into a term from which there is no next (78)",
     file: "packages/core/src/raft-node.ts",
-    find: "return term <= node.term + termLeapMax;",
+    find: "return term <= node.term + termJumpMax;",
     replace: "return term >= 0;",
     tests: ["tools/faults/fuzz/fuzz.test.ts"],
   },

@@ -65,7 +65,7 @@ export const readMutations: readonly Mutation[] = [
     breaks: "I10: its answers may be older than the read",
     file: `${handlers}/read.ts`,
     find: "const round = rounds.current + 1;",
-    replace: "const round = roundUnderWay ? rounds.current : rounds.current + 1;",
+    replace: "const round = roundInFlight ? rounds.current : rounds.current + 1;",
     tests: [`${handlers}/read.test.ts`],
   },
   {

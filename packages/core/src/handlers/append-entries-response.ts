@@ -30,7 +30,7 @@ export function onAppendEntriesResponse(
 
   noteRound(node, leader, progress, response);
   if (response.isPulse !== true) {
-    if (hasLost(progress, response)) node.outbox.lostLog = from;
+    if (hasLostEntries(progress, response)) node.outbox.lostLog = from;
     noteResult(node, leader, from, response);
   }
   const committed = commitByCount(node, leader);
@@ -105,7 +105,7 @@ function noteResult(
  * meaning its disk was rolled back. The peer must no longer count, because those entries may have
  * been committed on its acknowledgment.
  */
-function hasLost(
+function hasLostEntries(
   { matchIndex, matchedRound }: Progress,
   { result, round }: AppendEntriesResponse,
 ): boolean {

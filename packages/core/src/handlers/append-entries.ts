@@ -14,7 +14,7 @@ import { followSender, isRival } from "./follow-sender.js";
  */
 export function onAppendEntries(node: RaftState, from: NodeId, request: AppendEntries): void {
   if (request.term < node.term) {
-    answer(node, from, request, { kind: "higherTerm" });
+    respond(node, from, request, { kind: "higherTerm" });
     return;
   }
   if (request.leaderId !== from || isRival(node, from, request.term) || !isWellFormed(request)) {
@@ -25,7 +25,7 @@ export function onAppendEntries(node: RaftState, from: NodeId, request: AppendEn
 
   const conflict = checkPrevious(node, request.prev);
   if (conflict !== undefined) {
-    answer(node, from, request, conflict);
+    respond(node, from, request, conflict);
     return;
   }
   const fresh = entriesToAppend(node, request);
@@ -36,7 +36,7 @@ export function onAppendEntries(node: RaftState, from: NodeId, request: AppendEn
 
   if (fresh.length > 0) {
     const lastMatch = { term: request.entries[request.entries.length - 1]!.term, index: verified };
-    answerAfterPersist(node, from, request, { kind: "success", lastMatch });
+    respondAfterPersist(node, from, request, { kind: "success", lastMatch });
     return;
   }
   // Nothing new needs writing, so respond immediately with what is already durable. Otherwise a
@@ -44,7 +44,7 @@ export function onAppendEntries(node: RaftState, from: NodeId, request: AppendEn
   // (rule: minimal-sync-wait).
   const index = Math.min(verified, node.durability.index) as LogIndex;
   const lastMatch = { term: termWithin(node, request, index), index };
-  answer(node, from, request, { kind: "success", lastMatch });
+  respond(node, from, request, { kind: "success", lastMatch });
 }
 
 /**
@@ -110,11 +110,11 @@ function termWithin(node: RaftState, request: AppendEntries, index: LogIndex): T
   return typeof known === "number" ? known : node.log.base.term;
 }
 
-function answer(node: RaftState, to: NodeId, request: AppendEntries, result: AppendResult): void {
+function respond(node: RaftState, to: NodeId, request: AppendEntries, result: AppendResult): void {
   node.post(to, response(node, request, result));
 }
 
-function answerAfterPersist(
+function respondAfterPersist(
   node: RaftState,
   to: NodeId,
   request: AppendEntries,

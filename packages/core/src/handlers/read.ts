@@ -77,10 +77,10 @@ function admitRead(node: RaftState, leader: LeaderRole, origin: ReadOrigin): voi
  */
 function enqueue(node: RaftState, leader: LeaderRole, origins: readonly ReadOrigin[]): void {
   const { rounds, reads } = leader;
-  const roundUnderWay = reads.newestRound !== 0;
+  const roundInFlight = reads.newestRound !== 0;
   const round = rounds.current + 1;
   for (const origin of origins) reads.add({ origin, index: node.commitIndex, round });
-  if (!roundUnderWay) beginRound(node, leader);
+  if (!roundInFlight) beginRound(node, leader);
 }
 
 /** Once the noop has committed, assigns an index to the reads that arrived before it. */

@@ -20,7 +20,7 @@ export function onRequestVote(node: RaftState, from: NodeId, request: RequestVot
     sendVoteResponse(node, from, true);
     return;
   }
-  if (!request.leadershipTransfer && hearsLeader(node, from)) {
+  if (!request.leadershipTransfer && hasRecentLeader(node, from)) {
     refuse(node, from); // keep the current term, so as not to disrupt a live leader
     return;
   }
@@ -58,7 +58,7 @@ export function onRequestVote(node: RaftState, from: NodeId, request: RequestVot
 export function onPreVote(node: RaftState, from: NodeId, request: PreVote): void {
   const granted =
     request.term > node.term &&
-    !hearsLeader(node, from) &&
+    !hasRecentLeader(node, from) &&
     node.hasAdmissionEntry &&
     compareLogIds(request.lastLog, node.log.last) >= 0;
   node.post(from, {
@@ -104,7 +104,7 @@ function retrySoon(node: RaftState, role: CandidateRole): void {
  * leader counts itself while check-quorum holds. A request from the known leader is exempt, since
  * it shows that node has stepped down.
  */
-function hearsLeader(node: RaftState, candidate: NodeId): boolean {
+function hasRecentLeader(node: RaftState, candidate: NodeId): boolean {
   const { role } = node;
   if (role.kind === "leader") {
     const heardMs = quorumValue(node.voters, (id) =>

@@ -16,7 +16,7 @@ import { EventQueue } from "./event-queue.js";
 import { propose, scheduleFaults } from "./faults.js";
 import { Prng } from "./prng.js";
 import { drawProfile, optionsOf, type Profile } from "./profile.js";
-import { RequestTracker } from "./request-book.js";
+import { RequestTracker } from "./request-tracker.js";
 import { SimulatedProcess } from "./simulated-process.js";
 import { SnapshotCourier } from "./snapshot-courier.js";
 

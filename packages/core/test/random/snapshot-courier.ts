@@ -7,7 +7,7 @@ import {
   type SnapshotLabel,
   type SnapshotWork,
 } from "@d-engine/core";
-import { ChunkAssembler, snapshotLabel, snapshotMessage } from "../support/chunk-gatherer.js";
+import { ChunkAssembler, snapshotLabel, snapshotMessage } from "../support/chunk-assembler.js";
 import { at } from "../support/messages.js";
 import type { RandomWorld } from "./random-world.js";
 import type { SimulatedProcess } from "./simulated-process.js";

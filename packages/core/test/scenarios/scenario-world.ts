@@ -15,7 +15,7 @@ import { type Arranged, configurationOf } from "../support/driven-node.js";
 import { Member, type MemberHost } from "../support/member.js";
 import { at, entries, id, inTerm } from "../support/messages.js";
 import { effectLines, message as messageText } from "./render.js";
-import { ScenarioSnapshots } from "./snapshot-desk.js";
+import { ScenarioSnapshots } from "./scenario-snapshots.js";
 
 interface InFlight {
   readonly from: NodeId;

@@ -1,5 +1,5 @@
 import type { InstallSnapshot, LogId, NodeId, SnapshotLabel, SnapshotWork } from "@d-engine/core";
-import { ChunkAssembler, snapshotLabel, snapshotMessage } from "../support/chunk-gatherer.js";
+import { ChunkAssembler, snapshotLabel, snapshotMessage } from "../support/chunk-assembler.js";
 import type { Member } from "../support/member.js";
 import { at, id } from "../support/messages.js";
 import { position } from "./render.js";
