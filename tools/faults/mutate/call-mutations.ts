@@ -188,8 +188,8 @@ const peers: readonly Mutation[] = [
     name: "peers-dialed-in-plaintext",
     breaks: "what members say is encrypted where that is asked for",
     file: `${server}/wire/dial.ts`,
-    find: "const tls = security?.tlsFor();",
-    replace: "const tls = undefined;",
+    find: "tls: security?.tlsFor()",
+    replace: "tls: undefined",
     tests: [`${server}/wire/dial.test.ts`],
   },
   {

@@ -60,7 +60,7 @@ function checkAppendResponse(
   invariant(
     minElectionTimeoutMs <= promised,
     () =>
-      `R3: node ${id} promises an election timeout of ${minElectionTimeoutMs} ms, but has persisted only ${promised} ms`,
+      `lease-timeouts: node ${id} promises an election timeout of ${minElectionTimeoutMs} ms, but has persisted only ${promised} ms`,
   );
   if (result.kind !== "success") return;
   const { term, index } = result.lastMatch;

@@ -239,7 +239,7 @@ describe("ClusterChecker", () => {
     checker.synced(id(1), batch(1));
     const ahead = written(2, { hardState: hardState(5, 2), append: entries(2, [1]) });
     checker.stepped(id(1), ahead, status({ id: 1, term: 5, log: entries(1, [1, 1]) }));
-    expect(() => checker.sent(id(1), { to: id(2), message })).toThrow(/I11|R3/);
+    expect(() => checker.sent(id(1), { to: id(2), message })).toThrow(/I11|lease-timeouts/);
   });
 
   it("allows acknowledging an entry that was durable before it was replaced", () => {
