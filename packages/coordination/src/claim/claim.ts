@@ -4,7 +4,9 @@ import { EngineError, isEngineError, sleep } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { isPassing } from "../internal/passing-errors.js";
 import { retryBackoff } from "../internal/retry-backoff.js";
-import { newClaimant } from "./claimant.js";
+
+/** The lease is never renewed; only its ID is needed. */
+const leaseMs = 1_000;
 
 /** How long to retry a claim while the cluster is unavailable. */
 const timeoutMsDefault = 30_000;
@@ -73,4 +75,32 @@ function claimantOf({ results }: TxnResult): string | undefined {
   const [found] = results;
   const value = found?.kind === "range" ? found.entries[0]?.value : undefined;
   return value && new TextDecoder().decode(value);
+}
+
+interface Claimant {
+  readonly leaseId: Promise<number>;
+  issued: number;
+}
+
+const ofClient = new WeakMap<CoordinationClient, Claimant>();
+
+/**
+ * Returns a cluster-wide unique ID, based on a lease ID because those are never reused. A random ID
+ * would work too, but would make simulations nondeterministic. Costs one request per client.
+ */
+async function newClaimant(client: CoordinationClient): Promise<string> {
+  let claimant = ofClient.get(client);
+  if (claimant === undefined) {
+    const granted = client.grantLease(leaseMs, { keepAlive: false });
+    claimant = { leaseId: granted.then(({ id }) => id), issued: 0 };
+    ofClient.set(client, claimant);
+  }
+  try {
+    const leaseId = await claimant.leaseId;
+    claimant.issued += 1;
+    return `${leaseId}-${claimant.issued}`;
+  } catch (error) {
+    if (ofClient.get(client) === claimant) ofClient.delete(client);
+    throw error;
+  }
 }

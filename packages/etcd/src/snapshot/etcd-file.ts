@@ -1,11 +1,21 @@
-import { Writer } from "@d-engine/codec";
-import type { KvView } from "@d-engine/kv";
+import { stringToKey, Writer } from "@d-engine/codec";
+import { type AuthState, type KvRecord, type KvView, ROOT_ROLE, recordValue } from "@d-engine/kv";
+import { create, toBinary } from "@d-engine/proto";
+import { StoredRoleSchema, StoredUserSchema } from "@d-engine/proto/etcd";
+import { permissionsOf, textsOf } from "../auth/read-users.js";
 import { BoltFile, type Bucket } from "../bolt/bolt-file.js";
 import { type LeafElement, leafElement } from "../bolt/pages.js";
-import { bigSize, numberSize, writeBig, writeNumber } from "../wire/key-values.js";
-import { keyValueSize, type NamedRecord, writeKeyValue } from "./key-value.js";
+import {
+  beginNested,
+  bigSize,
+  leaseSize,
+  nestedSize,
+  numberSize,
+  writeBig,
+  writeLease,
+  writeNumber,
+} from "../wire/key-values.js";
 import { orderOfWrites, type WrittenKeys } from "./order-of-writes.js";
-import { roleElements, userElements } from "./user-elements.js";
 
 /**
  * Incrementally plans an etcd database file for a state: all keys with their metadata, the leases,
@@ -113,4 +123,61 @@ function longBytes(value: bigint): Uint8Array {
   const bytes = Buffer.alloc(8);
   bytes.writeBigUInt64BE(value);
   return bytes;
+}
+
+/**
+ * A stored record to be encoded as `KeyValue` directly, which is cheaper than building a response
+ * pair first.
+ */
+
+interface NamedRecord extends KvRecord {
+  /** The lease ID that etcd clients use, if it differs from the native ID. */
+  readonly leaseAlias?: bigint;
+}
+
+function keyValueSize(key: string, record: NamedRecord): number {
+  const valueBytes = record.to - record.from;
+  return (
+    nestedSize(key.length) +
+    numberSize(record.createRevision) +
+    numberSize(record.modRevision) +
+    numberSize(record.version) +
+    (valueBytes === 0 ? 0 : nestedSize(valueBytes)) +
+    leaseSize(record)
+  );
+}
+
+function writeKeyValue(writer: Writer, key: string, record: NamedRecord): void {
+  beginNested(writer, 0x0a, key.length);
+  for (let i = 0; i < key.length; i++) writer.byte(key.charCodeAt(i));
+  writeNumber(writer, 0x10, record.createRevision);
+  writeNumber(writer, 0x18, record.modRevision);
+  writeNumber(writer, 0x20, record.version);
+  if (record.to > record.from) {
+    beginNested(writer, 0x2a, record.to - record.from);
+    writer.raw(recordValue(record));
+  }
+  writeLease(writer, record);
+}
+
+/**
+ * Yields the users in etcd's format. Passwords are omitted because etcd hashes them differently.
+ */
+function* userElements({ users }: AuthState): Generator<LeafElement> {
+  for (const key of [...users.keys()].sort()) {
+    const [name = ""] = textsOf([key]);
+    const user = create(StoredUserSchema, { name, roles: textsOf(users.get(key)!.roles) });
+    yield leafElement(stringToKey(key), toBinary(StoredUserSchema, user));
+  }
+}
+
+/** Always includes the root role, without which authentication could not be enabled. */
+function* roleElements({ roles, users }: AuthState): Generator<LeafElement> {
+  if (roles.size + users.size === 0) return;
+  for (const key of [...new Set([...roles.keys(), ROOT_ROLE])].sort()) {
+    const [name = ""] = textsOf([key]);
+    const keyPermission = permissionsOf(roles.get(key) ?? { name: key, permissions: [] });
+    const role = create(StoredRoleSchema, { name, keyPermission });
+    yield leafElement(stringToKey(key), toBinary(StoredRoleSchema, role));
+  }
 }

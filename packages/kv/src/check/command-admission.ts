@@ -1,3 +1,4 @@
+import { keyToString, type TxnOperation, type WriteCommand } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
 import type { Access } from "../auth/access.js";
 import { denialOf } from "../auth/authorize.js";
@@ -5,13 +6,11 @@ import type { KvStore } from "../kv-store.js";
 import { checkLeaseLimit } from "../leases/check-lease.js";
 import type { KvLimits } from "../limits.js";
 import { PlainPut } from "../plain-put.js";
-import { mayGrow, putGrows } from "../room/growth.js";
-import { checkClientCommand } from "./check-client.js";
 import { checkCommand } from "./check-command.js";
 import { checkPlainPut } from "./check-put.js";
+import { refuse } from "./check-sizes.js";
 import { decodeProposed } from "./decode-command.js";
 import { type CommandDemands, demandsOf, NO_DEMANDS } from "./demands.js";
-import { keysCreated } from "./keys-created.js";
 
 /**
  * Decides which commands this node admits to the log. Runs before a command is proposed, never when
@@ -80,4 +79,67 @@ export class CommandAdmission {
       `the store holds ${store.records.size} keys, keysMax = ${keysMax}; delete some before adding others`,
     );
   }
+}
+
+/**
+ * Rejects commands that only the leader may propose. Otherwise a client could advance cluster time
+ * or write as another user.
+ */
+function checkClientCommand({ kind, stampMs, identity }: WriteCommand): void {
+  if (identity !== undefined) {
+    refuse("only the leader may set the user of a command; send a token with the request");
+  }
+  if (stampMs !== undefined) refuse("only the leader may set the timestamp of a command; omit it");
+  if (kind === "auth") refuse("users and roles must be changed through the AuthService");
+  if (kind !== "expire" && kind !== "time") return;
+  refuse(`a command of kind ${kind} can only be proposed by the leader`);
+}
+
+/**
+ * Returns the keys that a command may create, which count against the key limit, as one-byte
+ * strings.
+ */
+function keysCreated(command: WriteCommand | TxnOperation): string[] {
+  switch (command.kind) {
+    case "put":
+      // A put that keeps the existing lease or value never creates a key.
+      if (command.keepLease === true || command.keepValue === true) return [];
+      return [keyToString(command.key)];
+    case "compareAndSwap":
+      return [keyToString(command.key)];
+    case "txn":
+      return [...command.success, ...command.failure].flatMap(keysCreated);
+    default:
+      return [];
+  }
+}
+
+/**
+ * Whether a command may grow the store. Replacing a value with one that is no longer does not
+ * count: the old value moves to the history, which has its own limits.
+ */
+function mayGrow(command: WriteCommand | TxnOperation, store: KvStore): boolean {
+  switch (command.kind) {
+    case "put": {
+      const { key, value, ttlMs, lease = 0, leaseAlias } = command;
+      const isBound = ttlMs !== 0 || lease !== 0 || leaseAlias !== undefined;
+      return putGrows(store, keyToString(key), value.length, isBound);
+    }
+    case "compareAndSwap":
+      return putGrows(store, keyToString(command.key), command.value.length, false);
+    case "txn":
+      return [...command.success, ...command.failure].some((part) => mayGrow(part, store));
+    case "leaseGrant":
+      return true;
+    default:
+      return false;
+  }
+}
+
+/** Whether a put may grow the store. Attaching a lease to a key that had none counts as growth. */
+function putGrows(store: KvStore, key: string, valueBytes: number, isBound: boolean): boolean {
+  const row = store.find(key);
+  if (row === undefined) return true;
+  const { from, to, lease } = store.recordAt(row);
+  return valueBytes > to - from || (isBound && lease === 0);
 }

@@ -5,7 +5,6 @@ import type { KvRecord } from "../records/record.js";
 import type { EventChunk } from "./event-chunk.js";
 import { EventLog, type PutVisitor, visitEvents } from "./event-log.js";
 import type { EventVisitor, KvEvent } from "./kv-event.js";
-import { PageCounts } from "./page-counts.js";
 import type { RevisionEvents } from "./revision-events.js";
 
 /** How far back the history goes. */
@@ -223,4 +222,33 @@ export class History implements HistoryEvents {
     const key = chunk.key(at);
     if (this.#tombstones.get(key) === chunk.revision(at)) this.#tombstones.delete(key);
   }
+}
+
+/**
+ * Caches how many keys a range had at a past revision. A client paging through a past revision next
+ * asks for the rest of its range, whose count follows from the previous page. Past revisions never
+ * change, so entries never go stale.
+ */
+class PageCounts {
+  readonly #counts = new Map<string, number>();
+
+  add(revision: number, range: KeyRange, count: number): void {
+    const [oldest] = this.#counts.keys();
+    if (this.#counts.size === countsMax && oldest !== undefined) this.#counts.delete(oldest);
+    this.#counts.set(nameOf(revision, range), count);
+  }
+
+  find(revision: number, range: KeyRange): number | undefined {
+    return this.#counts.get(nameOf(revision, range));
+  }
+}
+
+/**
+ * Number of concurrent paging clients supported. Beyond it, the oldest entry is evicted and
+ * recounted if needed.
+ */
+const countsMax = 256;
+
+function nameOf(revision: number, { from, to }: KeyRange): string {
+  return `${revision} ${from.length} ${from}${to}`;
 }

@@ -3,7 +3,6 @@ import { invariant } from "@d-engine/core";
 import { BTree } from "../btree.js";
 import type { WriteOutcome, WriteRefusal } from "../write-outcome.js";
 import { SESSION_BYTES_MAX, SESSION_OUTCOMES_MAX, SESSIONS_BYTES_MAX } from "./bounds.js";
-import { compareOutcomeKeys, type OutcomeKey, type Session } from "./session.js";
 import { outcomeBytes, recallOutcome, type StoredOutcome, storeOutcome } from "./stored-outcome.js";
 
 /** How to handle a command that has a session mark. */
@@ -198,4 +197,27 @@ function alreadyAcknowledged(mark: SessionMark, session: Session): string {
 
 function compareIds(a: number, b: number): number {
   return a - b;
+}
+
+/** A session's state apart from its outcomes. Immutable: a change creates a new object. */
+interface Session {
+  /** The ID of the session's lease. */
+  readonly id: number;
+  /** The user that opened the session; empty for an anonymous caller or the embedding program. */
+  readonly owner: string;
+  /** The client has received the results up to this sequence, so they have been dropped. */
+  readonly acknowledged: number;
+  /** The number of stored outcomes and their accounted size. */
+  readonly outcomes: number;
+  readonly bytes: number;
+}
+
+/** The key of an outcome, ordered by session and then by sequence. */
+interface OutcomeKey {
+  readonly session: number;
+  readonly sequence: number;
+}
+
+function compareOutcomeKeys(a: OutcomeKey, b: OutcomeKey): number {
+  return a.session - b.session || a.sequence - b.sequence;
 }

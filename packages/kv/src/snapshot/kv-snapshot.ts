@@ -9,13 +9,15 @@ import type { StoreState } from "../store-state.js";
 import { storedEventSize, writeStoredEvent } from "./event-codec.js";
 import { eventKeyBytes, writeEventKey } from "./event-key.js";
 import { KV_NAMESPACE } from "./namespaces.js";
-import { RevisionMarks } from "./revision-marks.js";
 import {
   encodeStoreEnd,
   encodeStoreState,
   storedRecordSize,
   writeStoredRecord,
 } from "./store-codec.js";
+
+/** 2 MiB of bits. In a longer span, revisions this far apart share a bit. */
+const bitsMax = 2 ** 24;
 
 /**
  * Reads a view of the store as snapshot records. The cost of `next` depends on what it returns and
@@ -183,3 +185,25 @@ const slabBytes = 65_536;
 const noBytes = new Uint8Array(0);
 /** Fixed cost per record, for its framing and processing. */
 const recordAllowance = 64;
+
+/** A set of revisions with one bit each. It can return false positives but no false negatives. */
+class RevisionMarks {
+  readonly #bits: Uint8Array;
+
+  /** Revisions within `span` of each other get separate bits. */
+  constructor(span: number) {
+    this.#bits = new Uint8Array(Math.ceil(Math.min(Math.max(1, span), bitsMax) / 8));
+  }
+
+  mark(revision: number): void {
+    this.#bits[this.#byteOf(revision)]! |= 1 << (revision % 8);
+  }
+
+  mayHave(revision: number): boolean {
+    return (this.#bits[this.#byteOf(revision)]! & (1 << (revision % 8))) !== 0;
+  }
+
+  #byteOf(revision: number): number {
+    return Math.floor(revision / 8) % this.#bits.length;
+  }
+}

@@ -9,10 +9,9 @@ import {
 import type { Crc32 } from "../crc32.js";
 import type { FileSystem } from "../file-system.js";
 import { readSmallFile, replaceSmallFile } from "../small-file.js";
-import { FileDamage, isNoSpace, naming } from "../storage-errors.js";
+import { dataCorruption, FileDamage, isNoSpace, naming } from "../storage-errors.js";
 import { formatCheckedJson, parseCheckedJson } from "./checked-json.js";
 import { refuseWrongKind } from "./file-kinds.js";
-import { checkStartsShape } from "./starts-shape.js";
 
 /**
  * `.starts.json` counts the starts of a data directory and records the latest start of each other
@@ -134,4 +133,17 @@ async function read(context: StartFileContext, name: string): Promise<Content | 
     onNotice(`${error.message}; restarting the count`);
     return undefined;
   }
+}
+
+/** Throws `DATA_CORRUPTION` unless `fields`, read from `path`, has the shape of `.starts.json`. */
+function checkStartsShape(path: string, fields: unknown): void {
+  const { own, members } = fields as { readonly own?: unknown; readonly members?: unknown };
+  const hasMembers = typeof members === "object" && members !== null;
+  if (isStart(own) && hasMembers && Object.values(members).every(isStart)) return;
+  throw dataCorruption(path, 0, "it is not a list of starts");
+}
+
+function isStart(value: unknown): boolean {
+  const { count, nonce, lineage = "" } = (value ?? {}) as Record<string, unknown>;
+  return Number.isSafeInteger(count) && typeof nonce === "string" && typeof lineage === "string";
 }

@@ -1,15 +1,30 @@
-import { constants } from "node:fs";
+import { constants, existsSync } from "node:fs";
 import { copyFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { LOG_NAME } from "../directory/data-directory.js";
 import { IDENTITY_NAME } from "../directory/identity-file.js";
 import type { FileHandle, FileSystem, OpenFileOptions } from "../file-system.js";
 import { errnoOf, isMissing } from "../storage-errors.js";
+import { bestEffort } from "./at-exit.js";
 import type { FileLink } from "./file-link.js";
-import { ensureGitIgnore } from "./git-ignore.js";
 import { ensureLegacyHolder } from "./legacy-holder.js";
 import { type NodeFileHandle, nodeFileSystem, openNodeFile } from "./node-file-system.js";
 import type { PinnedDirectory } from "./pinned-directory.js";
+import { replaceFileSync } from "./replace-file.js";
+
+/** Lists our names instead of `*`, in case the directory also holds the user's files. */
+const content = `# Written by d-engine. The log and the snapshots hold every key and value.
+/.gitignore*
+/.pending-join*
+/.starts*
+/damaged-*/
+/exchange.json*
+/identity.json*
+/lock/
+/log/
+/prepared/
+/snapshots/
+`;
 
 /** The storage's file operations, bound to a pinned directory. */
 export class PinnedFileSystem implements Omit<FileSystem, "lock"> {
@@ -142,4 +157,12 @@ export class PinnedFileSystem implements Omit<FileSystem, "lock"> {
       throw error;
     }
   }
+}
+
+/** Keeps the data out of Git. An existing `.gitignore` is left alone. */
+function ensureGitIgnore(directory: PinnedDirectory): void {
+  const path = `${directory.path}/.gitignore`;
+  bestEffort(() => {
+    if (!existsSync(directory.resolve(path))) replaceFileSync(path, content, directory, 0o644);
+  });
 }

@@ -3,6 +3,7 @@ import {
   type Entry,
   invariant,
   LOG_ORIGIN,
+  type LogId,
   type LogIndex,
   type SnapshotStore,
 } from "@d-engine/core";
@@ -10,8 +11,10 @@ import { claimDirectory, LOG_NAME, SNAPSHOTS_NAME } from "../directory/data-dire
 import { dataFiles, finishedFiles } from "../directory/data-files.js";
 import {
   EXCHANGE_NAME,
+  type ExchangeContext,
   exchangeFiles,
   isExchangeName,
+  moveAll,
   newKeptName,
   PREPARED_NAME,
 } from "../directory/exchange.js";
@@ -19,16 +22,18 @@ import { IDENTITY_NAME } from "../directory/identity-file.js";
 import { removeTree } from "../directory/remove-tree.js";
 import type { DirectoryLock } from "../file-system.js";
 import { padToSector } from "../format/log-format.js";
+import type { LogContext } from "../log/log-context.js";
+import { LogReader } from "../log/log-reader.js";
+import { PendingWrites } from "../log/pending-writes.js";
+import { readSmallFile, replaceSmallFile } from "../small-file.js";
 import { dataCorruption, type FileDamage, naming } from "../storage-errors.js";
 import {
   type FileStorageOptions,
   resolveOptions,
   type StorageContexts,
 } from "../storage-options.js";
-import { clearExchange } from "./clear-exchange.js";
 import { type DirectoryFindings, findingsOf } from "./directory-findings.js";
-import { entriesOf } from "./read-entries.js";
-import { fromNewestSnapshot, type ReadableState } from "./readable-state.js";
+import { fromNewestSnapshot, type LogPart, type ReadableState } from "./readable-state.js";
 import { rewriteLog } from "./rewrite-log.js";
 import { type ReadOnlyLog, stateLog } from "./state-log.js";
 import { surveyLog } from "./survey-log.js";
@@ -280,3 +285,55 @@ function noData(directory: string, keptIn?: string): EngineError {
       : `${directory} holds no data because an interrupted reset has now been finished; the old files are in ${keptIn}`;
   return new EngineError("INVALID_REQUEST", message);
 }
+
+/**
+ * Moves anything that would block a new exchange to `keptIn`: files prepared for an exchange that
+ * cannot be finished, and paths of the wrong kind.
+ *
+ * This is not atomic, so a damaged `exchange.json` is copied rather than moved, and `prepared/` is
+ * emptied rather than removed. After a crash, startup then still refuses the directory, and the
+ * next repair still knows that it may be incomplete.
+ */
+async function clearExchange(
+  { directory, fileSystem }: ExchangeContext,
+  { damages, isHalfReplaced }: RootSurvey,
+  keptIn: string,
+): Promise<void> {
+  const kept = `${directory}/${keptIn}`;
+  const names = damages.map(({ path }) => path.slice(directory.length + 1)).filter(isExchangeName);
+  await naming("replacing files in", directory, async () => {
+    const paths: string[] = [];
+    for (const name of names) {
+      const status = await fileSystem.stat(`${directory}/${name}`);
+      if (name === EXCHANGE_NAME && status?.kind === "file") {
+        const bytes = await readSmallFile(fileSystem, `${directory}/${name}`, status.bytes);
+        await fileSystem.mkdir(kept);
+        await replaceSmallFile(fileSystem, kept, name, bytes);
+      } else paths.push(name);
+    }
+    if (isHalfReplaced && !names.includes(PREPARED_NAME)) {
+      const prepared = await fileSystem.readdir(`${directory}/${PREPARED_NAME}`);
+      paths.push(...prepared.map((name) => `${PREPARED_NAME}/${name}`));
+    }
+    await moveAll(fileSystem, paths, directory, kept);
+  });
+}
+
+/** Yields the entries after `position` in these log parts, in order, in chunks of about 1 MiB. */
+async function* entriesOf(
+  context: LogContext,
+  position: LogId,
+  parts: readonly LogPart[],
+): AsyncGenerator<readonly Entry[]> {
+  let next = position.index + 1;
+  for (const { map, upTo } of parts) {
+    const reader = new LogReader(context, map, new PendingWrites(map.last.index));
+    while (next <= upTo) {
+      const piece = await reader.read(next as LogIndex, (upTo + 1) as LogIndex, pieceBytes);
+      yield piece;
+      next += piece.length;
+    }
+  }
+}
+
+const pieceBytes = 1024 * 1024;
