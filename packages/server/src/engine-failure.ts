@@ -2,19 +2,19 @@ import { AbstractKvClient } from "@d-engine/client/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 
 /**
- * Ends the leases of an engine's clients as soon as the engine fails. Otherwise their holders would
- * believe in their locks until the time to live is over.
+ * Ends the leases of an engine's clients as soon as the engine fails. Otherwise lock holders would
+ * assume they still hold their locks until the TTL expires.
  */
 export class EngineFailure {
   readonly #listeners = new Set<(reason: EngineError) => void>();
   #reason: EngineError | undefined;
 
-  /** The error with which calls are refused since the failure. */
+  /** The error that calls reject with once the engine has failed. */
   get reason(): EngineError | undefined {
     return this.#reason;
   }
 
-  /** Makes the leases of `client` end with the engine, and returns the client. */
+  /** Ties the leases of `client` to the engine's lifetime and returns the client. */
   bind<Client extends AbstractKvClient>(client: Client): Client {
     AbstractKvClient.endLeasesWith(client, this);
     return client;
@@ -26,7 +26,7 @@ export class EngineFailure {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Takes what `closed` resolves to: nothing happens for an engine that was merely closed. */
+  /** Takes the value that `closed` resolves to. A normal close is ignored. */
   report(cause: Error | undefined): void {
     if (cause === undefined || this.#reason !== undefined) return;
     this.#reason = isEngineError(cause, "DATA_DIR_LOST")

@@ -1,4 +1,4 @@
-/** For the other packages, tests and tools of this repository. Programs must not depend on it. */
+/** Internal API for this repository's packages, tests and tools. Do not depend on it. */
 
 export { decodeRequest, identityHeaders, readIdentity } from "@d-engine/node";
 export type { DirectoryClaim, DirectoryRef, HolderExit } from "@d-engine/storage/internal";

@@ -5,7 +5,7 @@ import { nodeClock } from "@d-engine/storage";
 import { ProgramToken } from "./auth/program-token.js";
 import type { NodeSecurity } from "./security/node-security.js";
 
-/** A client of a node in this process; asks the other members for what only a leader can do. */
+/** Creates a client for a node in this process. Leader-only calls are forwarded to the leader. */
 export function nodeClient(
   node: KvNode,
   security: Pick<NodeSecurity, "clientTls">,
@@ -21,7 +21,7 @@ export function nodeClient(
 }
 
 function peersOf(node: KvNode, tls: NodeSecurity["clientTls"]): RemoteClient {
-  // Members may have moved by the next call.
+  // Look up addresses on each call, because members can move.
   const others = (): readonly string[] => {
     const { configuration, nodeId } = node.status();
     return configuration.members.filter(({ id }) => id !== nodeId).map(({ address }) => address);

@@ -3,7 +3,7 @@ import { ENGINE_DEFAULTS, resolveSettings } from "./options.js";
 import { settingAdvice } from "./settings/setting-conflicts.js";
 
 describe("resolveSettings", () => {
-  it("gives the defaults, sorted by who takes them, and frozen", () => {
+  it("returns frozen defaults, grouped by component", () => {
     const settings = resolveSettings({});
     expect(settings.driver.defaultConsistency).toBe("linearizable");
     expect(settings.address).toBe(ENGINE_DEFAULTS.address);
@@ -21,7 +21,7 @@ describe("resolveSettings", () => {
     expect([settings, ...Object.values(settings)].every(Object.isFrozen)).toBe(true);
   });
 
-  it("takes an initial cluster as a record or as text", () => {
+  it("accepts an initial cluster as a record or a string", () => {
     const initialCluster = { 1: "a:1", 2: "b:2" };
     expect(resolveSettings({ initialCluster }).initialCluster).toEqual(initialCluster);
     expect(resolveSettings({ initialCluster: "1=a:1,2=b:2" }).initialCluster).toEqual(
@@ -31,28 +31,30 @@ describe("resolveSettings", () => {
     expect(() => resolveSettings({ nodeId: 0 })).toThrow("nodeId must be an integer");
   });
 
-  it("takes the nodes to join as a list or as text, and not beside an initial cluster", () => {
+  it("accepts join as a list or a string, but not together with initialCluster", () => {
     const join = { endpoints: ["a:1", "b:2"], joinAs: "readOnly", timeoutMs: 9 };
     const how = { joinAs: "readOnly", joinTimeoutMs: 9 } as const;
     expect(resolveSettings({ join: "a:1,b:2", ...how }).join).toEqual(join);
     expect(resolveSettings({ join: ["a:1", "b:2"], ...how }).join).toEqual(join);
     const initialCluster = "1=a:1";
-    expect(() => resolveSettings({ join: "a:1", initialCluster })).toThrow("exclude each other");
+    expect(() => resolveSettings({ join: "a:1", initialCluster })).toThrow(
+      "are mutually exclusive",
+    );
     expect(() => resolveSettings({ join: "" })).toThrow("is not an address");
     expect(() => resolveSettings({ joinAs: "active" as "readOnly" })).toThrow("joinAs must be one");
     expect(() => resolveSettings({ joinTimeoutMs: 0 })).toThrow("joinTimeoutMs must be a number");
   });
 
-  it("takes a zone that a header carries unchanged", () => {
+  it("accepts only zones that can be sent unchanged in a header", () => {
     for (const zone of ["", "a", "eu-west-1a", "rack 7", "~".repeat(64)]) {
       expect(resolveSettings({ zone }).zone).toBe(zone);
     }
     for (const zone of [" a", "a ", "~".repeat(65), "a\nb", "Zürich", 7 as never]) {
-      expect(() => resolveSettings({ zone }), String(zone)).toThrow("zone must be a text");
+      expect(() => resolveSettings({ zone }), String(zone)).toThrow("zone must be a string");
     }
   });
 
-  it("replaces members only after a silence that no election explains", () => {
+  it("requires replaceAfterMs to be 0 or well above the election timeout", () => {
     expect(resolveSettings().replaceAfterMs).toBe(0);
     expect(resolveSettings({ replaceAfterMs: 2_000 }).replaceAfterMs).toBe(2_000);
     const quick = { electionTimeoutMs: 300, heartbeatIntervalMs: 50 };
@@ -62,22 +64,22 @@ describe("resolveSettings", () => {
     expect(() => resolveSettings({ replaceAfterMs: 2_000.5 })).toThrow("must be an integer");
   });
 
-  it("takes a member that is undefined for absent", () => {
+  it("treats an undefined setting as absent", () => {
     expect(resolveSettings({ requestTimeoutMs: undefined })).toEqual(resolveSettings());
   });
 
-  it("lets the lease follow the election timeout", () => {
+  it("derives the leader lease duration from the election timeout", () => {
     const { raft } = resolveSettings({ electionTimeoutMs: 3_000 });
     expect(raft.leaseDurationMs).toBeGreaterThan(2_000);
   });
 
-  it("refuses segments that a permitted command does not fit into", () => {
+  it("rejects a segment size too small for the largest command", () => {
     const tight = { segmentBytes: 1024 * 1024 };
     expect(() => resolveSettings(tight)).toThrow("segmentBytes (1048576) must hold the largest");
     expect(() => resolveSettings({ ...tight, valueBytesMax: 256 * 1024 })).not.toThrow();
   });
 
-  it("takes the longest value that a request can carry twice, and says why not a longer one", () => {
+  it("limits valueBytesMax so that two values fit in one request", () => {
     const sizes = { requestBytesMax: 2 ** 30, segmentBytes: 2 ** 30, logBytesMax: 2 ** 33 };
     const large = { ...sizes, keyBytesMax: 1 };
     const longest = 2 ** 29 - 2 ** 15 - 1;
@@ -88,11 +90,11 @@ describe("resolveSettings", () => {
     ]);
     expect(settingAdvice(ENGINE_DEFAULTS, ENGINE_DEFAULTS)).toEqual([]);
     expect(() => resolveSettings({ ...large, valueBytesMax: longest + 1 })).toThrow(
-      "lower those, as it is 1073741824 at most: a compare-and-swap carries two values",
+      "a request is at most 1073741824 bytes and a compare-and-swap carries two values",
     );
   });
 
-  it("names every bad field in one error", () => {
+  it("reports all invalid settings in one error", () => {
     const bad = {
       requestTimeoutMs: 0,
       pendingReadsMax: 1.5,
@@ -113,7 +115,7 @@ describe("resolveSettings", () => {
     for (const name of Object.keys(bad ?? {})) expect(message).toContain(name);
   });
 
-  it("wants a log that can shrink at its bound: by a snapshot, in whole segments", () => {
+  it("requires logBytesMax to leave space for snapshotting and purging segments", () => {
     const tail = { logTailBytes: 1_000_000, snapshotLogBytes: 2_000_000, segmentBytes: 4_194_304 };
     const least = 3_000_000 + 4 * 4_194_304;
     expect(() => resolveSettings({ ...tail, logBytesMax: least - 1 })).toThrow(

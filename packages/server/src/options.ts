@@ -36,14 +36,14 @@ import {
   placeConflicts,
   zoneProblem,
 } from "./settings/place-settings.js";
-import { logConflicts, roomConflicts } from "./settings/setting-conflicts.js";
+import { logConflicts, segmentConflicts } from "./settings/setting-conflicts.js";
 import {
   DRIVER_RULES,
   JOIN_RULES,
   type StorageSettings,
   WATCH_RULES,
 } from "./settings/setting-rules.js";
-import { ROOM_DEFAULTS, ROOM_RULES, type RoomSettings } from "./settings/store-room.js";
+import { QUOTA_DEFAULTS, QUOTA_RULES, type RoomSettings } from "./settings/store-room.js";
 import {
   PORT_DEFAULTS,
   PORT_RULES,
@@ -53,7 +53,7 @@ import {
 
 type RaftSettings = Omit<RaftOptions, "pendingReadsMax">;
 
-/** Everything that can be set about a node, in one flat list. Each has a default. */
+/** All settings of a node, as one flat object. Every setting has a default. */
 export interface EngineSettings
   extends RaftSettings,
     DriverOptions,
@@ -64,44 +64,53 @@ export interface EngineSettings
     SecuritySettings,
     PortSettings,
     PlaceSettings {
-  /** `host:port` at which others reach this node. Recorded when the data directory is made. */
+  /**
+   * The `host:port` at which peers and clients reach this node. Recorded when the data directory is
+   * created.
+   */
   readonly address: string;
-  /** The id of this node, from 1. Recorded when the data directory is made. */
+  /** This node's id, 1 or greater. Recorded when the data directory is created. */
   readonly nodeId: number;
   /**
-   * All first members of a new cluster, this node among them: a record of id → `host:port`, the same as
-   * text, `"1=host:port,2=host:port"`, or a pattern. `"node-{1..3}:9081"` stands for members 1 to 3, and
-   * `{0..2}` too, as pods count from 0. Used when the data directory is made: afterwards the log rules.
-   * A node that continues the pattern, such as node 4, joins them. `undefined` starts a cluster of one.
+   * The initial members of a new cluster, including this node: a record of id → `host:port`, a
+   * string such as `"1=host:port,2=host:port"`, or a pattern. The pattern `"node-{1..3}:9081"`
+   * means members 1 to 3, and so does `{0..2}`, because pods count from 0. A node beyond the
+   * pattern's range, such as node 4, joins those members.
+   *
+   * Defines the membership only when the data directory is created; after that, the log does.
+   * `undefined` starts a single-node cluster.
    */
   readonly initialCluster: InitialCluster | string | undefined;
   /**
-   * Nodes of a running cluster that this node is to join, as a list of `host:port` or as
-   * `"host:port,host:port"`. Used once, when the data directory is made. Not together with
+   * Members of a running cluster to join, as an array of `host:port` or as `"host:port,host:port"`.
+   * The node joins once, when its data directory is created. Cannot be combined with
    * `initialCluster`.
    */
   readonly join: readonly string[] | string | undefined;
-  /** Whether a node that joins becomes a voter once it has caught up, or never. */
+  /** Whether a joining node becomes a voter once it has caught up, or stays a read-only learner. */
   readonly joinAs: JoinAs;
-  /** Milliseconds that a node which joins tries to be taken in before it gives up. */
+  /** How long a node keeps trying to join before it gives up, in milliseconds. */
   readonly joinTimeoutMs: number;
-  /** Tells two clusters with the same initial members apart; the same on all of them. */
+  /**
+   * Distinguishes clusters that have the same initial members. Must be the same on every member.
+   */
   readonly clusterToken: string;
   /**
-   * First members that are gone for good before there was a cluster, by their ids: a list of numbers, or
-   * one as text, `"2,3"`. The others found it without them. Means nothing once the log has an entry.
-   * `undefined`: all of them are needed once.
+   * Ids of initial members that were permanently lost before the cluster formed, as an array or a
+   * string such as `"2,3"`. The remaining members bootstrap without them. Ignored once the log has
+   * an entry. If `undefined`, bootstrapping waits for every initial member.
    */
   readonly foundWithout: readonly number[] | string | undefined;
 }
 
-/** Settings as given; a member given as `undefined` counts as absent. */
+/** Settings as passed by the user. All are optional, and `undefined` selects the default. */
 export type EngineSettingsInput = {
   readonly [K in Exclude<keyof EngineSettings, "nodeId">]?: EngineSettings[K] | undefined;
 } & {
   /**
-   * The id of this node, from 1. `"auto"` is the member of `initialCluster` whose address begins with the host
-   * name of this machine, or with one of its IP addresses. Recorded when the data directory is made.
+   * This node's id, 1 or greater. `"auto"` selects the member of `initialCluster` whose address
+   * starts with this machine's host name or one of its IP addresses. Recorded when the data
+   * directory is created.
    * @defaultValue `"auto"` if `initialCluster` is a pattern, else 1
    */
   readonly nodeId?: number | "auto" | undefined;
@@ -109,12 +118,12 @@ export type EngineSettingsInput = {
 
 const { pendingReadsMax: _, ...raftDefaults } = resolveRaftOptions();
 
-/** What an engine runs with when it is not told otherwise; the CLI's help shows the same. */
+/** The default value of every engine setting. The CLI's help shows the same values. */
 export const ENGINE_DEFAULTS: EngineSettings = Object.freeze({
   ...raftDefaults,
   ...DRIVER_DEFAULTS,
   ...KV_LIMITS_DEFAULTS,
-  ...ROOM_DEFAULTS,
+  ...QUOTA_DEFAULTS,
   ...STORAGE_DEFAULTS,
   ...WATCH_DEFAULTS,
   ...SECURITY_DEFAULTS,
@@ -136,14 +145,14 @@ export interface JoinSettings {
   readonly timeoutMs: number;
 }
 
-/** Settings that were checked, sorted by who takes them. */
+/** Validated settings, grouped by the component that uses them. */
 export interface ResolvedSettings extends PlaceSettings {
   readonly address: string;
   readonly nodeId: NodeId;
   readonly initialCluster: InitialCluster | undefined;
   /**
-   * How the cluster is joined when the data directory is new, if it is. With `initialCluster` beside it, that was
-   * a pattern which this node continues.
+   * How to join a running cluster if the data directory is new. If `initialCluster` is also set, it
+   * was a pattern and this node lies beyond its range.
    */
   readonly join: JoinSettings | undefined;
   readonly clusterToken: string;
@@ -159,9 +168,9 @@ export interface ResolvedSettings extends PlaceSettings {
 }
 
 /**
- * Fills in defaults and checks every field and the relations between them.
+ * Fills in defaults, then validates each setting and checks for conflicts between them.
  *
- * @throws EngineError `INVALID_REQUEST`, naming every bad field at once
+ * @throws EngineError `INVALID_REQUEST`, listing all invalid settings
  */
 export function resolveSettings(input: EngineSettingsInput = {}): ResolvedSettings {
   const given = Object.entries(input).filter(([, value]) => value !== undefined);
@@ -175,8 +184,8 @@ export function resolveSettings(input: EngineSettingsInput = {}): ResolvedSettin
   const security = pick(given, SECURITY_DEFAULTS);
   checkFields(problems, security, SECURITY_RULES);
   problems.push(...problemsOf(securityConflicts(security)));
-  const room = pick(given, ROOM_DEFAULTS);
-  checkFields(problems, room, ROOM_RULES);
+  const room = pick(given, QUOTA_DEFAULTS);
+  checkFields(problems, room, QUOTA_RULES);
   const ports = pick(given, PORT_DEFAULTS);
   checkFields(problems, ports, PORT_RULES);
   const place = pick(given, PLACE_DEFAULTS);
@@ -200,7 +209,7 @@ export function resolveSettings(input: EngineSettingsInput = {}): ResolvedSettin
   const limits = attempt(problems, () => resolveKvLimits(only(given, KV_LIMITS_DEFAULTS)));
   if (raft !== undefined) problems.push(...problemsOf(placeConflicts(place, raft)));
   if (limits !== undefined) {
-    problems.push(...problemsOf(roomConflicts(limits, storage)));
+    problems.push(...problemsOf(segmentConflicts(limits, storage)));
     problems.push(...problemsOf(portConflicts(ports, limits)));
   }
   if (problems.length > 0 || raft === undefined || limits === undefined || !id) {
@@ -233,13 +242,13 @@ function resolveNodeId(value: number): NodeId {
   }
 }
 
-/** @throws EngineError `INVALID_REQUEST` for what is no list of node ids */
+/** @throws EngineError `INVALID_REQUEST` if the value is not a list of node ids */
 function resolveIds(value: readonly number[] | string): readonly NodeId[] {
   const ids = typeof value === "string" ? value.split(",").filter((id) => id.trim() !== "") : value;
   if (Array.isArray(ids) && ids.every((id) => /^\s*[1-9]\d{0,9}\s*$/.test(String(id)))) {
     return ids.map((id) => resolveNodeId(Number(id)));
   }
-  const message = `bad list of nodes: foundWithout must be ids as in 2,3, got ${shownSetting(value)}`;
+  const message = `bad list of nodes: foundWithout must be a list of ids such as 2,3, got ${shownSetting(value)}`;
   throw new EngineError("INVALID_REQUEST", message);
 }
 
@@ -257,7 +266,7 @@ function resolveJoin(input: EngineSettingsInput): JoinSettings | undefined {
   if (join === undefined) return undefined;
   if (initialCluster !== undefined) {
     throw badJoin(
-      "join and initialCluster exclude each other: a node founds a cluster or joins one",
+      "join and initialCluster are mutually exclusive: a node either bootstraps a cluster or joins one",
     );
   }
   try {
@@ -268,7 +277,7 @@ function resolveJoin(input: EngineSettingsInput): JoinSettings | undefined {
   }
 }
 
-/** A node whose id continues the pattern of the first members is none of them, and joins them. */
+/** A node whose id lies beyond the `initialCluster` pattern joins the initial members. */
 function joinByPattern(
   { initialCluster, joinAs, joinTimeoutMs }: EngineSettingsInput,
   id: NodeId | undefined,
@@ -313,7 +322,7 @@ function attempt<T>(problems: string[], resolve: () => T): T | undefined {
   }
 }
 
-/** The given fields among those of `defaults`. */
+/** Returns the given settings whose names appear in `defaults`. */
 function only<T extends object>(given: readonly [string, unknown][], defaults: T): Partial<T> {
   return Object.fromEntries(given.filter(([name]) => Object.hasOwn(defaults, name))) as Partial<T>;
 }

@@ -1,13 +1,13 @@
 import { describe, expect, it } from "vitest";
 import { ProcessRef } from "./process-ref.js";
 
-/** Timers that keep this process alive. */
+/** Counts the timers that keep this process alive. */
 function timers(): number {
   return process.getActiveResourcesInfo().filter((kind) => kind === "Timeout").length;
 }
 
 describe("ProcessRef", () => {
-  it("holds the process from the first hold to the last release, each counted once", () => {
+  it("keeps the process alive until the last hold is released, ignoring double releases", () => {
     const before = timers();
     const keepAlive = new ProcessRef();
     const releases = [keepAlive.hold(), keepAlive.hold()];
@@ -19,7 +19,7 @@ describe("ProcessRef", () => {
     expect(timers()).toBe(before);
   });
 
-  it.each(["resolves", "rejects"])("lets go when the promise %s", async (how) => {
+  it.each(["resolves", "rejects"])("releases the hold when the promise %s", async (how) => {
     const before = timers();
     const keepAlive = new ProcessRef();
     const promise = how === "resolves" ? Promise.resolve(1) : Promise.reject(new Error("no"));

@@ -2,7 +2,7 @@ import type { Clock } from "@d-engine/core";
 import { ProcessRef as BaseProcessRef } from "@d-engine/node";
 import { nodeClock } from "@d-engine/storage";
 
-/** Keeps this process from exiting while somebody waits for what only background timers bring about. */
+/** Keeps the process alive while a caller awaits work that is driven only by unref'd timers. */
 export class ProcessRef extends BaseProcessRef {
   constructor(clock: Pick<Clock, "keepProcess"> = nodeClock) {
     super(clock);

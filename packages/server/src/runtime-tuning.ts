@@ -2,14 +2,14 @@ import { constants, type PerformanceEntry, PerformanceObserver } from "node:perf
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { memoryLimits } from "./settings/memory-limits.js";
 
-/** By how much the heap may grow between two full collections. V8 itself chooses between 10 and 300. */
+/** Heap growth allowed between full collections, in percent. V8's own choice is 10 to 300. */
 const growthPercent = 200;
-/** Of the memory of the machine or container, how much may wait for such a collection. */
+/** Maximum fraction of machine or container memory that uncollected garbage may occupy. */
 const garbageShare = 1 / 8;
 
 /**
- * Bytes of bytecode that the optimizer may inline: of one function, and in all. A lone call passes through many
- * small layers whose code has left the processor's caches since the call before, and is faster in one piece.
+ * Inlining budgets in bytes of bytecode, per function and in total. A single request passes through
+ * many small layers whose code has dropped out of the CPU caches, and runs faster when inlined.
  */
 const inlining = {
   "max-inlined-bytecode-size": 1_200,
@@ -17,11 +17,11 @@ const inlining = {
   "max-inlined-bytecode-size-absolute": 12_000,
 } as const;
 
-/** What is tuned. */
+/** The parts of the Node.js runtime that tuning reads and changes. */
 export interface Runtime {
   /** The flags that Node.js was started with. */
   readonly givenFlags: readonly string[];
-  /** The memory of the machine, or of the container if that is less. */
+  /** Returns the machine's memory, or the container's limit if that is lower. */
   machineBytes(): number;
   usedHeapBytes(): number;
   setFlag(flag: string): void;
@@ -41,10 +41,10 @@ export const nodeRuntime: Runtime = {
 };
 
 /**
- * Adjusts V8's optimizer and garbage collector for a process that runs nothing but a node, for the rest of its life.
- * A flag that Node.js was started with keeps its value.
+ * Tunes V8's optimizer and garbage collector for a process that only runs a node. The changes last
+ * until the process exits. Flags passed to Node.js keep their values.
  *
- * Engines never call this, because their process belongs to the program that embeds them.
+ * Engines never call this, because the process belongs to the embedding program.
  *
  * @example
  * ```ts
@@ -58,9 +58,9 @@ export function tuneRuntime(runtime: Runtime = nodeRuntime): void {
 }
 
 /**
- * Makes full collections rarer while the heap is small. V8 sets the distance between them by how fast objects grow
- * old, but counts buffers toward that distance. A follower keeps many buffers and few objects, so it would mark its
- * whole heap after every 8 MB of writes.
+ * Makes full collections less frequent while the heap is small. V8 spaces them by the rate at which
+ * objects are promoted, but also counts buffers toward the next one. A follower holds many buffers
+ * and few objects, so it would otherwise mark its whole heap after every 8 MB of writes.
  */
 function paceCollector(runtime: Runtime): void {
   const garbageBytesMax = runtime.machineBytes() * garbageShare;

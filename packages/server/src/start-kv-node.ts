@@ -11,23 +11,23 @@ import type { ResolvedSettings } from "./options.js";
 import type { PeerTransport } from "./peers/peer-transport.js";
 import type { NodeSecurity } from "./security/node-security.js";
 import { settingAdvice } from "./settings/setting-conflicts.js";
-import { ownRoom, watchHeap } from "./settings/store-room.js";
+import { ownQuota, watchHeap } from "./settings/store-room.js";
 import { keepingStoredFiles } from "./settings/stored-files.js";
-import { givenAddresses, type StartSurroundings, startNode, waysToJoin } from "./start-node.js";
+import { givenAddresses, joinTransport, type StartSurroundings, startNode } from "./start-node.js";
 import { type NodePorts, nodePorts, requestMemoryBytes } from "./wire/node-ports.js";
 
-/** A running node of the key-value store. */
+/** A running key-value node and its components. */
 export interface StartedKvNode {
   readonly node: KvNode;
   readonly lease: LeaseFeed;
-  /** Bounds and counts the passwords that are checked here. */
+  /** Rate-limits and counts this node's password checks. */
   readonly attempts: Attempts;
   readonly peers: PeerTransport;
   readonly security: NodeSecurity;
   readonly instances: Member<unknown, PeerTransport>["instances"];
   readonly founding: Member<unknown, PeerTransport>["founding"];
   readonly search: Member<unknown, PeerTransport>["search"];
-  /** Bounds and counts of the ports that are opened for the node. */
+  /** Limits and counters shared by the node's listeners. */
   readonly ports: NodePorts;
   readonly logger: Logger;
   readonly diskSpace: DiskSpace;
@@ -37,7 +37,7 @@ export interface StartedKvNode {
 }
 
 /**
- * Starts the key-value store over a data directory, which is made if it is missing.
+ * Starts a key-value node on a data directory, creating the directory if needed.
  *
  * @throws EngineError `DATA_DIR_LOCKED`, `DATA_CORRUPTION`, `VERSION_MISMATCH`, `DISK_FULL`,
  *   `STORAGE_PERMISSION_DENIED`, `STORAGE_IO_ERROR`, or `INVALID_REQUEST` for a bad directory
@@ -54,7 +54,7 @@ export async function startKvNode(
   const directory = new OwnedDirectory(dataDir, hooks.claim, hooks.logger);
   const { path, fileSystem } = directory;
   await naming("creating", path, () => fileSystem.mkdir(path));
-  // The storage may be closed and reopened during a start, and must find the same directory each time.
+  // Pin the directory: startup may close and reopen the storage, and must find the same one.
   const unpin = await naming("opening", path, () => directory.pin());
   try {
     const isTemporary = hooks.claim?.onYield !== undefined;
@@ -76,15 +76,15 @@ async function openOrRejoin(
   const started = await openKvNode(directory, settings, hooks);
   const { node, founding, search, security } = started;
   const { members } = node.driver.configuration;
-  // Beside the others, which are greeted where they were.
+  // Also contact new addresses from the settings, while the known ones are checked below.
   void search?.greetNew(members);
   const objection = node.status().lastLogIndex > 0 && (await founding?.objection(members));
   if (!objection) return started;
   const addresses = givenAddresses(settings);
-  const way = { ...waysToJoin(security), settings, hooks, members, addresses };
+  const rejoinSetup = { ...joinTransport(security), settings, hooks, members, addresses };
   await node.driver.close();
   const files = { directory: directory.path, fileSystem: directory.fileSystem };
-  await returnWithNewDirectory(files, node.identity, objection, way);
+  await returnWithNewDirectory(files, node.identity, objection, rejoinSetup);
   return await openKvNode(directory, settings, hooks);
 }
 
@@ -96,7 +96,7 @@ async function openKvNode(
   const { path: directory, fileSystem } = owned;
   const logger = hooks.logger ?? silentLogger;
   for (const line of settingAdvice(settings.limits, settings.ports)) logger.warn(line);
-  const room = new MemoryQuota(ownRoom(settings.room, hooks.storeCopies));
+  const room = new MemoryQuota(ownQuota(settings.room, hooks.storeCopies));
   const store = new KvStateMachine({ ...settings.limits, room });
   store.appliesInParts = true;
   const storage = nodeFileStorage(directory, { ...settings.storage, clock: nodeClock, fileSystem });
@@ -115,7 +115,7 @@ async function openKvNode(
   const { features, diagnostics, lease } = started;
   if (driver.identity.joinedAt > 0) await forgetPendingJoin(directory, fileSystem);
   const node = new KvNode(driver, store, features, settings.watch, peers.admission.guard);
-  keepRoom({ node, peers, logger });
+  syncQuota({ node, peers, logger });
   const nowMs = (): number => nodeClock.nowMs();
   const ports = nodePorts(settings.ports, logger, nowMs, {
     onRefused: (refused) => diagnostics.connectionRefused(refused),
@@ -131,7 +131,11 @@ async function openKvNode(
   return { ...running, ports, logger, diskSpace, logCounters, directory: owned };
 }
 
-function keepRoom({ node, peers, logger }: Pick<StartedKvNode, "node" | "peers" | "logger">): void {
+function syncQuota({
+  node,
+  peers,
+  logger,
+}: Pick<StartedKvNode, "node" | "peers" | "logger">): void {
   const { driver, store } = node;
   const keeper = new QuotaSync({
     self: driver.identity.nodeId,

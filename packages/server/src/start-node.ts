@@ -23,7 +23,7 @@ import { type FileSystem, nodeClock } from "@d-engine/storage";
 import type { DirectoryClaim } from "@d-engine/storage/internal";
 import { bootstrapIdentity, randomId } from "./bootstrap/initial-cluster.js";
 import { settingsThatDisagree } from "./bootstrap/stored-identity.js";
-import { findFirstPlace } from "./join/first-place.js";
+import { rejoinInitialMember } from "./join/first-place.js";
 import { beginsEmpty, pullFirstSnapshot } from "./join/first-snapshot.js";
 import { replaceEmptyDirectory } from "./join/replace-directory.js";
 import { Diagnostics } from "./observability/diagnostics.js";
@@ -36,27 +36,30 @@ import { systemRandom } from "./system-random.js";
 import { dialer, dialNowhere } from "./wire/dial.js";
 import { messageSizes } from "./wire/message-sizes.js";
 
-/** What a start may be given besides settings. */
+/** Optional logger, progress callback and abort signal for starting a node. */
 export interface StartHooks {
-  /** Where lines for people go. @defaultValue nowhere */
+  /** Receives the node's log lines. @defaultValue no logging */
   readonly logger?: Logger | undefined;
-  /** Told several times a second while a long log is read and replayed. */
+  /** Called several times a second while a long log is read and replayed. */
   readonly onProgress?: ((progress: RecoveryProgress) => void) | undefined;
-  /** Ends a start that is under way, which then rejects with its reason. No use afterwards. */
+  /**
+   * Aborts startup, which then rejects with the signal's reason. Has no effect once the node has
+   * started.
+   */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** What the program around a node knows of it. */
+/** Startup options supplied by the program that runs the node. */
 export interface StartSurroundings extends StartHooks {
   /**
-   * `host:port` at which other members and clients reach this node.
-   * @defaultValue it cannot be called, or not at an address that is known
+   * The `host:port` at which peers and clients reach this node.
+   * @defaultValue none; the node is not listening, or its address is unknown
    */
   readonly reachedAt?: string | undefined;
   /** @internal */
   readonly claim?: DirectoryClaim | undefined;
   /**
-   * How many threads of the process hold all data.
+   * The number of threads in the process that each hold all data. @internal
    * @internal
    */
   readonly storeCopies?: number | undefined;
@@ -66,32 +69,35 @@ export interface StartNodeSetup<Result> extends StartSurroundings {
   readonly storage: StorageEngine;
   readonly stateMachine: StateMachine<Result>;
   readonly settings: ResolvedSettings;
-  /** Of a state machine whose commands are stamped (rule R15). */
+  /** The timestamp source, for a state machine whose commands carry the cluster time. */
   readonly stamps?: StampSource | undefined;
-  /** What the store may take in memory, for the other members to know. */
+  /** The store's memory quota, which is announced to the other members. */
   readonly room?: MemorySize | undefined;
-  /** Whether the applied state requires users. @defaultValue the state machine has no users */
+  /** Whether authentication is enabled in the applied state. @defaultValue always disabled */
   readonly isAuthEnabled?: (() => boolean) | undefined;
   /**
-   * The instance id of a directory that joins a cluster, the same after a crash on the way.
-   * @defaultValue one that is drawn at each start
+   * Returns the instance id to join a cluster with. It must survive a crash during the join.
+   * @defaultValue a new random id at each start
    */
   readonly joinInstanceId?: (() => Promise<string>) | undefined;
-  /** Absolute path of the data directory, if there is one: a first member that lost its own can be given another. */
+  /**
+   * The data directory's absolute path, if any. Lets an initial member that lost its data rejoin
+   * with a new directory.
+   */
   readonly directory?: string | undefined;
-  /** File access that is bound to that directory. @defaultValue access by path */
+  /** A file system bound to `directory`. @defaultValue access by path */
   readonly fileSystem?: FileSystem | undefined;
 }
 
-/** A running node, and the way its peers reach it: hand `peers` to the server of its port. */
+/** A running node. Pass `peers` to its gRPC server so that other members can reach it. */
 export interface StartedNode<Result> extends Member<Result, PeerTransport> {
-  /** What connections are made and taken with. */
+  /** The TLS configuration and cluster secret for the node's connections. */
   readonly security: NodeSecurity;
   readonly diagnostics: Diagnostics;
   readonly lease: LeaseFeed;
 }
 
-/** Starts a node on this process's clock and network, over any storage and state machine. */
+/** Starts a node with the real clock and network, on any storage engine and state machine. */
 export async function startNode<Result>(
   setup: StartNodeSetup<Result>,
 ): Promise<StartedNode<Result>> {
@@ -118,7 +124,7 @@ async function startSecured<Result>(
   logger: Logger,
 ): Promise<StartedNode<Result>> {
   const { settings, onProgress, signal } = setup;
-  // Between two attempts to join, or to pull, nothing else keeps the process running.
+  // Nothing else keeps the process alive between attempts to join or to pull a snapshot.
   const storage = await new ProcessRef().during(openStorage(setup, security, logger));
   const { raft, driver: options, storage: files, ports } = settings;
   const sizes = messageSizes({ ...raft, ...options, ...files, ...ports });
@@ -126,7 +132,7 @@ async function startSecured<Result>(
   const diagnostics = new Diagnostics(storage.identity);
   const lease = new LeaseFeed();
   const isTemporary = setup.claim?.onYield !== undefined;
-  const ways = waysOut(security);
+  const outbound = outboundOptions(security);
   const member = await startMember({
     storage,
     stateMachine: setup.stateMachine,
@@ -134,7 +140,7 @@ async function startSecured<Result>(
     connect: (parts) =>
       new PeerTransport({
         ...parts,
-        ...(isTemporary ? { ...ways, dial: dialNowhere(ways.dial) } : ways),
+        ...(isTemporary ? { ...outbound, dial: dialNowhere(outbound.dial) } : outbound),
         logger,
         nowMs: () => nodeClock.nowMs(),
         random: () => systemRandom.next(),
@@ -149,7 +155,7 @@ async function startSecured<Result>(
     options: { ...options, snapshotChunkBytes },
     commandBytesMax,
     skipsMaintenance: isTemporary,
-    greet: isTemporary ? undefined : greeter(waysToJoin(security).connect),
+    greet: isTemporary ? undefined : greeter(joinTransport(security).connect),
     secret: security.secret,
     isAuthEnabled: setup.isAuthEnabled,
     room: setup.room,
@@ -169,7 +175,7 @@ async function startSecured<Result>(
   return { ...member, security, diagnostics, lease };
 }
 
-/** Where the settings of this start say that other members are. */
+/** Returns the addresses of the other members according to the settings. */
 export function givenAddresses({
   nodeId: self,
   initialCluster,
@@ -182,7 +188,7 @@ export function givenAddresses({
   return first.filter(({ id }) => id !== self);
 }
 
-/** Opens the storage, made for a node that founds a cluster or joins one if it is new. */
+/** Opens the storage. If it is new, first bootstraps or joins a cluster. */
 async function openStorage<Result>(
   setup: StartNodeSetup<Result>,
   security: NodeSecurity,
@@ -207,14 +213,15 @@ async function openStorage<Result>(
     for (const line of settingsThatDisagree(settings, found.identity)) logger.warn(line);
   }
   if (setup.claim?.onYield !== undefined) return found;
-  const place = await takeFirstPlace(setup, found, security, logger);
-  const storage = place === undefined ? found : await setup.storage.open(openOptions);
-  // After a crash on the way nobody says whether there is a snapshot; the leader makes one then.
-  const known: Joined | undefined = place ?? joined;
+  const rejoined = await rejoinIfEmpty(setup, found, security, logger);
+  const storage = rejoined === undefined ? found : await setup.storage.open(openOptions);
+  // After a crash mid-join we do not know if a snapshot exists, so ask; the leader creates one if
+  // needed.
+  const known: Joined | undefined = rejoined ?? joined;
   const wanted = beginsEmpty(storage) && (known === undefined || known.hasSnapshot);
-  if ((join === undefined && place === undefined) || !wanted) return storage;
+  if ((join === undefined && rejoined === undefined) || !wanted) return storage;
   const endpoints = [...(known === undefined ? [] : [known.leader]), ...(join?.endpoints ?? [])];
-  const first = { storage, endpoints, crc32, logger, signal, ...waysOut(security) };
+  const first = { storage, endpoints, crc32, logger, signal, ...outboundOptions(security) };
   let pulled = false;
   try {
     pulled = await pullFirstSnapshot(first);
@@ -227,8 +234,10 @@ async function openStorage<Result>(
   return await setup.storage.open(openOptions);
 }
 
-/** Resolves to how the node was taken in, with the storage closed and its directory replaced. */
-async function takeFirstPlace<Result>(
+/**
+ * Rejoins an empty initial member. On success, the storage is closed and its directory replaced.
+ */
+async function rejoinIfEmpty<Result>(
   { settings, directory, fileSystem, signal }: StartNodeSetup<Result>,
   storage: OpenedStorage,
   security: NodeSecurity,
@@ -238,19 +247,19 @@ async function takeFirstPlace<Result>(
   const { address } = settings;
   const mayReplace = settings.replaceAfterMs > 0;
   const addresses = givenAddresses(settings);
-  const ways = { ...waysOut(security), logger, signal };
-  let place: Joined | undefined;
+  const outbound = { ...outboundOptions(security), logger, signal };
+  let rejoined: Joined | undefined;
   try {
     const known = { directory, fileSystem, address, addresses, mayReplace };
-    place = await findFirstPlace(storage, { ...known, ...ways });
+    rejoined = await rejoinInitialMember(storage, { ...known, ...outbound });
   } catch (error) {
     await storage.close();
     throw error;
   }
-  if (place === undefined) return undefined;
+  if (rejoined === undefined) return undefined;
   await storage.close();
-  await replaceEmptyDirectory({ directory, fileSystem }, place.identity, settings);
-  return place;
+  await replaceEmptyDirectory({ directory, fileSystem }, rejoined.identity, settings);
+  return rejoined;
 }
 
 async function askToJoin<Result>(
@@ -263,22 +272,22 @@ async function askToJoin<Result>(
   const instanceId = await (joinInstanceId?.() ?? randomId());
   const hasLostDirectory = settings.replaceAfterMs > 0;
   const who = { nodeId, address, joinAs, instanceId, hasLostDirectory };
-  const ports = { clock: nodeClock, logger, signal, ...waysToJoin(security) };
-  // Between two attempts there is nothing else that would keep the process alive.
+  const ports = { clock: nodeClock, logger, signal, ...joinTransport(security) };
+  // Nothing else keeps the process alive between attempts.
   return await new ProcessRef().during(joinCluster({ ...who, endpoints, timeoutMs, ...ports }));
 }
 
-/** How this node reaches others, and what both sides prove to know. */
-function waysOut(security: NodeSecurity) {
+/** Returns the dialer and cluster secret for connections to other nodes. */
+function outboundOptions(security: NodeSecurity) {
   const { secret, handshakeWarnings } = security;
   const dial = dialer(security);
   if (security.tlsFor() === undefined) return { dial, secret };
   return { dial: loggingHandshakes(dial, handshakeWarnings), secret };
 }
 
-/** The same for a node that is no member yet. */
-export function waysToJoin(security: NodeSecurity) {
-  const { dial, secret } = waysOut(security);
+/** Returns the connect function and cluster secret for a node that is not a member yet. */
+export function joinTransport(security: NodeSecurity) {
+  const { dial, secret } = outboundOptions(security);
   return { connect: (address: string) => dial(address, { kind: "join" }), secret };
 }
 

@@ -1,4 +1,4 @@
 import type { Random } from "@d-engine/core";
 
-/** Chance of a real process. */
+/** The `Random` implementation for production, backed by `Math.random`. */
 export const systemRandom: Random = Object.freeze({ next: () => Math.random() });

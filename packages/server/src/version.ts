@@ -1,2 +1,2 @@
-/** Of all packages; a test compares it with their manifests. */
+/** The version of all d-engine packages. A test checks it against package.json. */
 export const VERSION = "0.3.0";

@@ -3,13 +3,13 @@ import type { NodeAuth } from "../../node/src/kv-node/node-auth.js";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-/** What a test says of a change. */
+/** The fields of an auth change that a test specifies. */
 export type GivenChange = Partial<Omit<AuthCommand, "kind" | "change" | "key" | "rangeEnd">> & {
   readonly key?: string;
   readonly end?: string;
 };
 
-/** A change; what its kind does not speak of is empty, but for something secret. */
+/** Builds an auth change. Unspecified fields are empty, except for a dummy secret. */
 export function authChange(change: AuthCommand["change"], given: GivenChange = {}): AuthCommand {
   const { key = "", end, ...fields } = given;
   return {
@@ -26,7 +26,7 @@ export function authChange(change: AuthCommand["change"], given: GivenChange = {
   };
 }
 
-/** Users `root`, `alice`, who may read and write keys that begin with `k`, and `bob`, with `z`. */
+/** Adds `root`, `alice` (read-write on prefix `k`) and `bob` (read-write on keys from `z`). */
 export async function addUsers(auth: NodeAuth): Promise<void> {
   const team = { role: "team", key: "k", end: "l", right: "readwrite" } as const;
   const other = { role: "other", key: "z", end: "", right: "readwrite" } as const;

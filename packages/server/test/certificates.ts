@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** Whether certificates can be made on this machine. */
+/** Whether `openssl` is available to create certificates. */
 export const hasOpenssl: boolean = (() => {
   try {
     execFileSync("openssl", ["version"], { stdio: "ignore" });
@@ -13,7 +13,7 @@ export const hasOpenssl: boolean = (() => {
   }
 })();
 
-/** Files of one certificate, and what is in them. */
+/** The paths and contents of a certificate and its key. */
 export interface Issued {
   readonly certFile: string;
   readonly keyFile: string;
@@ -21,7 +21,7 @@ export interface Issued {
   readonly key: Buffer;
 }
 
-/** An authority of its own, in a directory; certificates are for 30 days. */
+/** A test CA that keeps its files in a directory. Its certificates are valid for 30 days. */
 export class Authority {
   readonly caFile: string;
   readonly ca: Buffer;
@@ -39,7 +39,10 @@ export class Authority {
     this.ca = readFileSync(this.caFile);
   }
 
-  /** `names` as openssl writes them: `IP:127.0.0.1`, `DNS:node-1`. `more`: further extensions, one per line. */
+  /**
+   * Issues a certificate. `names` uses openssl syntax (`IP:127.0.0.1`, `DNS:node-1`); `more` has
+   * extra extensions, one per line.
+   */
   issue(name: string, names: string, more = ""): Issued {
     const certFile = join(this.#directory, `${name}.pem`);
     const keyFile = join(this.#directory, `${name}-key.pem`);

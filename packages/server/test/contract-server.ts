@@ -18,19 +18,21 @@ import { nodeClock } from "@d-engine/storage";
 import { GRPC_LIMITS } from "../src/wire/limits.js";
 import { startLibraryServer } from "./library-server.js";
 
-/** Fields and methods of our own begin here; those below are the common contract. */
+/** Our own protobuf fields start at this number. Lower numbers belong to upstream's API. */
 const ownFieldsFrom = 100;
 
-/** A node behind a port that has the common contract alone, as servers have that are not ours. */
+/** A server that speaks only upstream's API, as a third-party server would. */
 export interface ContractServer extends AsyncDisposable {
   readonly address: string;
-  /** Methods that were called, in the order in which they were answered; streams when they began. */
+  /** The methods called, in order of response. Streams are recorded when they start. */
   readonly calls: string[];
-  /** Ends every connection at once. */
+  /** Closes all connections immediately. */
   stop(): void;
 }
 
-/** Serves `node` without our services, and without our fields in what it is asked and answers. */
+/**
+ * Serves `node` without our own services, and strips our own fields from requests and responses.
+ */
 export async function startContractServer(
   node: LocalNode,
   listen?: string,

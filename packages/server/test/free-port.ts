@@ -4,7 +4,7 @@ const first = 20_000;
 const count = 12_000;
 let next = Math.floor(Math.random() * count);
 
-/** A loopback port that nobody listens on, below the range from which the system gives its own. */
+/** Finds a free loopback port below the OS's ephemeral port range. */
 export async function freePort(): Promise<number> {
   for (let tries = 0; tries < 200; tries += 1) {
     next = (next + 1) % count;

@@ -35,33 +35,33 @@ import type { LocalWatch, WatchSpec } from "../../node/src/watch/local-watch.js"
 import type { WatchHub } from "../../node/src/watch/watch-hub.js";
 
 /**
- * One node of a cluster whose members share one map: every role and every fault that a gRPC
- * service or a client can meet, without elections. What is set on it holds from the next call on.
+ * A fake node whose cluster shares one map. Simulates any role or fault that a gRPC service or
+ * client can encounter, without elections. Changes to its fields apply from the next call.
  */
 export class MapNode implements LocalNode {
-  /** Nobody is asked for. */
+  /** Authentication is always disabled. */
   readonly auth: NodeAuth = {
     state: new KvStateMachine().auth,
     checkRoot: () => undefined,
     checkUser: () => undefined,
-    change: () => Promise.reject(new EngineError("UNIMPLEMENTED", "a map has no users")),
+    change: () => Promise.reject(new EngineError("UNIMPLEMENTED", "MapNode has no users")),
   };
   readonly #id: NodeId;
   readonly #shared: SharedState;
   /** Thrown by every write or read while set. */
   refusal: EngineError | undefined;
-  /** While true, calls wait until their signal aborts. */
+  /** While true, calls hang until their signal aborts. */
   hangs = false;
-  /** Whether this node leads; set for one node of a cluster. */
+  /** Whether this node is ready to serve when it is the leader. */
   ready = true;
   stopped = false;
-  /** How long its disk has been at one write. */
+  /** The simulated age of the oldest unfinished disk write. */
   diskWaitMs = 0;
-  /** Serves the watches; nothing is written through it. */
+  /** Serves watches. Writes to this node do not reach it. */
   hub: WatchHub | undefined;
-  /** What queries are answered with. */
+  /** The result returned for every query. */
   queryResult: KvQueryResult = { kind: "leases", ids: [] };
-  /** What a write answers besides. */
+  /** Extra fields added to every write's outcome. */
   outcome: Pick<WriteOutcome, "detail"> = {};
   readonly queries: KvQuery[] = [];
   readonly seen: {
@@ -105,10 +105,10 @@ export class MapNode implements LocalNode {
     const { index, term } = configuration.logId;
     if (!this.leads) {
       const leader = this.leaderHint();
-      throw new EngineError("NOT_LEADER", `node ${this.#id} does not lead`, { leader });
+      throw new EngineError("NOT_LEADER", `node ${this.#id} is not the leader`, { leader });
     }
     if (version !== undefined && version !== index) {
-      throw new EngineError("VERSION_CONFLICT", `the members are of version ${index}`);
+      throw new EngineError("VERSION_CONFLICT", `the membership is at version ${index}`);
     }
     const logId = { term, index: (index + 1) as LogIndex };
     const next = changeConfiguration(configuration, change, logId);
@@ -229,7 +229,7 @@ export class MapNode implements LocalNode {
 
   watch(spec: WatchSpec, options?: WatchRequestOptions): LocalWatch {
     if (this.refusal !== undefined) throw this.refusal;
-    if (this.hub === undefined) throw new EngineError("UNIMPLEMENTED", "no hub was given");
+    if (this.hub === undefined) throw new EngineError("UNIMPLEMENTED", "MapNode has no watch hub");
     return this.hub.watch(spec, options);
   }
 
@@ -242,7 +242,7 @@ export class MapNode implements LocalNode {
     if (this.hangs) await aborted(options.signal);
     if (this.refusal !== undefined) throw this.refusal;
     if (!leaderOnly || this.leads) return;
-    throw new EngineError("NOT_LEADER", `node ${this.#id} does not lead`, {
+    throw new EngineError("NOT_LEADER", `node ${this.#id} is not the leader`, {
       leader: this.leaderHint(),
     });
   }
@@ -258,23 +258,23 @@ export class MapNode implements LocalNode {
   }
 }
 
-/** What the nodes of one cluster have in common. */
+/** The state shared by all fake nodes of a cluster. */
 export interface SharedState {
   readonly data: Map<string, Uint8Array>;
   revision: number;
   leaderId: NodeId | undefined;
   members: readonly Member[];
-  /** Index of the entry that made `members`. */
+  /** The index of the log entry that set `members`. */
   configurationIndex: number;
   readonly listeners: Set<MembershipListener>;
 }
 
-/** Other members, made by the next entry, and word of them to whoever listens. */
+/** Sets the members as if by a new log entry, and notifies the listeners. */
 export function publishMembers(shared: SharedState, members: readonly Member[]): void {
   shared.members = members;
   shared.configurationIndex += 1;
   const logId = { term: 1 as Term, index: shared.configurationIndex as LogIndex };
-  for (const tell of shared.listeners) tell({ logId, members, outgoingVoters: undefined });
+  for (const listener of shared.listeners) listener({ logId, members, outgoingVoters: undefined });
 }
 
 export function sharedState(addresses: readonly string[]): SharedState {

@@ -1,14 +1,14 @@
 import { Client, credentials, Metadata, type ServiceError, status } from "@grpc/grpc-js";
 
 export interface RawAnswer {
-  /** Name of the gRPC status. */
+  /** The name of the gRPC status. */
   readonly status: string;
   readonly details: string;
   readonly body: Buffer | undefined;
   readonly trailers: Readonly<Record<string, unknown>>;
 }
 
-/** A gRPC client that sends and receives bytes, as a client in another language would. */
+/** A gRPC client that sends and receives raw bytes, standing in for a third-party client. */
 export class RawClient {
   readonly #client: Client;
 
@@ -47,7 +47,7 @@ export class RawClient {
     });
   }
 
-  /** Opens a server stream; `next` resolves to its messages in order, then to how it ended. */
+  /** Opens a server stream. `next` resolves to each message in order, then to the final status. */
   stream(path: string, request: Uint8Array): RawStream {
     return new RawStream(this.#client, path, request);
   }
@@ -74,7 +74,7 @@ export class RawStream {
     call.on("end", () => this.#push("OK"));
   }
 
-  /** The next message's bytes, or the name of the status that the stream ended with. */
+  /** Resolves to the next message, or to the name of the stream's final status. */
   next(): Promise<Buffer | string> {
     const ready = this.#events.shift();
     if (ready !== undefined) return Promise.resolve(ready);

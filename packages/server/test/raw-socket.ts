@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 
-/** The bytes that every HTTP/2 connection begins with. */
+/** The HTTP/2 connection preface. */
 export const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "latin1");
 
 export const FRAME = {
@@ -15,7 +15,7 @@ export const FRAME = {
   CONTINUATION: 9,
 } as const;
 
-/** One frame of HTTP/2; `length` lies about the payload when it is given. */
+/** Builds an HTTP/2 frame. Pass `length` to declare a wrong payload size. */
 export function frame(
   type: number,
   flags: number,
@@ -31,7 +31,7 @@ export function frame(
   return Buffer.concat([head, payload]);
 }
 
-/** Headers as HPACK literals without indexing or Huffman: readable by any decoder. */
+/** Encodes headers as HPACK literals without indexing or Huffman coding. */
 export function headerBlock(headers: Readonly<Record<string, string>>): Buffer {
   const parts: Buffer[] = [];
   for (const [name, value] of Object.entries(headers)) {
@@ -40,7 +40,7 @@ export function headerBlock(headers: Readonly<Record<string, string>>): Buffer {
   return Buffer.concat(parts);
 }
 
-/** The headers of a call. */
+/** Encodes the headers of a gRPC call. */
 export function callHeaders(path: string, more: Readonly<Record<string, string>> = {}): Buffer {
   return headerBlock({
     ":method": "POST",
@@ -53,7 +53,7 @@ export function callHeaders(path: string, more: Readonly<Record<string, string>>
   });
 }
 
-/** A message in the frame of gRPC; `length` lies about it when it is given. */
+/** Wraps a message in gRPC framing. Pass `length` to declare a wrong size. */
 export function grpcFrame(message: Uint8Array, flag = 0, length = message.length): Buffer {
   const head = Buffer.alloc(5);
   head[0] = flag;
@@ -61,10 +61,10 @@ export function grpcFrame(message: Uint8Array, flag = 0, length = message.length
   return Buffer.concat([head, message]);
 }
 
-/** A plain connection, for what no client of HTTP/2 would send. */
+/** A raw socket, for sending what a real HTTP/2 client would not. */
 export class RawSocket {
   readonly socket: Socket;
-  /** Resolves when the other end, or the system, has ended the connection. */
+  /** Resolves once the connection has closed. */
   readonly closed: Promise<void>;
   #received = Buffer.alloc(0);
 
@@ -81,7 +81,7 @@ export class RawSocket {
 
   static async open(address: string): Promise<RawSocket> {
     const at = address.lastIndexOf(":");
-    // Without a port, it is the path of a socket.
+    // An address without a port is a Unix socket path.
     const socket =
       at < 0 ? connect(address) : connect(Number(address.slice(at + 1)), address.slice(0, at));
     const raw = new RawSocket(socket);
@@ -89,12 +89,12 @@ export class RawSocket {
     return raw;
   }
 
-  /** The newest bytes received. */
+  /** The most recently received bytes. */
   get received(): Buffer {
     return this.#received;
   }
 
-  /** Resolves when these bytes have come, counted from the last time that they did. */
+  /** Resolves once `bytes` have arrived, consuming the input up to that point. */
   async next(bytes: Uint8Array): Promise<void> {
     for (;;) {
       const at = this.#received.indexOf(bytes);
@@ -111,7 +111,7 @@ export class RawSocket {
     if (!this.socket.destroyed) this.socket.write(Buffer.concat(parts));
   }
 
-  /** Says what a client of HTTP/2 says first, and takes what the server says. */
+  /** Sends the client's half of the HTTP/2 handshake, including the SETTINGS ack. */
   greet(): void {
     this.send(PREFACE, frame(FRAME.SETTINGS, 0, 0), frame(FRAME.SETTINGS, 1, 0));
   }
@@ -126,7 +126,7 @@ function stringLiteral(text: string): Buffer {
   return Buffer.concat([hpackInteger(bytes.length), bytes]);
 }
 
-/** An integer with a prefix of seven bits. */
+/** Encodes an HPACK integer with a 7-bit prefix. */
 function hpackInteger(value: number): Buffer {
   if (value < 127) return Buffer.from([value]);
   const out = [127];

@@ -4,8 +4,8 @@ import { status } from "@grpc/grpc-js";
 const prefixBytes = 5;
 
 /**
- * A gRPC stream both ways, written out over HTTP/2: what is paused here is not read ahead by any
- * library, so that a stuck reader can be played.
+ * A bidirectional gRPC stream written directly on HTTP/2. No library reads ahead while it is
+ * paused, so it can simulate a stalled reader.
  */
 export class RawStream {
   readonly #session: ClientHttp2Session;
@@ -35,7 +35,7 @@ export class RawStream {
     this.#stream.on("end", () => this.#over()).on("close", () => this.#over());
   }
 
-  /** The next message's bytes, or the status, with its details, that the stream ended with. */
+  /** Resolves to the next message, or to the stream's final status and details. */
   next(): Promise<Buffer | string> {
     const ready = this.#events.shift();
     if (ready !== undefined) return Promise.resolve(ready);
@@ -53,7 +53,7 @@ export class RawStream {
     this.#stream.end();
   }
 
-  /** Ends stream and connection at once. */
+  /** Closes the stream and its connection immediately. */
   cancel(): void {
     this.#stream.close();
     this.#session.destroy();

@@ -8,7 +8,7 @@ const MIB = 2 ** 20;
 const paced = "--heap-growing-percent=200";
 const unpaced = "--heap-growing-percent=0";
 
-/** Tunes a runtime on a machine with 1 GiB. */
+/** Tunes a fake runtime on a machine with 1 GiB of memory. */
 function tuned(heapMib: number, givenFlags: readonly string[] = []) {
   const flags: string[] = [];
   const listeners: (() => void)[] = [];
@@ -30,7 +30,7 @@ function tuned(heapMib: number, givenFlags: readonly string[] = []) {
   };
 }
 
-it("lets the heap triple only while its garbage fits into an eighth of the memory", () => {
+it("lets the heap triple only while its garbage fits in an eighth of memory", () => {
   expect(tuned(65).growths()).toEqual([]);
   const { growths, collectTo } = tuned(30);
   expect(growths()).toEqual([paced]);
@@ -38,7 +38,7 @@ it("lets the heap triple only while its garbage fits into an eighth of the memor
   expect(growths()).toEqual([paced, unpaced, paced]);
 });
 
-it("leaves alone what the process was started with", () => {
+it("keeps flags that were passed to Node.js", () => {
   const { flags } = tuned(30, ["--heap_growing_percent=30", "--max-inlined-bytecode-size=460"]);
   expect(flags).toEqual([
     "--max-inlined-bytecode-size-cumulative=4000",
@@ -46,15 +46,15 @@ it("leaves alone what the process was started with", () => {
   ]);
 });
 
-it("sets only flags that this version of V8 knows", () => {
+it("sets only flags that this V8 version supports", () => {
   const { flags } = tuned(30);
   expect(flags).toHaveLength(4);
-  // Node.js refuses to start with any other.
+  // Node.js refuses to start with an unknown flag.
   const said = execFileSync(process.execPath, [...flags, "--print", "'started'"]);
   expect(`${said}`.trim()).toBe("started");
 });
 
-it("hears of the full collections of Node.js", async () => {
+it("detects full garbage collections in Node.js", async () => {
   setFlagsFromString("--expose-gc");
   let heard = 0;
   nodeRuntime.onFullCollection(() => {

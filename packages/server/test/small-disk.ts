@@ -3,14 +3,14 @@ import { mkdtempSync, rmdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-/** A file system of its own with little room. */
+/** A small, separately mounted file system. */
 export interface SmallDisk extends Disposable {
   readonly path: string;
-  /** From now on nothing can be written to it. */
+  /** Makes the file system read-only. */
   protect(): void;
 }
 
-/** Mounts one of `kibibytes`; gives the reason where this machine does not let us. */
+/** Mounts a tmpfs of `kibibytes`. Returns the error message if this machine does not allow it. */
 export function smallDisk(kibibytes: number): SmallDisk | string {
   const path = mkdtempSync(join(tmpdir(), "small-disk-"));
   const problem = run("mount", "-t", "tmpfs", "-o", `size=${kibibytes}k`, "tmpfs", path);
@@ -32,7 +32,7 @@ export function smallDisk(kibibytes: number): SmallDisk | string {
   };
 }
 
-/** What went wrong, in one line. */
+/** Runs a command and returns a one-line error if it fails. */
 function run(command: string, ...args: readonly string[]): string | undefined {
   const { status, stderr, error } = spawnSync(command, args, { encoding: "utf8" });
   if (status === 0) return undefined;

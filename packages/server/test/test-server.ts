@@ -12,11 +12,11 @@ export interface TestServer extends AsyncDisposable {
   readonly shared: SharedState;
   readonly server: GrpcServer;
   readonly raw: RawClient;
-  /** Errors that the server took for bugs of ours. */
+  /** The errors that the server reported as internal bugs. */
   readonly bugs: unknown[];
 }
 
-/** A node that leads a cluster of one, served on a free port, and a byte-level client of it. */
+/** Serves a fake single-node leader on a free port and connects a raw client to it. */
 export async function startTestServer(
   options: Partial<GrpcServerOptions> = {},
 ): Promise<TestServer> {

@@ -10,7 +10,7 @@ export interface WatchedServer extends TestServer {
   readonly hub: WatchHub;
 }
 
-/** A test server whose node serves watches of a plain event log. */
+/** Starts a test server whose node serves watches from a plain event log. */
 export async function startWatchedServer(
   options: Partial<WatchBounds> = {},
   server: Partial<GrpcServerOptions> = {},

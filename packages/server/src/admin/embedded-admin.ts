@@ -38,16 +38,16 @@ import { reportOf } from "./node-report.js";
 
 const pieceBytes = 256 * 1024;
 
-/** On whose behalf a cluster is administered. */
+/** The user on whose behalf admin calls are made. */
 export interface Actor {
   readonly caller: Caller;
-  /** What shows other nodes who it is, if anything does. */
+  /** The token that authenticates the user to other nodes, if there is one. */
   readonly token: string | undefined;
 }
 
 /**
- * The administration of a cluster from one of its nodes in this process: what this node can do it
- * does, what only the leader can do goes there.
+ * Administers a cluster through a node in this process. Leader-only operations are forwarded to the
+ * leader.
  */
 export class EmbeddedAdmin implements ClusterAdmin {
   readonly #node: LocalNode;
@@ -59,8 +59,8 @@ export class EmbeddedAdmin implements ClusterAdmin {
   #remote: ClusterAdmin | undefined;
 
   /**
-   * `timeoutMs` is for calls that state no time of their own. Without an actor it is the program that
-   * the node runs in, which may do everything.
+   * `timeoutMs` is the default call timeout. Without `actor`, calls run as the embedding program,
+   * which has full access.
    */
   constructor(
     node: LocalNode,
@@ -123,7 +123,7 @@ export class EmbeddedAdmin implements ClusterAdmin {
       async () => {
         const { role, leaderReady, nodeId } = this.#node.status();
         if (role !== "leader" || !leaderReady) {
-          throw new EngineError("NOT_LEADER", `node ${nodeId} does not lead`);
+          throw new EngineError("NOT_LEADER", `node ${nodeId} is not the leader`);
         }
         const leaderStatus = (call: CallOptions) => this.status(call);
         const own = {
@@ -150,7 +150,7 @@ export class EmbeddedAdmin implements ClusterAdmin {
   async transferLeadership(id: number, options?: CallOptions): Promise<void> {
     ADMIN_CALLS.transferLeadership(options);
     const target = checkedId(id);
-    this.#node.auth.checkRoot(this.#caller, "hand leadership over");
+    this.#node.auth.checkRoot(this.#caller, "transfer leadership");
     await this.#atLeader(
       () => this.#admin.transferLeadership(target),
       (admin) => admin.transferLeadership(id, options),
@@ -182,7 +182,7 @@ export class EmbeddedAdmin implements ClusterAdmin {
   }
 
   async #save({ consistency, signal, timeoutMs }: SnapshotOptions): Promise<SnapshotLabel> {
-    this.#node.auth.checkRoot(this.#caller, "make snapshots");
+    this.#node.auth.checkRoot(this.#caller, "take snapshots");
     const eventual = consistency === "eventual";
     return await saveFreshSnapshot(this.#node, this.#admin, { eventual, signal, timeoutMs });
   }
@@ -204,7 +204,7 @@ export class EmbeddedAdmin implements ClusterAdmin {
     );
   }
 
-  /** What surely had no effect here is asked of the others, who know the leader (C2). */
+  /** Runs the call locally. After `NOT_LEADER`, which has no effect, retries it via the peers. */
   async #atLeader<T>(
     here: () => Promise<T>,
     there: (admin: ClusterAdmin) => Promise<T>,
@@ -212,13 +212,13 @@ export class EmbeddedAdmin implements ClusterAdmin {
     try {
       return await here();
     } catch (error) {
-      const remote = isEngineError(error, "NOT_LEADER") ? this.#others() : undefined;
+      const remote = isEngineError(error, "NOT_LEADER") ? this.#remoteAdmin() : undefined;
       if (remote === undefined) throw error;
       return await there(remote);
     }
   }
 
-  #others(): ClusterAdmin | undefined {
+  #remoteAdmin(): ClusterAdmin | undefined {
     const { configuration, nodeId } = this.#node.status();
     const others = configuration.members.filter(({ id }) => id !== nodeId);
     if (others.length === 0) return undefined;

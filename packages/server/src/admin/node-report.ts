@@ -2,7 +2,7 @@ import type { NodeReport } from "@d-engine/client";
 import type { LocalNodeStatus } from "@d-engine/node";
 import { VERSION } from "../version.js";
 
-/** How a node stands, for whoever asks. */
+/** Converts a node's status to the report that the admin API returns. */
 export function reportOf(status: LocalNodeStatus): NodeReport {
   const { nodeId, role, term, leaderId, leaderReady, peers } = status;
   const { lastLogIndex, commitIndex, lastApplied, revision, keys, logBytes } = status;

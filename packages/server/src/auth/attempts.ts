@@ -1,26 +1,26 @@
 import { EngineError } from "@d-engine/core";
 
-/** Failures of one name that are free, and how fast they are forgiven. */
+/** Failed logins allowed per user name before throttling, and the rate at which they decay. */
 const failuresMax = 10;
-const forgivenPerMs = 1 / 1_000;
-/** Names with failures that are remembered; beyond, the one that failed first is forgotten. */
+const decayPerMs = 1 / 1_000;
+/** Maximum user names tracked. Beyond this, the name with the oldest failure is evicted. */
 const namesMax = 1_024;
-/** Passwords under way or waiting, of all names. */
+/** Maximum password hashes running or queued, across all users. */
 const waitingMax = 64;
 
-/** A reading of the counters. */
+/** Counters of login attempts. */
 export interface AuthMetrics {
   readonly authSucceeded: number;
-  /** Wrong names and passwords. */
+  /** Logins rejected for a wrong user name or password. */
   readonly authFailed: number;
-  /** Turned away before anything was looked at. */
+  /** Logins rejected by the rate limit before the password was checked. */
   readonly authLimited: number;
 }
 
 /**
- * Bounds what guessing passwords can cost and gain on one node. They are hashed one at a time, as
- * each takes a thread of the pool in which the log is written too; and a name that failed too often
- * has to wait. Whoever fails in the name of another holds up its next password, but no token.
+ * Rate-limits password guessing on one node. Passwords are hashed one at a time, because hashing
+ * shares the thread pool with log writes. A user name with too many failures has to wait, so an
+ * attacker can delay that user's password logins but cannot block their tokens.
  */
 export class Attempts {
   readonly #nowMs: () => number;
@@ -31,7 +31,7 @@ export class Attempts {
   #failed = 0;
   #limited = 0;
 
-  /** By a monotonic clock. */
+  /** `nowMs` must be monotonic. */
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs;
   }
@@ -45,7 +45,7 @@ export class Attempts {
   }
 
   /**
-   * Runs `check`, in its turn; its answer says whether the password was right.
+   * Queues `check`, which resolves to whether the password is correct, and counts the result.
    *
    * @throws EngineError `RATE_LIMITED`
    */
@@ -57,10 +57,10 @@ export class Attempts {
     return isRight;
   }
 
-  /** Runs what hashes a password, one at a time. @throws EngineError `RATE_LIMITED` */
+  /** Runs password hashing jobs one at a time. @throws EngineError `RATE_LIMITED` */
   async inTurn<T>(work: () => Promise<T>): Promise<T> {
     if (this.#waiting >= waitingMax) {
-      throw this.#tooMany(`${waitingMax} passwords are being checked on this node`, 1_000);
+      throw this.#tooMany(`this node already has ${waitingMax} password checks pending`, 1_000);
     }
     this.#waiting += 1;
     const before = this.#last;
@@ -79,8 +79,8 @@ export class Attempts {
   #admit(name: string): void {
     const count = this.#countOf(name);
     if (count < failuresMax) return;
-    const waitMs = Math.ceil((count - failuresMax + 1) / forgivenPerMs);
-    throw this.#tooMany("there were too many failed attempts for this name on this node", waitMs);
+    const waitMs = Math.ceil((count - failuresMax + 1) / decayPerMs);
+    throw this.#tooMany("too many failed logins for this user name on this node", waitMs);
   }
 
   #fail(name: string): void {
@@ -94,11 +94,11 @@ export class Attempts {
     this.#failures.set(name, { count, sinceMs: this.#nowMs() });
   }
 
-  /** What is left of its failures by now. */
+  /** Returns the user's failure count after decay. */
   #countOf(name: string): number {
     const known = this.#failures.get(name);
     if (known === undefined) return 0;
-    return Math.max(0, known.count - (this.#nowMs() - known.sinceMs) * forgivenPerMs);
+    return Math.max(0, known.count - (this.#nowMs() - known.sinceMs) * decayPerMs);
   }
 
   #tooMany(why: string, retryAfterMs: number): EngineError {

@@ -2,12 +2,12 @@ import { ANONYMOUS, type Caller } from "@d-engine/node";
 import type { ReceivedHeaders } from "@d-engine/rpc";
 import { TokenCaller, type TokenPorts } from "./token.js";
 
-/** Tokens that are remembered as checked; the one that was met first is forgotten first. */
+/** Maximum size of the token cache. The oldest entry is evicted first. */
 const callersMax = 1_024;
 
 const bearer = /^bearer +/i;
 
-/** Finds out who makes a call, by what comes with it. */
+/** Identifies the caller of a request from its headers. */
 export class Callers {
   readonly #ports: TokenPorts;
   readonly #byToken = new Map<string, TokenCaller>();
@@ -16,17 +16,17 @@ export class Callers {
     this.#ports = ports;
   }
 
-  /** Nothing is checked here: whether anybody is asked for is decided when the call is served. */
+  /** Does not verify the token. That happens when the call is served, if auth is enabled. */
   of(headers: ReceivedHeaders): Caller {
     const [header] = headers.get("authorization");
     const text = header?.toString();
     if (text !== undefined && bearer.test(text)) return this.ofHeader(text);
-    // As clients of etcd send it.
+    // etcd clients send the token in a `token` header.
     const token = headers.get("token")[0]?.toString() ?? text;
     return token === undefined ? ANONYMOUS : this.ofHeader(token);
   }
 
-  /** By the value of an `authorization` header, of whichever protocol: a token, as a rule behind `Bearer`. */
+  /** Returns the caller for an `authorization` header value. The `Bearer` prefix is optional. */
   ofHeader(header: string): Caller {
     const token = header.replace(bearer, "");
     const known = this.#byToken.get(token);

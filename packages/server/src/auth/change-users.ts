@@ -8,15 +8,18 @@ import type { Attempts } from "./attempts.js";
 import { hashPassword } from "./password.js";
 import { newLastingToken } from "./token.js";
 
-/** What a change came to. */
+/** The result of a change to users or roles. */
 export interface UsersChanged {
-  /** Of the newest change that is applied here. */
+  /** The revision of the latest auth change applied on this node. */
   readonly revision: number;
-  /** Of a change that makes one; empty otherwise. */
+  /** The new token, if the change created one; otherwise empty. */
   readonly token: string;
 }
 
-/** Changes users and roles. What is secret is made here, and reaches the log as a hash. */
+/**
+ * Changes users or roles. Secrets are generated here; only hashes of passwords and tokens reach the
+ * log.
+ */
 export async function changeUsers(
   node: LocalNode,
   attempts: Attempts,
@@ -27,14 +30,14 @@ export async function changeUsers(
   return await makeChange(node, attempts, { change, password: request.password }, options);
 }
 
-/** The same of a change that is decoded. */
+/** Like `changeUsers`, for a change that is already decoded. */
 export async function makeChange(
   node: LocalNode,
   attempts: Attempts,
   { change, password }: { readonly change: UsersChange; readonly password: string },
   options: AuthOptions,
 ): Promise<UsersChanged> {
-  // Before the work that a password is.
+  // Authenticate the caller before the expensive password hash.
   node.auth.checkUser(options.caller);
   const { secret, token } = await secretOf(change, password, attempts);
   const { revision } = await node.auth.change({ ...change, secret }, options);
@@ -45,7 +48,7 @@ function changeOf(change: proto.ChangeRequest["change"], state: AuthState): User
   const kind = authChangeKinds[change?.kind ?? 0];
   const right = authRights[change?.right ?? 0];
   if (change === undefined || kind === undefined || right === undefined) {
-    const message = "the request holds no change that this version knows";
+    const message = "the request contains no auth change that this version supports";
     throw new EngineError("INVALID_REQUEST", message);
   }
   const [user, role] = [keyToString(change.user), keyToString(change.role)];
@@ -56,7 +59,7 @@ function changeOf(change: proto.ChangeRequest["change"], state: AuthState): User
   };
 }
 
-/** Users and roles that clients of etcd have named can be changed by others too. */
+/** Names that etcd clients created under etcd's looser rules stay usable from other clients. */
 function hasEtcdName({ users, roles }: AuthState, user: string, role: string): boolean {
   const isNamed = (name: string, known: ReadonlyMap<string, unknown>): boolean =>
     !AUTH_NAME.test(name) && known.has(name);

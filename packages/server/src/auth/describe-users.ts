@@ -4,7 +4,7 @@ import type { AuthOptions, LocalNode } from "@d-engine/node";
 import { type Caller, identityOf } from "@d-engine/node";
 import { create, type MessageInitShape, auth as proto } from "@d-engine/proto";
 
-/** Users and roles, as of no earlier than the call. Nothing secret is among it. */
+/** Lists users and roles with a linearizable read. The result contains no secrets. */
 export async function describeUsers(
   node: LocalNode,
   { caller, signal, timeoutMs }: AuthOptions,
@@ -12,11 +12,11 @@ export async function describeUsers(
   await node.read([], { consistency: "linearizable", signal, timeoutMs });
   node.auth.checkUser(caller);
   const { state } = node.auth;
-  return create(proto.DescribeResponseSchema, describe(state, only(state, caller)));
+  return create(proto.DescribeResponseSchema, describe(state, restrictedUser(state, caller)));
 }
 
-/** The user that sees nothing but itself; `undefined`: all is seen. */
-function only(state: AuthState, caller: Caller | undefined): string | undefined {
+/** Returns the user to restrict the listing to, or `undefined` if the caller may see all users. */
+function restrictedUser(state: AuthState, caller: Caller | undefined): string | undefined {
   if (!state.enabled) return undefined;
   const { user, local } = identityOf(state, caller);
   return local || state.users.get(user)?.roles.includes(ROOT_ROLE) ? undefined : user;
@@ -27,7 +27,7 @@ function describe(
   user: string | undefined,
 ): MessageInitShape<typeof proto.DescribeResponseSchema> {
   const users = [...state.users.values()].filter(({ name }) => user === undefined || name === user);
-  // What clients of etcd may have added under the name of root has nothing to show.
+  // Hide any `root` role that an etcd client added: it has no permissions worth listing.
   const roles = [...state.roles.values()].filter(
     ({ name }) =>
       name !== ROOT_ROLE && (user === undefined || users.some((one) => one.roles.includes(name))),
@@ -51,7 +51,7 @@ function describe(
   };
 }
 
-/** Names lie in the state as their bytes in UTF-8. */
+/** Decodes a name, which the state machine stores as UTF-8 bytes. */
 function textOf(name: string): string {
   return Buffer.from(stringToKey(name)).toString();
 }

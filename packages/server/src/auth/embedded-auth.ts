@@ -14,7 +14,7 @@ import { changeUsers } from "./change-users.js";
 import { describeUsers } from "./describe-users.js";
 import { ProgramToken } from "./program-token.js";
 
-/** Users and roles of the cluster, from one of its nodes in this process, which may change them. */
+/** Manages the cluster's users and roles through a node in this process, with full access. */
 export function embeddedAuth(
   node: LocalNode,
   attempts: Attempts,
@@ -24,7 +24,7 @@ export function embeddedAuth(
   return new PortAuthAdmin(new EmbeddedAuthPort(node, attempts, security, timeoutMs));
 }
 
-/** Changes go to the leader, whichever node that is. */
+/** Forwards auth changes to the current leader. */
 class EmbeddedAuthPort implements AuthPort {
   readonly #node: LocalNode;
   readonly #attempts: Attempts;
@@ -50,7 +50,7 @@ class EmbeddedAuthPort implements AuthPort {
       return await changeUsers(this.#node, this.#attempts, message, timed);
     } catch (error) {
       if (!isEngineError(error, "NOT_LEADER")) throw error;
-      return await this.#elsewhere(request, timed, error);
+      return await this.#forward(request, timed, error);
     }
   }
 
@@ -62,8 +62,10 @@ class EmbeddedAuthPort implements AuthPort {
     return Promise.resolve();
   }
 
-  /** What surely had no effect here is asked of the others; rare enough for a connection each. */
-  async #elsewhere(
+  /**
+   * Retries a rejected change via the peers. This is rare, so each call opens its own connection.
+   */
+  async #forward(
     request: AuthRequest,
     options: CallOptions,
     refusal: Error,

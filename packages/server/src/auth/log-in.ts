@@ -6,10 +6,13 @@ import type { Attempts } from "./attempts.js";
 import { PASSWORD_BYTES_MAX, passwordMatches } from "./password.js";
 import { signToken, type TokenPorts } from "./token.js";
 
-/** Long enough that asking anew is nothing, short enough for one that was stolen. */
+/**
+ * Lifetime of a login token: long enough to make renewal cheap, short enough to limit the use of a
+ * stolen token.
+ */
 export const TOKEN_LIFETIME_MS = 3_600_000;
 
-/** What tokens are given out with. */
+/** The dependencies and settings needed to issue tokens. */
 export interface Authentication {
   readonly attempts: Attempts;
   readonly tokens: TokenPorts;
@@ -17,15 +20,15 @@ export interface Authentication {
 }
 
 export interface GivenToken {
-  /** Empty while nobody is asked for. */
+  /** Empty while authentication is disabled. */
   readonly token: string;
   readonly lifetimeMs: number;
 }
 
 /**
- * Gives a token for a password. A node that finds neither right asks first whether it has missed a
- * change: it must not refuse a user that another node has just added. Whether the name or the
- * password was wrong is told neither by words nor by the time that the answer takes.
+ * Exchanges a user name and password for a token. Before rejecting a login, the node checks whether
+ * it has missed an auth change, so that a user just added through another node can log in. Neither
+ * the error nor the response time reveals whether the name or the password was wrong.
  *
  * @throws EngineError `UNAUTHENTICATED`, `RATE_LIMITED`, `INVALID_REQUEST`
  */
@@ -41,7 +44,7 @@ export async function logIn(
     const stored = known?.password ?? noPassword;
     const hasOne = stored.length > 0;
     const isRight = await attempts.attempt(user, async () => {
-      const matches = await passwordMatches(password, hasOne ? stored : unlikely);
+      const matches = await passwordMatches(password, hasOne ? stored : dummyHash);
       return matches && hasOne;
     });
     return isRight ? known?.epoch : undefined;
@@ -51,7 +54,7 @@ export async function logIn(
   checkSizes(user, password);
   let epoch = await epochOf();
   if (epoch === undefined && (await hasMissed(before, node, options))) epoch = await epochOf();
-  if (epoch === undefined) throw wrong();
+  if (epoch === undefined) throw wrongCredentials();
   const identity = { user, epoch, local: false };
   const token = signToken(node.auth.state, identity, tokenLifetimeMs, tokens);
   return { token, lifetimeMs: tokenLifetimeMs };
@@ -67,15 +70,15 @@ async function hasMissed(
 }
 
 const noPassword = new Uint8Array(0);
-/** Of the form of a hash: to look as long for a user that there is not. */
-const unlikely = Uint8Array.of(1, 14, 8, 1, ...new Uint8Array(48));
+/** A dummy hash, so that checking an unknown user takes as long as checking a real one. */
+const dummyHash = Uint8Array.of(1, 14, 8, 1, ...new Uint8Array(48));
 
 function checkSizes(user: string, password: string): void {
   if (isEtcdName(user) && password.length <= PASSWORD_BYTES_MAX) return;
-  throw new EngineError("INVALID_REQUEST", "give the name of a user and its password");
+  throw new EngineError("INVALID_REQUEST", "a valid user name and password are required");
 }
 
-function wrong(): EngineError {
+function wrongCredentials(): EngineError {
   const message = "wrong user name or password";
   return new EngineError("UNAUTHENTICATED", message);
 }

@@ -2,8 +2,8 @@ import { describe, expect, it } from "vitest";
 import { Attempts } from "./attempts.js";
 import { hashPassword, PASSWORD_BYTES_MAX, passwordMatches } from "./password.js";
 
-describe("what is kept of a password", () => {
-  it("tells it from every other, and is another each time", async () => {
+describe("password hashing", () => {
+  it("matches only the original password and salts each hash", async () => {
     const [first, second] = await Promise.all([hashPassword("paß"), hashPassword("paß")]);
     expect(first).not.toEqual(second);
     expect(await passwordMatches("paß", first)).toBe(true);
@@ -12,27 +12,27 @@ describe("what is kept of a password", () => {
   });
 
   it.each([
-    { name: "nothing", password: "" },
-    { name: "more than is hashed", password: "a".repeat(PASSWORD_BYTES_MAX + 1) },
-  ])("is refused of $name", async ({ password }) => {
+    { name: "an empty password", password: "" },
+    { name: "a password over the size limit", password: "a".repeat(PASSWORD_BYTES_MAX + 1) },
+  ])("rejects $name", async ({ password }) => {
     await expect(hashPassword(password)).rejects.toMatchObject({ code: "INVALID_REQUEST" });
   });
 
   it.each([
-    { name: "nothing", stored: new Uint8Array(0) },
-    { name: "another version", stored: Uint8Array.of(2, 14, 8, 1, ...new Uint8Array(48)) },
+    { name: "an empty hash", stored: new Uint8Array(0) },
+    { name: "an unknown hash version", stored: Uint8Array.of(2, 14, 8, 1, ...new Uint8Array(48)) },
     {
-      name: "a cost that would take for ever",
+      name: "an excessive scrypt cost",
       stored: Uint8Array.of(1, 60, 8, 1, ...new Uint8Array(48)),
     },
-  ])("matches none where it is $name", async ({ stored }) => {
+  ])("matches no password against $name", async ({ stored }) => {
     expect(await passwordMatches("", stored)).toBe(false);
     expect(await passwordMatches("a", stored)).toBe(false);
   });
 });
 
 describe("Attempts", () => {
-  it("make a name wait that failed too often, and no other", async () => {
+  it("throttles only the user name that failed too often", async () => {
     let nowMs = 0;
     const attempts = new Attempts(() => nowMs);
     const wrong = () => attempts.attempt("alice", async () => false);
@@ -45,7 +45,7 @@ describe("Attempts", () => {
     expect(attempts.metrics()).toEqual({ authSucceeded: 1, authFailed: 11, authLimited: 2 });
   });
 
-  it("hash one at a time, and let few wait", async () => {
+  it("hashes one password at a time and limits the queue", async () => {
     const attempts = new Attempts(() => 0);
     let running = 0;
     let most = 0;
@@ -69,7 +69,7 @@ describe("Attempts", () => {
     await expect(attempts.inTurn(async () => 1)).resolves.toBe(1);
   });
 
-  it("forget the oldest of the names that failed", async () => {
+  it("evicts the user name with the oldest failure", async () => {
     const attempts = new Attempts(() => 0);
     const fail = (name: string) => attempts.attempt(name, async () => false);
     for (let i = 0; i < 10; i++) await fail("first");

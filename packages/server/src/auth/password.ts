@@ -2,8 +2,8 @@ import { randomBytes, type ScryptOptions, scrypt, timingSafeEqual } from "node:c
 import { EngineError } from "@d-engine/core";
 
 /**
- * What the state holds of a password, 52 bytes: version 1, base-2 logarithm of the cost, block size,
- * parallelism, 16 bytes of salt, 32 bytes of scrypt.
+ * Layout of a stored password hash (52 bytes): version 1, log2 of the cost, block size,
+ * parallelism, 16 bytes of salt, 32 bytes of scrypt output.
  */
 const version = 1;
 const costLog2 = 14;
@@ -13,14 +13,14 @@ const saltBytes = 16;
 const hashBytes = 32;
 const headBytes = 4;
 
-/** A password has 1 to this many bytes: hashing takes longer the longer it is. */
+/** Maximum password length in bytes. Longer passwords take longer to hash. */
 export const PASSWORD_BYTES_MAX = 1_024;
 
-/** Answers on one thread of the pool, in which the log is written too, some tens of milliseconds. */
+/** Occupies a thread for tens of milliseconds, in the pool that also writes the log. */
 export async function hashPassword(password: string): Promise<Uint8Array> {
   const bytes = Buffer.from(password);
   if (bytes.length === 0 || bytes.length > PASSWORD_BYTES_MAX) {
-    const message = `a password has 1 to ${PASSWORD_BYTES_MAX} bytes, got ${bytes.length}`;
+    const message = `password must be 1 to ${PASSWORD_BYTES_MAX} bytes, got ${bytes.length}`;
     throw new EngineError("INVALID_REQUEST", message);
   }
   const salt = randomBytes(saltBytes);
@@ -29,7 +29,7 @@ export async function hashPassword(password: string): Promise<Uint8Array> {
   return Buffer.concat([head, salt, hash]);
 }
 
-/** Whether the password is the one that `stored` was made of. */
+/** Checks a password against a stored hash. */
 export async function passwordMatches(password: string, stored: Uint8Array): Promise<boolean> {
   const [storedVersion, log2 = 0, r = 0, p = 0] = stored;
   const bytes = Buffer.from(password);

@@ -6,8 +6,8 @@ import { signToken } from "./token.js";
 const lifetimeMs = 3_600_000;
 
 /**
- * Shows other members that a call comes from the program that one of them runs in: signed with the
- * key that the members share, as their state holds it.
+ * Authenticates the embedding program to other members. The token is signed with the shared key in
+ * the replicated state.
  */
 export class ProgramToken {
   readonly #node: Pick<LocalNode, "auth" | "identity">;
@@ -17,7 +17,7 @@ export class ProgramToken {
     this.#node = node;
   }
 
-  /** `undefined` while nobody is asked for. */
+  /** Returns `undefined` while authentication is disabled. */
   current(): string | undefined {
     const { state } = this.#node.auth;
     if (!state.enabled) return undefined;
@@ -25,7 +25,7 @@ export class ProgramToken {
     if (this.#made?.of !== state || nowMs >= this.#made.untilMs) {
       const ports = { clusterId: this.#node.identity.clusterId, nowMs: () => nowMs };
       const token = signToken(state, LOCAL_IDENTITY, lifetimeMs, ports);
-      // Anew at half its time, so that it never runs out under way.
+      // Renew at half the lifetime, so that the token never expires in flight.
       this.#made = { of: state, untilMs: nowMs + lifetimeMs / 2, token };
     }
     return this.#made.token;

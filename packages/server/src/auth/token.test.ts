@@ -11,7 +11,7 @@ import { newLastingToken, signToken, TokenCaller } from "./token.js";
 const slab = new Slab();
 const key = new Uint8Array(32).fill(7);
 
-/** What asks for `alice`, who may be `root`. */
+/** Builds a state with authentication enabled and the user `alice`. */
 function guarded() {
   const machine = new KvStateMachine();
   const change = (kind: AuthCommand["change"], given: GivenChange = {}): AuthState => {
@@ -36,8 +36,8 @@ function ports(nowMs = 1_000, clusterId = "c") {
 const alice = { user: "alice", epoch: 1, local: false };
 const unauthenticated = expect.objectContaining({ code: "UNAUTHENTICATED" });
 
-describe("a token for a password", () => {
-  it("says who it is until its time is over", () => {
+describe("login tokens", () => {
+  it("identifies the user until the token expires", () => {
     const { auth } = guarded();
     let nowMs = 1_000;
     const clock = { clusterId: "c", nowMs: () => nowMs };
@@ -49,7 +49,7 @@ describe("a token for a password", () => {
     expect(() => caller.identityIn(auth)).toThrow(unauthenticated);
   });
 
-  it("ends with the key, the password and the user, also where it was good before", () => {
+  it("rejects a cached token after the signing key or password changes", () => {
     const { auth, change } = guarded();
     const caller = new TokenCaller(signToken(auth, alice, 500, ports()), ports());
     expect(caller.identityIn(auth)).toEqual(alice);
@@ -61,7 +61,7 @@ describe("a token for a password", () => {
     expect(() => caller.identityIn(changed)).toThrow(unauthenticated);
   });
 
-  it("is unknown to a node that has not heard of its user yet, which says so", () => {
+  it("reports a retryable error on a node that does not know the user yet", () => {
     const { auth, change } = guarded();
     change("addUser", { user: "bob" });
     const newer = change("grantRole", { user: "bob", role: "root" });
@@ -74,32 +74,35 @@ describe("a token for a password", () => {
 
   it.each([
     {
-      name: "of another cluster",
+      name: "a token from another cluster",
       made: (auth: AuthState) => signToken(auth, alice, 500, ports(1_000, "d")),
     },
     {
-      name: "of another key",
+      name: "a token signed with another key",
       made: () => signToken(guarded().change("enable"), alice, 500, ports()),
     },
     {
-      name: "with other claims",
+      name: "a token with forged claims",
       made: (auth: AuthState) => forged(signToken(auth, alice, 500, ports())),
     },
     {
-      name: "without an end",
+      name: "a truncated token",
       made: (auth: AuthState) => signToken(auth, alice, 500, ports()).slice(0, -1),
     },
     {
-      name: "with one part more",
+      name: "a token with an extra segment",
       made: (auth: AuthState) => `${signToken(auth, alice, 500, ports())}.x`,
     },
-    { name: "that is empty", made: () => "" },
-    { name: "of another kind", made: () => "de2.e30.e30" },
-    { name: "that is too long", made: () => `de1.${"A".repeat(2_000)}.A` },
-    { name: "that lasts, of nobody", made: () => newLastingToken("bob", "t").token },
-    { name: "that lasts, and holds nonsense", made: () => "det.e30.e30" },
-    { name: "that lasts, and is no JSON", made: () => "det.AAAA.e30" },
-  ])("$name is not taken, and is not repeated in the error", ({ made }) => {
+    { name: "an empty token", made: () => "" },
+    { name: "a token with an unknown prefix", made: () => "de2.e30.e30" },
+    { name: "an oversized token", made: () => `de1.${"A".repeat(2_000)}.A` },
+    {
+      name: "a long-lived token of an unknown user",
+      made: () => newLastingToken("bob", "t").token,
+    },
+    { name: "a long-lived token with a malformed name", made: () => "det.e30.e30" },
+    { name: "a long-lived token with invalid JSON", made: () => "det.AAAA.e30" },
+  ])("rejects $name without echoing it in the error", ({ made }) => {
     const { auth } = guarded();
     const token = made(auth);
     const caller = new TokenCaller(token, ports());
@@ -113,15 +116,15 @@ describe("a token for a password", () => {
   });
 });
 
-/** The same mac behind claims of another user. */
+/** Swaps in another user's claims and keeps the original MAC. */
 function forged(token: string): string {
   const [prefix, , mac] = token.split(".");
   const claims = Buffer.from(JSON.stringify(["root", 1, 3, 9e15])).toString("base64url");
   return [prefix, claims, mac].join(".");
 }
 
-describe("a token that lasts", () => {
-  it("is good until it is deleted, whatever becomes of the password", () => {
+describe("long-lived tokens", () => {
+  it("stays valid across password changes until it is deleted", () => {
     const { change } = guarded();
     const { token, hash } = newLastingToken("alice", "ci");
     const auth = change("addToken", { user: "alice", token: "ci", secret: hash });
@@ -138,11 +141,14 @@ describe("Callers", () => {
   const { auth } = guarded();
   const token = signToken(auth, alice, 500, ports(0));
   it.each([
-    { name: "as d-engine's clients send it", headers: { authorization: `Bearer ${token}` } },
-    { name: "as etcd's clients send it", headers: { token } },
-    { name: "as etcd's clients send it over HTTP", headers: { authorization: token } },
+    { name: "Bearer header from a d-engine client", headers: { authorization: `Bearer ${token}` } },
+    { name: "token header from an etcd gRPC client", headers: { token } },
     {
-      name: "beside a header of a proxy's own",
+      name: "bare authorization header from an etcd HTTP client",
+      headers: { authorization: token },
+    },
+    {
+      name: "Bearer header alongside a proxy's token header",
       headers: { authorization: `bearer ${token}`, token: "other" },
     },
   ])("finds a token: $name", ({ headers }) => {
@@ -151,7 +157,7 @@ describe("Callers", () => {
     expect(caller.identityIn(auth)).toEqual(alice);
   });
 
-  it("takes whoever sends none for nobody", () => {
+  it("treats a request without a token as anonymous", () => {
     expect(new Callers(ports(0)).of({ get: () => [] })).toBe(ANONYMOUS);
   });
 });

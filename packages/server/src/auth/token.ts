@@ -5,32 +5,31 @@ import type { AuthState } from "@d-engine/kv";
 import { type Caller, LOCAL_IDENTITY } from "@d-engine/node";
 
 /**
- * Two kinds of tokens, both plain ASCII, to be sent as `authorization: Bearer TOKEN`:
+ * There are two kinds of token. Both are ASCII and are sent as `authorization: Bearer TOKEN`:
  *
- * - `de1.CLAIMS.MAC`, given out for a password. CLAIMS is the base64url of a JSON array: user, epoch
- *   of its password, change of the users that the node had applied, wall-clock time in milliseconds
- *   until which it is good. MAC is HMAC-SHA256 over cluster id and claims with the key in the
- *   replicated state, so that every node of this cluster knows it, and those of no other: a restored
- *   backup is another cluster.
- * - `det.NAME.SECRET`, made for programs, until it is deleted. NAME is the base64url of a JSON array:
- *   user, id of the token. The state holds the SHA-256 of SECRET, 32 random bytes.
+ * - `de1.CLAIMS.MAC` is issued at login. CLAIMS is a base64url JSON array: user, password epoch,
+ *   the node's auth revision, and wall-clock expiry in ms. MAC is an HMAC-SHA256 of the cluster id
+ *   and claims, keyed from the replicated state. Every node of this cluster accepts the token and
+ *   no other cluster does, including one restored from a backup.
+ * - `det.NAME.SECRET` is for programs and is valid until deleted. NAME is a base64url JSON array:
+ *   user, token id. SECRET is 32 random bytes; the state stores their SHA-256.
  *
- * The wall clock bounds how long a stolen token is of use, and nothing else: what ends with a user,
- * its password or its rights ends by the state, whatever a clock says.
- * The time of the cluster would not do here: it moves only while something lives by it.
+ * The wall clock only limits how long a stolen token is useful. Changes to a user, password or
+ * permission take effect through the state, whatever the clock says. Cluster time would not work
+ * here, because it advances only while something depends on it.
  */
 
 const sessionPrefix = "de1";
-const lastingPrefix = "det";
+const longLivedPrefix = "det";
 const tokenCharsMax = 1_024;
 
 export interface TokenPorts {
   readonly clusterId: string;
-  /** Wall clock. */
+  /** Returns the wall-clock time. */
   readonly nowMs: () => number;
 }
 
-/** A token for a user whose password was checked, or for the program of a node. */
+/** Signs a token for an authenticated user or for a node's embedding program. */
 export function signToken(
   auth: AuthState,
   { user, epoch }: Identity,
@@ -43,18 +42,18 @@ export function signToken(
   return `${sessionPrefix}.${encoded}.${mac}`;
 }
 
-/** A token that lasts, and what the state is to hold of it. */
+/** Creates a long-lived token and the hash to store for it. */
 export function newLastingToken(
   user: string,
   id: string,
 ): { readonly token: string; readonly hash: Uint8Array } {
   const secret = randomBytes(32);
   const name = Buffer.from(JSON.stringify([user, id])).toString("base64url");
-  const token = `${lastingPrefix}.${name}.${secret.toString("base64url")}`;
+  const token = `${longLivedPrefix}.${name}.${secret.toString("base64url")}`;
   return { token, hash: sha256(secret) };
 }
 
-/** Whoever sent a token. Remembers what it found as long as nothing has changed. */
+/** A caller identified by a token. Caches the verification until the auth state changes. */
 export class TokenCaller implements Caller {
   readonly #token: string;
   readonly #ports: TokenPorts;
@@ -67,35 +66,35 @@ export class TokenCaller implements Caller {
 
   identityIn(auth: AuthState): Identity {
     if (this.#known?.auth !== auth) {
-      this.#known = { auth, found: identified(this.#token, auth, this.#ports.clusterId) };
+      this.#known = { auth, found: verifyToken(this.#token, auth, this.#ports.clusterId) };
     }
     const { identity, untilMs } = this.#known.found;
     if (this.#ports.nowMs() < untilMs) return identity;
-    throw unauthenticated("the token has expired: sign in again");
+    throw unauthenticated("token has expired; sign in again");
   }
 }
 
 interface Found {
   readonly identity: Identity;
-  /** By the wall clock. */
+  /** Wall-clock expiry time. */
   readonly untilMs: number;
 }
 
-/** @throws EngineError `UNAUTHENTICATED`, `CLUSTER_UNAVAILABLE`, never with a part of the token */
-function identified(token: string, auth: AuthState, clusterId: string): Found {
+/** @throws EngineError `UNAUTHENTICATED` or `CLUSTER_UNAVAILABLE`. Errors never quote the token. */
+function verifyToken(token: string, auth: AuthState, clusterId: string): Found {
   const [prefix, name, secret, ...rest] = token.length > tokenCharsMax ? [] : token.split(".");
   if (name === undefined || secret === undefined || rest.length > 0) throw notAToken();
-  if (prefix === sessionPrefix) return ofSession(name, secret, auth, clusterId);
-  if (prefix === lastingPrefix) return ofLasting(name, secret, auth);
+  if (prefix === sessionPrefix) return verifyLoginToken(name, secret, auth, clusterId);
+  if (prefix === longLivedPrefix) return verifyLongLivedToken(name, secret, auth);
   throw notAToken();
 }
 
-function ofSession(claims: string, mac: string, auth: AuthState, clusterId: string): Found {
+function verifyLoginToken(claims: string, mac: string, auth: AuthState, clusterId: string): Found {
   const expected = macOf(auth.tokenKey, clusterId, claims);
   if (!isEqual(Buffer.from(mac, "base64url"), expected)) {
     throw unauthenticated("the token is from another cluster: sign in again");
   }
-  // Ours, so it has this form.
+  // The MAC is valid, so we wrote these claims and can trust their shape.
   const [user, epoch, revision, untilMs] = parsed(claims) as [string, number, number, number];
   if (user === "") return { identity: LOCAL_IDENTITY, untilMs };
   const known = auth.users.get(user);
@@ -104,18 +103,18 @@ function ofSession(claims: string, mac: string, auth: AuthState, clusterId: stri
     throw new EngineError("CLUSTER_UNAVAILABLE", message);
   }
   if (known?.epoch !== epoch) {
-    throw unauthenticated("the user of the token was deleted or has a new password");
+    throw unauthenticated("the token's user was deleted or has a new password");
   }
   return { identity: { user, epoch, local: false }, untilMs };
 }
 
-function ofLasting(name: string, secret: string, auth: AuthState): Found {
+function verifyLongLivedToken(name: string, secret: string, auth: AuthState): Found {
   const [user, id] = parsed(name);
   const known = auth.users.get(String(user));
   const hash = known?.tokens.find((token) => token.id === id)?.hash;
   const given = sha256(Buffer.from(secret, "base64url"));
   if (known === undefined || hash === undefined || !isEqual(given, hash)) {
-    throw unauthenticated("the token does not exist, or it was deleted");
+    throw unauthenticated("the token does not exist or was deleted");
   }
   const identity = { user: known.name, epoch: known.epoch, local: false };
   return { identity, untilMs: Number.POSITIVE_INFINITY };
@@ -144,7 +143,7 @@ function isEqual(a: Uint8Array, b: Uint8Array): boolean {
 }
 
 function notAToken(): EngineError {
-  return unauthenticated('what was sent is no token: send "authorization: Bearer TOKEN"');
+  return unauthenticated('malformed token; send "authorization: Bearer TOKEN"');
 }
 
 function unauthenticated(message: string): EngineError {

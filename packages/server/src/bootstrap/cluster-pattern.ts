@@ -1,19 +1,19 @@
 import { parseHostPort } from "@d-engine/rpc";
 
-/** More members than a cluster can sensibly have, as each of them calls all others. */
+/** Maximum number of initial members. Generous, since every member connects to all the others. */
 export const INITIAL_MEMBERS_MAX = 99;
 
-/** Whether a text names the first members by a range in braces, as in `node-{1..3}:9081`. */
+/** Whether the value lists the initial members as a range in braces, such as `node-{1..3}:9081`. */
 export function isClusterPattern(cluster: unknown): boolean {
   return typeof cluster === "string" && /[{}]/.test(cluster);
 }
 
 /**
- * The members of `node-{1..3}:9081`, by the numbers in their addresses. `{0..2}` are members 1 to 3: the pods
- * of a StatefulSet count from 0, and ids from 1. The result depends on the text alone, since every member
- * derives the id of the cluster from it.
+ * Expands a pattern such as `node-{1..3}:9081`, using the number in each address as the member id.
+ * `{0..2}` yields ids 1 to 3, because StatefulSet pods count from 0 and ids from 1. The result
+ * depends only on the text, since every member derives the cluster id from it.
  *
- * @throws Error saying what is wrong with the pattern
+ * @throws Error if the pattern is invalid
  */
 export function expandClusterPattern(pattern: string): Readonly<Record<number, string>> {
   const { firstId, count, addressOf } = parse(pattern);
@@ -21,14 +21,14 @@ export function expandClusterPattern(pattern: string): Readonly<Record<number, s
   return Object.fromEntries(ids.map((id) => [id, addressOf(id)]));
 }
 
-/** The address that continues a pattern, for a node that is added to the cluster later. */
+/** Extends a pattern beyond its range to get the address of a node that is added later. */
 export function addressInPattern(pattern: string, id: number): string {
   return parse(pattern).addressOf(id);
 }
 
 /**
- * Further members whose number is somewhere in the names of a machine: with `node-{1..3}.db2:9081`, 4 is
- * `node-4.db2:9081` for the host `node-4`.
+ * Finds members beyond the pattern's range whose number appears in a machine's names. With
+ * `node-{1..3}.db2:9081`, the host `node-4` yields member 4 at `node-4.db2:9081`.
  */
 export function membersBeyondPattern(
   pattern: string,
@@ -42,7 +42,7 @@ export function membersBeyondPattern(
     try {
       members[id] = addressOf(id);
     } catch {
-      // A port or a part of an IP address that is too high: nobody has it.
+      // The number is too large for a port or an IP address, so it cannot name a member.
     }
   }
   return members;
@@ -58,13 +58,15 @@ interface ParsedPattern {
 function parse(pattern: string): ParsedPattern {
   const parts = /^([^{}]*)\{([^{}]*)\}([^{}]*)$/.exec(pattern.trim());
   if (parts === null) {
-    throw new Error(`"${pattern}" must have one range in braces, as in node-{1..3}:9081`);
+    throw new Error(
+      `"${pattern}" must contain exactly one range in braces, such as node-{1..3}:9081`,
+    );
   }
   const [, before = "", range = "", after = ""] = parts;
   if (/[,=]/.test(before + after)) {
     throw new Error(
-      `"${pattern}": a range names all members, so nothing can be listed beside it; write ` +
-        "node-{1..3}:9081, or every member as in 1=a:9081,2=b:9081",
+      `"${pattern}": a range cannot be combined with other members; write node-{1..3}:9081, ` +
+        "or list every member, as in 1=a:9081,2=b:9081",
     );
   }
   const { first, count, width } = numbersOf(range);
@@ -78,19 +80,19 @@ function parse(pattern: string): ParsedPattern {
   return { first, firstId, count, addressOf };
 }
 
-/** The numbers of `1..3`, and how many digits each has at least in an address: two with `01..03`. */
+/** Parses a range such as `1..3`. `width` is the zero-padded width, which is 2 for `01..03`. */
 function numbersOf(range: string): { first: number; count: number; width: number } {
   const [, from = "", to = ""] = /^(\d{1,10})\.\.(\d{1,10})$/.exec(range) ?? [];
   const count = Number(to) - Number(from) + 1;
   if (from === "" || !(count >= 1)) {
-    throw new Error(`{${range}} is no range; write the lower number first, as in {1..3}`);
+    throw new Error(`{${range}} is not a valid range; write the lower number first, as in {1..3}`);
   }
   if (count > INITIAL_MEMBERS_MAX) {
-    throw new Error(`{${range}} names ${count} members, of at most ${INITIAL_MEMBERS_MAX}`);
+    throw new Error(`{${range}} expands to ${count} members; the limit is ${INITIAL_MEMBERS_MAX}`);
   }
   const isPadded = [from, to].some((digits) => digits.length > 1 && digits.startsWith("0"));
   if (isPadded && from.length !== to.length) {
-    throw new Error(`{${range}}: write both numbers with as many digits, as in {01..12}`);
+    throw new Error(`{${range}}: pad both numbers to the same width, as in {01..12}`);
   }
   return { first: Number(from), count, width: isPadded ? from.length : 1 };
 }

@@ -10,23 +10,26 @@ import {
 } from "@d-engine/core";
 import { expandClusterPattern, isClusterPattern } from "./cluster-pattern.js";
 
-/** The first members of a cluster: id → `host:port`, dialable by the others and by clients. */
+/**
+ * The initial members of a cluster, as id → `host:port`. Peers and clients must be able to reach
+ * each address.
+ */
 export type InitialCluster = Readonly<Record<number, string>>;
 
 export interface BootstrapOptions {
   readonly nodeId: NodeId;
-  /** Where this node is reached, when it starts alone. */
+  /** The address of this node. Used only for a single-node cluster. */
   readonly address: string;
-  /** All first members, this node among them; absent for a node that starts alone. */
+  /** All initial members, including this node. Omit for a single-node cluster. */
   readonly initialCluster?: InitialCluster | undefined;
-  /** Tells two clusters with the same addresses apart. */
+  /** Distinguishes clusters that use the same addresses. */
   readonly clusterToken?: string | undefined;
 }
 
 /**
- * Who a new data directory belongs to (rule R13). Members that are given the same cluster and
- * token find the same cluster id by themselves; a lone node draws one. Read once: from then on
- * the stored identity and the log rule, whatever a configuration says.
+ * Creates the identity of a new data directory (rule: node-identity). Members with the same member
+ * list and token derive the same cluster id; a single node gets a random one. After the first
+ * start, the stored identity and the log override the configuration.
  *
  * @throws EngineError `INVALID_REQUEST` when this node is not among the initial members
  */
@@ -37,12 +40,12 @@ export function bootstrapIdentity(options: BootstrapOptions): NodeIdentity {
     const ids = members.map((member) => member.id).join(", ");
     throw new EngineError(
       "INVALID_REQUEST",
-      `node ${options.nodeId} is not in initial_cluster (${ids}); add it, or correct node_id`,
+      `node ${options.nodeId} is not in initial_cluster (${ids}); add it or correct node_id`,
     );
   }
   const lone: Member = { id: options.nodeId, address: options.address, status: "active" };
-  // Nobody else has to find the same id. When its directory is lost it founds another cluster, which must not
-  // pass for this one.
+  // A single node needs no shared id. A random one ensures that, if its directory is lost, the new
+  // cluster cannot be mistaken for the old one.
   const isAlone = members === undefined || members.length === 1;
   const bootstrap: MembershipConfiguration = {
     logId: LOG_ORIGIN,
@@ -59,9 +62,9 @@ export function bootstrapIdentity(options: BootstrapOptions): NodeIdentity {
 }
 
 /**
- * Reads `1=host:port,2=host:port`, or a pattern such as `node-{1..3}:9081`.
+ * Parses `1=host:port,2=host:port`, or a pattern such as `node-{1..3}:9081`.
  *
- * @throws EngineError `INVALID_REQUEST` naming the part that is wrong
+ * @throws EngineError `INVALID_REQUEST` with the invalid part in its message
  */
 export function parseInitialCluster(text: string): InitialCluster {
   if (isClusterPattern(text)) {
@@ -77,7 +80,9 @@ export function parseInitialCluster(text: string): InitialCluster {
     const id = Number(match?.[1]);
     if (match === null || !Number.isSafeInteger(id)) {
       const isExpanded = /^[^\s=:]*\d[^\s=:]*:\d+$/.test(part);
-      const hint = isExpanded ? "; a pattern needs quotes, or the shell replaces its braces" : "";
+      const hint = isExpanded
+        ? "; quote the pattern so that the shell does not expand its braces"
+        : "";
       throw bad(`"${part}" is not ID=HOST:PORT${hint}`);
     }
     if (cluster[id] !== undefined) throw bad(`node ${id} is listed twice`);
@@ -86,7 +91,7 @@ export function parseInitialCluster(text: string): InitialCluster {
   return cluster;
 }
 
-/** The members in the order of their ids, each checked. */
+/** Validates the members and sorts them by id. */
 function membersOf(cluster: InitialCluster): readonly Member[] {
   const members: Member[] = [];
   const addresses = new Set<string>();
@@ -99,11 +104,11 @@ function membersOf(cluster: InitialCluster): readonly Member[] {
       throw bad((error as Error).message);
     }
   }
-  if (members.length === 0) throw bad("it names no member");
+  if (members.length === 0) throw bad("no members are listed");
   return members.sort((a, b) => a.id - b.id);
 }
 
-/** The same for every member, whatever the order in which it was written down. */
+/** Every member derives the same id, regardless of the order in its configuration. */
 function clusterIdOf(members: readonly Member[], token: string): string {
   const hash = createHash("sha256");
   hash.update(JSON.stringify([members.map(({ id, address }) => [id, address]), token]));

@@ -29,7 +29,7 @@ describe("ownNodeId", () => {
     { host: "b", cluster: "7=a:1,8=b.example:1", id: 8 },
     { host: "b", cluster: { 7: "a:1", 8: "B.example:1" }, id: 8 },
     { host: "db.b.example", cluster: "1=db.a.example:1,2=db.b.example:1", id: 2 },
-  ])("finds the member that is called like the machine: $host", ({ host, cluster, id }) => {
+  ])("finds the member that matches the host name $host", ({ host, cluster, id }) => {
     expect(idAt(host, cluster)).toBe(id);
   });
 
@@ -38,7 +38,7 @@ describe("ownNodeId", () => {
     { host: "n04.a", cluster: "n{01..03}.a:1", id: 4 },
     { host: "ip-10-0-1-12", cluster: "ip-10-0-1-{7..9}:1", id: 12 },
     { host: "db.rack-4.b", cluster: "db.rack-{1..3}.b:1", id: 4 },
-  ])("counts on where a machine continues the pattern: $host", ({ host, cluster, id }) => {
+  ])("extends the pattern to match the host name $host", ({ host, cluster, id }) => {
     expect(idAt(host, cluster)).toBe(id);
     const settings = { nodeId: id, initialCluster: cluster };
     const first = Object.values(parseInitialCluster(cluster));
@@ -50,30 +50,32 @@ describe("ownNodeId", () => {
     {
       host: "d-engine-0",
       cluster: "d-engine-{1..3}:9081",
-      says: 'no member with the name or an address of this machine, "d-engine-0"',
+      says: 'no member matching the name or an address of this machine, "d-engine-0"',
     },
-    { host: "n4", cluster: "n{01..03}:1", says: "no member with the name" },
-    { host: "99999", cluster: "h:908{1..3}", says: "no member with the name" },
+    { host: "n4", cluster: "n{01..03}:1", says: "no member matching the name" },
+    { host: "99999", cluster: "h:908{1..3}", says: "no member matching the name" },
     { host: "d-engine", cluster: pods, says: "2=d-engine-1.d-engine.prod.svc:9081" },
-    { host: "db", cluster: "1=db.a:1,2=db.b:1", says: 'may be this machine, "db": 1, 2' },
+    { host: "db", cluster: "1=db.a:1,2=db.b:1", says: 'matching this machine, "db": 1, 2' },
     { host: "10", cluster: "1=10.0.0.1:1", says: "set node_id to the id of this node" },
-  ])("refuses what leaves it open: $host", ({ host, cluster, says }) => {
+  ])("rejects the host name $host unless exactly one member matches", ({ host, cluster, says }) => {
     expect(() => idAt(host, cluster)).toThrow(says);
   });
 
-  it("finds a machine by its IP address where members have no names", () => {
+  it("matches by IP address when members have no host names", () => {
     const mine = ["172.17.0.1", "10.0.0.2", "fe80::1"];
     expect(idAt("db", "10.0.0.{1..3}:9081", mine)).toBe(2);
     expect(idAt("db", "1=10.0.0.1:1,5=[fe80::1]:1", mine)).toBe(5);
     expect(idAt("db", "[FD00:0::000{1..3}]:9081", ["fd00::2"])).toBe(2);
     expect(idAt("db", "10.0.0.{0..1}:9081", mine)).toBe(3);
-    expect(() => idAt("db", "172.17.0.{1..3}:1", ["10.0.0.1"])).toThrow("no member with the name");
+    expect(() => idAt("db", "172.17.0.{1..3}:1", ["10.0.0.1"])).toThrow(
+      "no member matching the name",
+    );
     expect(() => idAt("db", "10.0.0.2:908{1..3}", mine)).toThrow('machine, "db": 1, 2, 3; set');
     vi.restoreAllMocks();
     expect(thisHost.addresses()).not.toContain("127.0.0.1");
   });
 
-  it("looks for the machine by itself with a pattern only", () => {
+  it("defaults to auto-detection only with a pattern", () => {
     vi.spyOn(thisHost, "name").mockReturnValue("b");
     expect(ownNodeId({ initialCluster: "1=a:1,2=b:1" })).toBe(1);
     expect(ownNodeId({})).toBe(1);
@@ -87,7 +89,7 @@ describe("ownNodeId", () => {
     });
   });
 
-  it("goes by what is recorded in the data directory, whatever the machine is called now", () => {
+  it("prefers the id stored in the data directory to the host name", () => {
     vi.spyOn(thisHost, "name").mockReturnValue("renamed");
     const dataDir = mkdtempSync(join(tmpdir(), "own-member-"));
     onTestFinished(() => rmSync(dataDir, { recursive: true }));

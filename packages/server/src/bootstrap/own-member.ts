@@ -7,7 +7,7 @@ import { parseHostPort } from "@d-engine/rpc";
 import { isClusterPattern, membersBeyondPattern } from "./cluster-pattern.js";
 import { type InitialCluster, parseInitialCluster } from "./initial-cluster.js";
 
-/** What this machine is called, and where others may reach it. Tests put other answers in their place. */
+/** This machine's host name and external addresses. An object so that tests can stub them. */
 export const thisHost = {
   name: (): string => hostname(),
   addresses: (): readonly string[] =>
@@ -16,20 +16,21 @@ export const thisHost = {
       .flatMap(({ internal, address }) => (internal ? [] : [address])),
 };
 
-/** What decides which member a node is. */
+/** The settings that determine a node's id. */
 export interface OwnMember {
   /** @defaultValue `"auto"` with a pattern, else 1 */
   readonly nodeId?: number | "auto" | undefined;
   readonly initialCluster?: InitialCluster | string | undefined;
-  /** If it holds data, it is of the member that is recorded there, however the machine is called now. */
+  /** The data directory. An id stored there takes precedence over this machine's host name. */
   readonly dataDir?: string | undefined;
 }
 
 /**
- * The id of this node. `"auto"` is the member whose address begins with the name of this machine, or with one of
- * its IP addresses. With a pattern that may be a further member: `node-4` with `node-{1..3}:9081`.
+ * Returns this node's id. `"auto"` selects the member whose address starts with this machine's host
+ * name or one of its IP addresses. With a pattern, the member may lie beyond the range, such as
+ * `node-4` with `node-{1..3}:9081`.
  *
- * @throws EngineError `INVALID_REQUEST` if no member, or more than one, may be this machine
+ * @throws EngineError `INVALID_REQUEST` unless exactly one member matches this machine
  */
 export function ownNodeId({ nodeId, initialCluster, dataDir }: OwnMember): number {
   const wanted = nodeId ?? (isClusterPattern(initialCluster) ? "auto" : 1);
@@ -37,7 +38,7 @@ export function ownNodeId({ nodeId, initialCluster, dataDir }: OwnMember): numbe
   const stored = dataDir === undefined ? undefined : storedNodeId(dataDir);
   if (stored !== undefined) return stored;
   if (initialCluster === undefined) {
-    throw refused('node_id "auto" looks for this machine in initial_cluster, which is not set');
+    throw refused('node_id "auto" requires initial_cluster, which is not set');
   }
   const cluster =
     typeof initialCluster === "string" ? parseInitialCluster(initialCluster) : initialCluster;
@@ -51,12 +52,12 @@ export function ownNodeId({ nodeId, initialCluster, dataDir }: OwnMember): numbe
   const members = Object.entries(cluster).map(([id, address]) => `${id}=${address}`);
   const found =
     ids.length === 0
-      ? `no member with the name or an address of this machine, "${host}"`
-      : `several members that may be this machine, "${host}": ${ids.join(", ")}`;
+      ? `no member matching the name or an address of this machine, "${host}"`
+      : `several members matching this machine, "${host}": ${ids.join(", ")}`;
   throw refused(`initial_cluster (${members.join(",")}) has ${found}`);
 }
 
-/** The members with exactly this host name, or else those whose first label is the same, or an IP address. */
+/** Matches members by exact host name, falling back to the first DNS label or an IP address. */
 function membersOn(
   host: string,
   addresses: readonly string[],
@@ -65,7 +66,7 @@ function membersOn(
   const name = host.toLowerCase().replace(/\.$/, "");
   const members = Object.entries(cluster).map(([id, address]) => {
     const { host: own } = parseHostPort(address);
-    // An IPv6 address has many spellings; the system reports the shortest.
+    // Normalize IPv6 addresses to the short form that the OS reports.
     const name =
       isIP(own) === 6
         ? new SocketAddress({ address: own, family: "ipv6" }).address
@@ -87,8 +88,8 @@ function labelOf(name: string): string {
 }
 
 /**
- * Whose data a directory holds, if any. What is damaged is reported by whoever opens the directory, so that
- * every id will do for it here.
+ * Returns the node id stored in a data directory, if any. For a damaged directory any id will do,
+ * because opening it reports the damage.
  */
 function storedNodeId(dataDir: string): number | undefined {
   let text: string;

@@ -14,16 +14,16 @@ const stored: NodeIdentity = {
   joinedAt: LOG_ORIGIN.index,
 };
 
-it("has nothing to say about members at other addresses", () => {
+it("does not warn when only member addresses differ", () => {
   const initialCluster = { 1: "new:1", 2: "old:2", 10: "new:10" };
   expect(settingsThatDisagree({ nodeId: 1, initialCluster }, stored)).toEqual([]);
 });
 
-it("says that settings with other members, or another node id, change nothing", () => {
+it("warns that different members or a different node id are ignored", () => {
   const initialCluster = { 2: "old:2", 3: "old:3", 10: "old:10" };
   const [members, id] = settingsThatDisagree({ nodeId: 2, initialCluster }, stored);
   expect(members).toContain(
-    "other members (2, 3, 10) than those that founded the cluster (1, 2, 10)",
+    "members (2, 3, 10) that differ from the cluster's initial members (1, 2, 10)",
   );
-  expect(id).toBe("nodeId 2 is ignored: this data directory is node 1's");
+  expect(id).toBe("nodeId 2 is ignored: this data directory belongs to node 1");
 });

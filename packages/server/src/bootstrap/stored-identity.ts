@@ -8,9 +8,9 @@ interface GivenIdentity {
 }
 
 /**
- * What a configuration says differently from the data directory, one line each. The directory
- * wins: `initialCluster` and `nodeId` only make a new one. After that the log has the members, which may
- * move: addresses in the settings only help to find them, and need not be those of before.
+ * Returns one warning for each setting that disagrees with the data directory. The directory wins:
+ * `initialCluster` and `nodeId` only initialize a new one. After that the log defines the
+ * membership, and configured addresses are only discovery hints, so they may change.
  */
 export function settingsThatDisagree(given: GivenIdentity, stored: NodeIdentity): string[] {
   const lines: string[] = [];
@@ -19,21 +19,24 @@ export function settingsThatDisagree(given: GivenIdentity, stored: NodeIdentity)
     const first = idsOf(stored.bootstrap.members.map(({ id }) => id));
     if (asked !== first) {
       lines.push(
-        `initialCluster names other members (${asked}) than those that founded the cluster (${first}): it ` +
-          "only helps to find members, and changes none; for that use d-engine member",
+        `initialCluster lists members (${asked}) that differ from the cluster's initial ` +
+          `members (${first}); it is only used for discovery, so use d-engine member to change ` +
+          "the membership",
       );
     }
   }
-  // With both, the first members are a pattern that this node continues, which is as true as ever.
+  // If both are set, `join` was derived from a pattern that this node extends, so do not warn.
   if (given.join !== undefined && given.initialCluster === undefined) {
     lines.push(
-      "join is used to find the members, and lets nobody in: this data directory is node " +
-        `${stored.nodeId}'s already, and its log rules`,
+      "join is only used to discover members: this data directory already belongs to node " +
+        `${stored.nodeId}, and its log defines the membership`,
     );
   }
   const named = given.initialCluster !== undefined || given.join !== undefined;
   if (named && given.nodeId !== stored.nodeId) {
-    lines.push(`nodeId ${given.nodeId} is ignored: this data directory is node ${stored.nodeId}'s`);
+    lines.push(
+      `nodeId ${given.nodeId} is ignored: this data directory belongs to node ${stored.nodeId}`,
+    );
   }
   return lines;
 }

@@ -5,7 +5,7 @@ import { ProcessRef } from "../process-ref.js";
 import type { Dial } from "../wire/dial.js";
 import { forgetPendingJoin, knownPendingInstance, pendingInstanceId } from "./pending-join.js";
 
-export interface FirstPlaceSetup
+export interface RejoinSetup
   extends Pick<
     PlaceSetup,
     "address" | "addresses" | "mayReplace" | "secret" | "logger" | "signal"
@@ -16,14 +16,14 @@ export interface FirstPlaceSetup
 }
 
 /**
- * Looks for the place of an empty first member in a cluster that has data already. `undefined` when the node is
- * none, or has none to look for.
+ * Rejoins an initial member with an empty log to a cluster that already has data. Resolves to
+ * `undefined` if the node is not such a member or does not need to rejoin.
  */
-export async function findFirstPlace(
+export async function rejoinInitialMember(
   storage: OpenedStorage,
-  { directory, fileSystem, dial, ...setup }: FirstPlaceSetup,
+  { directory, fileSystem, dial, ...setup }: RejoinSetup,
 ): Promise<Joined | undefined> {
-  if (!isEmptyFounder(storage)) return undefined;
+  if (!isEmptyInitialMember(storage)) return undefined;
   const connect = (address: string) => dial(address, { kind: "join" });
   const place = findPlace({
     ...setup,
@@ -39,11 +39,11 @@ export async function findFirstPlace(
     connect,
     clock: nodeClock,
   });
-  // Between two attempts there is nothing else that would keep the process alive.
+  // Nothing else keeps the process alive between attempts.
   return await new ProcessRef().during(place);
 }
 
-function isEmptyFounder({ identity, log }: OpenedStorage): boolean {
+function isEmptyInitialMember({ identity, log }: OpenedStorage): boolean {
   const { joinedAt, bootstrap }: NodeIdentity = identity;
   return joinedAt === 0 && bootstrap.members.length > 1 && log.recovered.last.index === 0;
 }

@@ -8,28 +8,28 @@ import type { Dial } from "../wire/dial.js";
 
 export interface FirstSnapshotOptions {
   readonly storage: OpenedStorage;
-  /** `host:port` of members to ask, the leader first where it is known. */
+  /** `host:port` of the members to try, starting with the leader if it is known. */
   readonly endpoints: readonly string[];
   readonly crc32: Crc32;
   readonly logger: Logger;
   readonly dial: Dial;
-  /** What the leader must prove to know, as this node does; `undefined`: nothing. */
+  /** The cluster secret, if any. This node and the leader must both prove that they know it. */
   readonly secret?: PeerProof | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** @defaultValue that of this process */
+  /** @defaultValue the system clock */
   readonly clock?: Clock;
 }
 
-/** Whether a node was admitted to a cluster and has nothing of its state yet. */
+/** Whether the node has been admitted to a cluster but has no log or snapshot yet. */
 export function beginsEmpty({ identity, log, snapshots }: OpenedStorage): boolean {
   if (identity.joinedAt === 0 || snapshots === undefined) return false;
   return log.recovered.last.index === 0 && snapshots.newest === undefined;
 }
 
 /**
- * Pulls the leader's newest snapshot before a new member starts, so that it holds nobody up
- * meanwhile. Resolves to whether there is one now, which the next opening of the storage lays over
- * the empty log. The start goes on without one, if it must: the leader then sends it later.
+ * Downloads the leader's latest snapshot before a new member starts, so that the transfer does not
+ * hold up the cluster. Resolves to true if a snapshot was stored; reopening the storage installs
+ * it. If the download fails, the node starts anyway and the leader sends one later.
  */
 export async function pullFirstSnapshot(options: FirstSnapshotOptions): Promise<boolean> {
   const { storage, logger, signal } = options;
@@ -43,10 +43,10 @@ export async function pullFirstSnapshot(options: FirstSnapshotOptions): Promise<
     const label = await pullSnapshot({ ...options, endpoints, identity, snapshots });
     return label !== undefined;
   } catch (error) {
-    // After a failed write nobody knows what the disk holds: the node must not start on it.
+    // After a failed write the disk contents are unknown, so the node must not start.
     if (signal?.aborted || isEngineError(error, "STORAGE_IO_ERROR")) throw error;
     const reason = error instanceof Error ? error.message : String(error);
-    logger.warn(`starting without a snapshot, which the leader will send: ${reason}`);
+    logger.warn(`starting without a snapshot; the leader will send one later: ${reason}`);
     return false;
   }
 }

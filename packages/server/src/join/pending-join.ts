@@ -8,14 +8,13 @@ import { storageError } from "@d-engine/storage/internal";
 import { randomId } from "../bootstrap/initial-cluster.js";
 
 /**
- * The instance id of a directory that is about to join, from before the first attempt on: after a
- * crash between the leader's answer and `identity.json` the next start is the same node again, and
- * not a stranger under a known id. 32 hexadecimal digits and nothing else. Written beside its name,
- * synced, renamed, directory synced; of no meaning once there is an identity.
+ * The file that holds a joining node's instance id, as 32 hex digits. It is written atomically and
+ * synced before the first attempt, so a node that crashes between the leader's response and writing
+ * `identity.json` restarts as the same instance. Ignored once an identity exists.
  */
 export const PENDING_JOIN_NAME = ".pending-join";
 
-/** The id that an earlier attempt has drawn, or a new one, which is durable then. */
+/** Returns the instance id of an earlier attempt, or generates and durably stores a new one. */
 export async function pendingInstanceId(
   directory: string,
   fileSystem: FileSystem = nodeFileSystem,
@@ -23,7 +22,7 @@ export async function pendingInstanceId(
   const path = `${directory}/${PENDING_JOIN_NAME}`;
   try {
     const found = await read(path, fileSystem);
-    // Renamed perhaps, but not yet synced when the last attempt ended.
+    // The last attempt may have crashed after the rename but before the directory sync.
     if (found !== undefined) await fileSystem.syncDirectory(directory);
     return found ?? (await write(directory, fileSystem));
   } catch (cause) {
@@ -31,7 +30,7 @@ export async function pendingInstanceId(
   }
 }
 
-/** The id that an earlier attempt has drawn; `undefined` before there was any. */
+/** Returns the instance id of an earlier attempt, or `undefined` if there was none. */
 export function knownPendingInstance(
   directory: string,
   fileSystem: FileSystem = nodeFileSystem,
@@ -39,7 +38,7 @@ export function knownPendingInstance(
   return read(`${directory}/${PENDING_JOIN_NAME}`, fileSystem);
 }
 
-/** Forgets it, once the identity is written. */
+/** Deletes the pending instance id. Call this after the identity is written. */
 export async function forgetPendingJoin(
   directory: string,
   fileSystem: FileSystem = nodeFileSystem,
@@ -51,7 +50,7 @@ export async function forgetPendingJoin(
 async function read(path: string, fileSystem: FileSystem): Promise<string | undefined> {
   if ((await fileSystem.stat(path)) === undefined) return undefined;
   const text = new TextDecoder().decode(await readSmallFile(fileSystem, path, digits));
-  // Nobody was told of an id that is not whole.
+  // A partially written id was never sent to a peer, so it is safe to discard.
   return /^[0-9a-f]{32}$/.test(text) ? text : undefined;
 }
 

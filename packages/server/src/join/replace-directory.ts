@@ -10,13 +10,13 @@ import type { ResolvedSettings } from "../options.js";
 
 export interface DirectoryFiles {
   readonly directory: string;
-  /** File access that is bound to the directory, if the caller has it. */
+  /** A file system bound to the directory, if the caller has one. */
   readonly fileSystem: FileSystem | undefined;
 }
 
 /**
- * Puts a data directory that has nothing but this identity in the place of the one that is there. Resolves to the
- * path of what that held, which is set aside in it.
+ * Replaces a data directory with an empty one that has the given identity. The old contents move to
+ * a subdirectory, whose path is returned.
  */
 export async function replaceDirectory(
   { directory, fileSystem }: DirectoryFiles,
@@ -41,7 +41,7 @@ export async function replaceDirectory(
   }
 }
 
-/** The same for a directory whose log is empty, of which nothing has to be kept. */
+/** Like `replaceDirectory`, but deletes the old contents. For a directory with an empty log. */
 export async function replaceEmptyDirectory(
   ...replacement: Parameters<typeof replaceDirectory>
 ): Promise<void> {

@@ -7,22 +7,22 @@ import type { StartHooks } from "../start-node.js";
 import { forgetPendingJoin, pendingInstanceId } from "./pending-join.js";
 import { type DirectoryFiles, replaceDirectory } from "./replace-directory.js";
 
-/** How the node reaches the others, and what it was started with. */
+/** The connection options and settings that a node needs to rejoin its cluster. */
 export interface ReturnSetup extends Pick<JoinOptions, "connect" | "secret"> {
   readonly settings: ResolvedSettings;
   readonly hooks: StartHooks;
   readonly members: readonly Member[];
-  /** Where the settings have others: all may have moved. */
+  /** Member addresses from the settings, in case all members have moved. */
   readonly addresses: readonly GivenAddress[];
 }
 
 /**
- * Lets a member whose data directory is outdated come back as a new one: the cluster takes it in under its id,
- * and a new directory takes the place of the old one, which is set aside. What it had acknowledged is on the
- * others. `objection` is what one of them has said.
+ * Rejoins a member whose data directory is outdated. The cluster readmits it under the same id, and
+ * a new directory replaces the old one, which is set aside. The other members hold every entry it
+ * had acknowledged. `objection` is the reason a peer gave for rejecting it.
  *
- * @throws EngineError `NODE_REPLACED` when the cluster does not want it back, as it was removed or another
- *   directory runs in its place, `CLUSTER_UNAVAILABLE` when nobody could decide that in time
+ * @throws EngineError `NODE_REPLACED` if the node was removed or replaced by another directory, or
+ *   `CLUSTER_UNAVAILABLE` if the cluster could not decide in time
  */
 export async function returnWithNewDirectory(
   files: DirectoryFiles,
@@ -34,8 +34,8 @@ export async function returnWithNewDirectory(
   const own = members.find(({ id }) => id === nodeId);
   const others = members.filter(({ id }) => id !== nodeId);
   if (own === undefined) throw new EngineError("NODE_REPLACED", objection);
-  logger.warn(`${objection}; this node asks to be taken in with a new data directory`);
-  // Kept until the new directory is in its place: after a crash on the way it is the same one.
+  logger.warn(`${objection}; rejoining the cluster with a new data directory`);
+  // Kept until the new directory is installed, so that a retry after a crash reuses the id.
   const instanceId = await pendingInstanceId(files.directory, files.fileSystem);
   const joined = await new ProcessRef().during(
     joinCluster({
@@ -54,7 +54,7 @@ export async function returnWithNewDirectory(
     }),
   );
   const kept = await replaceDirectory(files, joined.identity, settings);
-  logger.warn(`what the outdated data directory held is set aside in ${kept}`);
+  logger.warn(`moved the contents of the outdated data directory to ${kept}`);
   await forgetPendingJoin(files.directory, files.fileSystem);
 }
 

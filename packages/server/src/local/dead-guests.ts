@@ -13,9 +13,9 @@ import {
 
 export interface DeadGuestsSetup {
   readonly lockDirectory: string;
-  /** Ends a lease in the cluster; rejects with `LEASE_NOT_FOUND` when it has ended. */
+  /** Revokes a lease. Rejects with `LEASE_NOT_FOUND` if the lease has already ended. */
   readonly revoke: (lease: number) => Promise<unknown>;
-  /** Whether this node is its cluster's only member, so that a copy of it cannot reach the original. */
+  /** Whether this is a single-node cluster, where a copied directory cannot affect the original. */
   readonly isAlone?: () => boolean;
   readonly logger: Logger;
   readonly system?: LocalSystem;
@@ -23,22 +23,23 @@ export interface DeadGuestsSetup {
 
 const retryMs = 1_000;
 /**
- * Delays of the checks that follow the first. A dying process loses its connection to the host before its own
- * socket stops accepting, and its pid exists until its parent has reaped it.
+ * Delays between follow-up checks. A dying process drops its connection to the host before its own
+ * socket stops accepting, and its pid exists until its parent reaps it.
  */
 const recheckDelaysMs = [10, 50, 250, 1_000, 5_000];
 
 /**
- * Revokes the leases of processes that have died, so that their locks and leaderships pass on at once. The
- * holder of the directory's lock does this. Without proof of death, a lease is left to expire.
+ * Revokes the leases of dead guest processes, so that their locks and leaderships are released
+ * immediately. Runs in the process that holds the directory lock. Without proof of death, a lease
+ * is left to expire.
  */
 export class DeadGuests {
   readonly #setup: DeadGuestsSetup;
   readonly #system: LocalSystem;
-  /** Names of guests that have accepted a connection, as long as their sockets exist. */
+  /** Guests that have accepted a connection. An entry is dropped when its socket file is gone. */
   readonly #seenAlive = new Set<string>();
   #own: ListHeader | undefined;
-  #looking: Promise<void> | undefined;
+  #checking: Promise<void> | undefined;
   #timer: Timer | undefined;
   #rechecks = 0;
   #isWanted = false;
@@ -55,7 +56,7 @@ export class DeadGuests {
     this.#start();
   }
 
-  /** The next host checks the remaining guests. */
+  /** Stops checking. The next host picks up any remaining guests. */
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -63,8 +64,8 @@ export class DeadGuests {
 
   #start(): void {
     this.#isWanted = true;
-    this.#looking ??= this.#run().finally(() => {
-      this.#looking = undefined;
+    this.#checking ??= this.#run().finally(() => {
+      this.#checking = undefined;
     });
   }
 
@@ -77,7 +78,9 @@ export class DeadGuests {
         if (delayMs !== undefined) this.#startAfter(delayMs);
       } catch (error) {
         if (this.#isClosed) return;
-        this.#setup.logger.warn("cannot release the locks of dead processes yet", { error });
+        this.#setup.logger.warn("cannot release the locks of dead processes yet; retrying", {
+          error,
+        });
         this.#startAfter(retryMs);
       }
     }
@@ -103,7 +106,7 @@ export class DeadGuests {
       const list = await readLeaseList(guest + leasesEnding, this.#system);
       const isDead = state === "dead" || (await this.#hasExited(guest, list, own));
       if (isDead === false) continue;
-      // In a copy of the directory every socket is dead, while its owner may be alive next to the original.
+      // In a copied directory every socket looks dead, though its owner may still use the original.
       const isOurs = list.origin === own.origin || this.#seenAlive.has(name);
       if (isDead && (isOurs || this.#setup.isAlone?.())) await this.#revoke(list.leases);
       await this.#system.files.rm(guest + leasesEnding, { force: true });
@@ -111,11 +114,14 @@ export class DeadGuests {
     }
   }
 
-  /** For a guest whose socket proves nothing. `undefined` if there will never be a proof. */
+  /**
+   * Checks the pid when the socket probe is inconclusive. `undefined` if death cannot be proven.
+   */
   async #hasExited(guest: string, list: LeaseList, own: ListHeader): Promise<boolean | undefined> {
     if (list.pid === undefined) return undefined;
     if (list.pidNamespace === own.pidNamespace) return !processExists(list.pid, this.#system);
-    // The pid of another container means nothing here, but only an exiting process leaves an empty file.
+    // A pid from another container is meaningless here, but only an exiting process leaves an empty
+    // file.
     const left = await this.#system.files.lstat(guest + guestEnding);
     return left.isFile() && left.size === 0 ? true : undefined;
   }
@@ -127,6 +133,6 @@ export class DeadGuests {
         if (!isEngineError(error, "LEASE_NOT_FOUND")) throw error;
       });
     }
-    if (leases.size > 0) logger.info(`a process has ended, and ${leases.size} leases with it`);
+    if (leases.size > 0) logger.info(`revoked ${leases.size} leases of a process that exited`);
   }
 }

@@ -9,28 +9,28 @@ import {
 } from "@d-engine/storage/internal";
 import { type GuestLink, guestLink } from "./guest-link.js";
 
-/** A shared data directory as one process knows it, through all changes of the host. */
+/** One process's handle on a shared data directory. It stays valid when the host changes. */
 export interface GuestDirectory {
   readonly ref: DirectoryRef;
   readonly lockDirectory: string;
-  /** Files and sockets, bound to this directory. */
+  /** File and socket operations bound to this directory. */
   readonly system: LocalSystem;
-  /** Reaches only hosts of this directory and this store. */
+  /** Connects only to hosts of this directory and this store. */
   readonly link: GuestLink;
-  /** Remembers the store that is in the directory now, unless one is known already. */
+  /** Pins the store currently in the directory, unless one is already pinned. */
   pinStore(): void;
   /** Throws `DATA_DIR_LOST` if the directory or the store has been deleted, moved or replaced. */
   assertUnchanged(): void;
   close(): void;
 }
 
-/** `path` is absolute. Resolves to `undefined` if nothing is there. */
+/** Opens the directory at the absolute `path`. Resolves to `undefined` if it does not exist. */
 export async function openGuestDirectory(path: string): Promise<GuestDirectory | undefined> {
   let directory: PinnedDirectory;
   try {
     directory = await PinnedDirectory.open(path);
   } catch (error) {
-    // The engine that tries to create it says what is wrong with such a path.
+    // The engine reports these errors when it tries to create the directory.
     if (["ENOENT", "ENOTDIR", "ELOOP", "ENAMETOOLONG"].includes(errnoOf(error) ?? ""))
       return undefined;
     throw storageError("opening", path, error);
@@ -44,7 +44,7 @@ export async function openGuestDirectory(path: string): Promise<GuestDirectory |
     lockDirectory,
     system: directory.system,
     link: guestLink(directory.resolve(lockDirectory), () => {
-      // Throws once the directory is closed, when its descriptor may be another's.
+      // Throws once the directory is closed, since its descriptor may have been reused.
       directory.resolve(lockDirectory);
       assertUnchanged();
     }),

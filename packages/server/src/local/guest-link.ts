@@ -12,9 +12,9 @@ import { socketPlace } from "@d-engine/rpc/http2";
 import { nodeClock } from "@d-engine/storage";
 import { HOST_SOCKET_NAME, PinnedDirectory } from "@d-engine/storage/internal";
 
-/** The connection from this process to the engine that has a data directory open, in whichever process. */
+/** A connection to the engine that has a data directory open, in this process or another. */
 export interface GuestLink {
-  /** `unix:PATH`, valid for as long as the link is open. */
+  /** `unix:PATH`, valid while the link is open. */
   readonly endpoint: string;
   client(timeoutMs: number): RemoteClient;
   admin(): ClusterAdmin;
@@ -27,7 +27,7 @@ export async function openGuestLink(lockDirectory: string): Promise<GuestLink> {
   return { ...link, close: async () => directory.close() };
 }
 
-/** No socket can be there, so a client that is sent to it fails to connect. */
+/** An address at which no socket can exist, so connecting always fails. */
 const nowhere = "unix:/dev/null/lost";
 
 /** Clients connect to the host in `lockDirectory` only while `assertUnchanged` does not throw. */
@@ -37,7 +37,7 @@ export function guestLink(lockDirectory: string, assertUnchanged: () => void): G
     try {
       assertUnchanged();
     } catch (error) {
-      // The owner of the link finds the same at its next check, and reports it.
+      // The link's owner detects and reports the same error at its next check.
       if (isEngineError(error)) return nowhere;
       throw error;
     }

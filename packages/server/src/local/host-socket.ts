@@ -2,7 +2,7 @@ import type { Server } from "node:net";
 import { type LocalSystem, localSystem, NamedSocket } from "@d-engine/storage";
 import { HOST_SOCKET_NAME } from "@d-engine/storage/internal";
 
-/** The socket at which a host serves its guests. Only the holder of the lock may create or remove it. */
+/** The socket on which a host serves its guests. Only the lock holder may create or remove it. */
 export class HostSocket {
   readonly #lockDirectory: string;
   readonly #system: LocalSystem;
@@ -14,7 +14,7 @@ export class HostSocket {
     this.#socket = socket;
   }
 
-  /** Rejects with the system's error, or with `INVALID_REQUEST` where there can be no socket. */
+  /** Rejects with the OS error, or with `INVALID_REQUEST` if the location cannot hold a socket. */
   static async open(
     lockDirectory: string,
     server: Server,
@@ -38,19 +38,21 @@ export class HostSocket {
     await this.#system.files.chmod(this.#socket.pathOf(HOST_SOCKET_NAME), 0o600);
   }
 
-  /** Only while this process holds the lock: later the name may be its successor's. */
+  /**
+   * Unlinks the socket. Call only while holding the lock; later the name may be the next host's.
+   */
   async removeName(): Promise<void> {
-    // The next holder removes a name that stays.
+    // If this fails, the next lock holder removes the stale socket.
     await this.#socket.removeName().catch(() => undefined);
   }
 
-  /** Stops listening at once; resolves when the connections are gone. */
+  /** Stops listening immediately and resolves once all connections have closed. */
   close(): Promise<void> {
     return this.#socket.close();
   }
 }
 
-/** If the directory belongs to another user, the mode of the socket alone decides who may connect. */
+/** Best effort: if another user owns the directory, the socket's mode alone controls access. */
 async function restrictDirectory(lockDirectory: string, { files }: LocalSystem): Promise<void> {
   await files.chmod(lockDirectory, 0o700).catch(() => undefined);
 }

@@ -6,21 +6,23 @@ import { bestEffort, errnoOf, thisMachine } from "@d-engine/storage/internal";
  * Each process that shares a data directory has a socket `lock/ID.guest`, which lives as long as it does.
  * Next to it, `lock/ID.leases` lists the leases that end with it:
  *
- *     {"pid":12,"pidNamespace":"…","origin":"…"}     missing in lists of version 0.2.0, which skips this line
+ *     {"pid":12,"pidNamespace":"…","origin":"…"}     version 0.2.0 omits this line and skips it when reading
  *     4711
  *     4712
  *
- * A line counts only with its newline: the start of a number is the id of another lease.
+ * A line without a newline is ignored, because a truncated number would name a different lease.
  */
 export const guestEnding = ".guest";
 export const leasesEnding = ".leases";
 
-/** Identifies the writer of a list. */
+/** Identifies the process that wrote a lease list. */
 export interface ListHeader {
   readonly pid: number;
-  /** Where the pid has its meaning, on Linux. */
+  /** The Linux pid namespace that `pid` belongs to. */
   readonly pidNamespace: string;
-  /** The machine and the directory. A copy of the directory, or of the whole disk, has another origin. */
+  /**
+   * Identifies the machine and directory. A copy of the directory or disk has a different origin.
+   */
   readonly origin: string;
 }
 
@@ -41,7 +43,7 @@ export function formatLeaseList(header: ListHeader, leases: Iterable<number>): s
   return [JSON.stringify(header), ...leases, ""].join("\n");
 }
 
-/** A process that never had a lease has no file. */
+/** Returns an empty list if there is no file, as for a process that never held a lease. */
 export async function readLeaseList(path: string, { files }: LocalSystem): Promise<LeaseList> {
   const text = await files.readFile(path, "utf8").catch((error: unknown) => {
     if (errnoOf(error) === "ENOENT") return "";

@@ -7,19 +7,19 @@ import { HostSocket } from "./host-socket.js";
 
 export interface LocalPortOptions extends Omit<ServingOptions, "callers" | "security" | "limits"> {
   readonly ports: NodePorts;
-  /** That of a data directory whose lock this process has. */
+  /** The lock directory of a data directory that this process has locked. */
   readonly lockDirectory: string;
   readonly system: LocalSystem;
   /** Called before a new connection is served. */
   readonly onConnection: () => void;
-  /** A process has gone away, or has merely closed its connection. */
+  /** Called when a guest's connection closes, whether or not its process has exited. */
   readonly onGone: () => void;
 }
 
 /**
- * Serves a node to the other processes of its machine, over a socket in the data directory. Who may open
- * the directory may connect, and is nobody else than the program itself. It keeps no process alive, and
- * costs next to nothing until somebody connects.
+ * Serves a node to other processes on this machine over a Unix socket in the data directory. Any
+ * process that can open the directory may connect, with the embedding program's rights. The
+ * listener does not keep the process alive, and its services are set up on first connection.
  */
 export class LocalPort {
   readonly #options: LocalPortOptions;
@@ -32,15 +32,15 @@ export class LocalPort {
 
   constructor(options: LocalPortOptions) {
     this.#options = options;
-    // Failures to listen are reported by `listen`.
+    // `listen()` reports listen errors itself.
     this.#server.once("listening", () =>
       this.#server.on("error", options.ports.events.acceptFailure),
     );
   }
 
   /**
-   * Creates the socket, or restores it if it was deleted. Rejects with the system's error, or with
-   * `INVALID_REQUEST` where there can be no socket.
+   * Creates the socket, or restores it if it was deleted. Rejects with the OS error, or with
+   * `INVALID_REQUEST` if the location cannot hold a socket.
    */
   listen(): Promise<void> {
     if (this.#closed !== undefined) return Promise.resolve();
@@ -57,8 +57,8 @@ export class LocalPort {
   }
 
   /**
-   * Takes no more calls, and lets those under way finish. Idempotent; never rejects. While this process
-   * has the directory's lock nothing of the port stays there: the name cannot be another's yet.
+   * Stops accepting calls and drains those in flight. Idempotent; never rejects. If this process
+   * still holds the directory lock, also removes the socket, which cannot be another host's yet.
    */
   close(isLocked: boolean): Promise<void> {
     this.#closed ??= this.#close(isLocked);
@@ -66,10 +66,10 @@ export class LocalPort {
   }
 
   async #close(isLocked: boolean): Promise<void> {
-    // Its failure is reported to the caller of `listen`.
+    // A listen error has already been reported to the caller of `listen`.
     await this.#listening?.catch(() => undefined);
     if (isLocked) await this.#socket?.removeName();
-    // The server first stops listening, and resolves when its connections are gone.
+    // The server stops listening now, and resolves once its connections have closed.
     const stopped = this.#socket?.close();
     await this.#served?.close();
     await stopped;
@@ -79,7 +79,7 @@ export class LocalPort {
     socket.unref();
     this.#options.onConnection();
     this.#connections += 1;
-    // Sockets of this kind have no address, by which connections are told apart.
+    // Connections are keyed by remote address, which Unix sockets lack, so make one up.
     Object.defineProperty(socket, "remoteAddress", { value: "local" });
     Object.defineProperty(socket, "remotePort", { value: this.#connections });
     socket.once("close", this.#options.onGone);

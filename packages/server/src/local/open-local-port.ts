@@ -9,22 +9,24 @@ import { LocalPort } from "./local-port.js";
 
 /** The socket through which other processes reach an engine that has a data directory open. */
 export interface OpenLocalPort {
-  /** Lets calls in flight finish. `isLocked`: this process still holds the lock. Never rejects. */
+  /**
+   * Drains calls in flight; never rejects. `isLocked`: whether this process still holds the lock.
+   */
   close(isLocked: boolean): Promise<void>;
 }
 
 /**
- * Opens a started node to the other processes of its machine. The node itself needs no socket, so a failure
- * is logged, and the attempt is repeated every second.
+ * Exposes a started node to other processes on this machine. The node works without the socket, so
+ * a failure is only logged and retried every second.
  */
 export async function openLocalPort(
   dataDir: string,
   { node, security, logger, directory, ports }: StartedKvNode,
   timeoutMs: number,
 ): Promise<OpenLocalPort | undefined> {
-  // Windows has no such sockets; a second process is refused.
+  // Windows lacks Unix sockets, so a second process cannot share the directory.
   if (process.platform === "win32") return undefined;
-  // A node that has stopped already no longer has its directory.
+  // A stopped node has already released its directory.
   if (!node.driver.serving) return undefined;
   const { path = resolve(dataDir), system = localSystem, monitor } = directory ?? {};
   const lockDirectory = `${path}/${LOCK_NAME}`;
@@ -38,14 +40,14 @@ export async function openLocalPort(
     ports,
     lockDirectory,
     system,
-    // Lists of version 0.2.0 do not name their origin, so their writers have to be seen alive.
+    // Lease lists from version 0.2.0 have no origin, so we must observe their writers while alive.
     onConnection: () => monitor?.guestConnected() && guests.look(),
     onGone: () => guests.look(),
     onBug: (error, method) =>
-      logger.error(`answering ${method} failed because of a bug in d-engine`, { error }),
+      logger.error(`${method} failed because of a bug in d-engine`, { error }),
   });
   await port.listen().catch((error: unknown) => {
-    logger.warn("other processes cannot share this data directory at the moment", { error });
+    logger.warn("other processes cannot share this data directory right now", { error });
   });
   monitor?.addRepair(() => port.listen());
   guests.look();
@@ -53,7 +55,7 @@ export async function openLocalPort(
     close: async (isLocked) => {
       await port.close(isLocked);
       guests.close();
-      // Settles with the node, which gives calls of others their time.
+      // Not awaited: it settles when the node closes, after pending calls have had time to finish.
       void client.close();
     },
   };

@@ -10,22 +10,22 @@ import {
   ownHeader,
 } from "./lease-list.js";
 
-/** Ended leases stay in the file until it has this many lines more than it needs. */
-const linesToSpare = 1_000;
+/** The lease file is compacted once it has more than this many stale lines. */
+const staleLinesMax = 1_000;
 
 /**
- * Shows the host that this process is alive, and which leases end with it. The kernel closes the socket
- * however the process dies, and the host then revokes those leases at once.
+ * Advertises to the host that this process is alive and which leases it holds. However the process
+ * dies, the kernel closes its socket, and the host then revokes those leases immediately.
  */
 export class Presence {
-  /** The path of the socket and the list, without their endings. */
+  /** The path of the socket and the lease list, without the file extension. */
   readonly #guest: string;
   readonly #system: LocalSystem;
   readonly #header: ListHeader;
   readonly #socket: NamedSocket;
   readonly #cancelExit: (() => void) | undefined;
   readonly #leases = new Set<number>();
-  /** Lines of leases in the file; `undefined` if it is missing, or may end in a torn line. */
+  /** Number of lease lines in the file; `undefined` if the file is missing or may be torn. */
   #lines: number | undefined;
   #isClosed = false;
 
@@ -38,7 +38,7 @@ export class Presence {
   }
 
   static async show(lockDirectory: string, system: LocalSystem = localSystem): Promise<Presence> {
-    // The letter tells the host that this is not a process of version 0.2.0.
+    // The `g` prefix tells the host that this process is newer than version 0.2.0.
     const id = `g${system.drawName()}`;
     const header = await ownHeader(system);
     const server = system.net.createServer((socket) => socket.unref().destroy());
@@ -46,20 +46,20 @@ export class Presence {
     return new Presence(join(lockDirectory, id), system, header, socket);
   }
 
-  /** The number of live processes whose names come before this one's. */
+  /** Counts the live processes whose names sort before this process's name. */
   async rank(): Promise<number> {
     const directory = dirname(this.#guest);
     const own = basename(this.#guest) + guestEnding;
     const names = await this.#system.files.readdir(directory);
     const before = names.filter((name) => name.endsWith(guestEnding) && name < own);
-    // The socket of the host that has just died is still there.
+    // Skip dead sockets, such as the one left by the host that just died.
     const dead = await Promise.all(
       before.map((name) => isDead(join(directory, name), this.#system)),
     );
     return dead.filter((isGone) => !isGone).length;
   }
 
-  /** Makes the lease end with this process. Synchronous, so that it is listed before anything relies on it. */
+  /** Ties a lease to this process. Synchronous, so the lease is on file before anything uses it. */
   hold(lease: number): void {
     this.#leases.add(lease);
     const lines = this.#lines;
@@ -69,16 +69,16 @@ export class Presence {
 
   letGo(lease: number): void {
     this.#leases.delete(lease);
-    if ((this.#lines ?? 0) > this.#leases.size + linesToSpare) this.#rewrite();
+    if ((this.#lines ?? 0) > this.#leases.size + staleLinesMax) this.#rewrite();
   }
 
-  /** Restores the socket and the list if they were deleted, or could not be written before. */
+  /** Restores the socket and the lease list if they were deleted or an earlier write failed. */
   async restore(): Promise<void> {
     const wasDeleted = await this.#socket.restore();
     if (this.#leases.size > 0 && (wasDeleted || this.#lines === undefined)) this.#rewrite();
   }
 
-  /** Leases that are still held expire by themselves. */
+  /** Removes the socket and the lease list. Leases that are still held expire normally. */
   async close(): Promise<void> {
     this.#isClosed = true;
     try {
@@ -90,7 +90,10 @@ export class Presence {
     }
   }
 
-  /** `fs.cp` refuses to copy sockets. A plain file in its place still lets the host find the leases. */
+  /**
+   * Replaces the socket, which `fs.cp` cannot copy, with a file that still leads the host to the
+   * leases.
+   */
   #exit(): void {
     const { pinned } = this.#system;
     const socket = this.#guest + guestEnding;
@@ -106,7 +109,7 @@ export class Presence {
     );
   }
 
-  /** Does not create the file, which would lack its header. */
+  /** Never creates the file, because a new file would lack its header. */
   #append(line: string): void {
     const path = this.#resolve(this.#guest + leasesEnding);
     const fd = openSync(path, constants.O_WRONLY | constants.O_APPEND);
@@ -117,7 +120,9 @@ export class Presence {
     }
   }
 
-  /** A lease that cannot be listed, on a full disk for example, expires by itself when its holder dies. */
+  /**
+   * Best effort: if the write fails, as on a full disk, a dead holder's lease expires by its TTL.
+   */
   #write(lines: number, write: () => void): void {
     if (this.#isClosed) return;
     this.#lines = undefined;

@@ -33,34 +33,34 @@ import { EngineError, isEngineError, type NodeId, type Timer } from "@d-engine/c
 import { nodeClock } from "@d-engine/storage";
 import { ProcessRef } from "../process-ref.js";
 
-/** What a client needs to know of the engine that it belongs to. */
+/** The state of a shared engine that its clients depend on. */
 export interface SharedSurroundings {
-  /** A client of the engine in this process, while that hosts. */
+  /** A client of the in-process engine, while this process is the host. */
   readonly hosted: AbstractKvClient | undefined;
   readonly isClosed: boolean;
-  /** The reason why the engine stopped, if it was not closed. */
+  /** The error that stopped the engine, if it failed. */
   readonly failure?: EngineError | undefined;
   readonly exactlyOnce: boolean;
-  /** A lease that ends with this process, until it is let go. */
+  /** Ties a lease to this process until `lost` aborts. */
   hold(lease: number, lost: AbortSignal): void;
-  /** A call has waited for the host for long. */
+  /** Called when a request has waited unusually long for the host. */
   doubt?(): void;
 }
 
-const longMs = 2_000;
+const slowCallMs = 2_000;
 
-/** A session of writes ends when there was none for so long: one that stays open costs writes of its own. */
+/** An idle write session closes after this long, because keeping it alive costs extra writes. */
 const sessionIdleMs = 1_000;
 
 /**
- * The client of a shared engine. While this process hosts it works in memory; otherwise it asks the
- * host, and goes on with the next one when that ends.
+ * The client of a shared engine. It calls the engine directly while this process is the host.
+ * Otherwise it calls the host process, and fails over to the next host if that one exits.
  */
 export class SharedClient extends EncodingClient {
   protected readonly clock = nodeClock;
-  readonly #place: SharedSurroundings;
+  readonly #engine: SharedSurroundings;
   readonly #guest: RemoteClient;
-  readonly #keepAlive = new ProcessRef();
+  readonly #processRef = new ProcessRef();
   #session: Promise<ClientSession> | undefined;
   #writes = 0;
   #idle: Timer | undefined;
@@ -68,7 +68,7 @@ export class SharedClient extends EncodingClient {
 
   readonly #onClosed: () => void;
 
-  /** `guest` is this client's own. */
+  /** Takes ownership of `guest`. */
   constructor(
     place: SharedSurroundings,
     guest: RemoteClient,
@@ -76,7 +76,7 @@ export class SharedClient extends EncodingClient {
   ) {
     super();
     this.#onClosed = onClosed;
-    this.#place = place;
+    this.#engine = place;
     this.#guest = guest;
   }
 
@@ -87,10 +87,10 @@ export class SharedClient extends EncodingClient {
     options?: CallOptions,
   ): Promise<T> {
     return finish(
-      await this.#ask(
+      await this.#route(
         (host) => host.carry(command, options),
         () =>
-          this.#place.exactlyOnce
+          this.#engine.exactlyOnce
             ? this.#once((session) => session.write(command, asIs, options))
             : this.#guest.carry(command, options),
       ),
@@ -98,11 +98,11 @@ export class SharedClient extends EncodingClient {
   }
 
   /**
-   * What a session sends is marked by it, and repeated by it.
+   * Bypasses this client's session: the sending session tags and retries the command. @internal
    * @internal
    */
   override carry(command: Uint8Array, options?: CallOptions): Promise<KvWriteOutcome> {
-    return this.#ask(
+    return this.#route(
       (host) => host.carry(command, options),
       () => this.#guest.carry(command, options),
     );
@@ -113,7 +113,7 @@ export class SharedClient extends EncodingClient {
     command: KvCommand | LeasePutCommand,
     options?: CallOptions,
   ): Promise<KvOutcome> {
-    // These are repeated by who sends them, and are the foundation of sessions.
+    // Sessions are built on these commands, and their senders retry them, so send them directly.
     const isPlain =
       command.kind === "leaseKeepAlive" || (command.kind === "leaseGrant" && command.session);
     if (!isPlain) return await super.execute(command, options);
@@ -145,21 +145,24 @@ export class SharedClient extends EncodingClient {
     return this.#either((client) => client.getLeaderId(options));
   }
 
-  /** Always of the host's port, in the host too: so it goes on without a gap wherever the next one is. */
+  /**
+   * Always uses the socket, even in the host, so that a watch resumes at the next host without a
+   * gap.
+   */
   watch(selection: KeySelection, options?: WatchOptions): Watch {
     this.#checkOpen();
-    const { hosted } = this.#place;
-    // There are no such sockets, and no other process that could host.
+    const { hosted } = this.#engine;
+    // Windows lacks Unix sockets, so no other process can become the host.
     if (process.platform === "win32" && hosted) return hosted.watch(selection, options);
     const watch = this.#guest.watch(selection, options);
     const next = watch.next.bind(watch);
     watch.next = () =>
-      this.#keepAlive.during(next()).then(
+      this.#processRef.during(next()).then(
         (result) => {
-          if (result.done && this.#place.failure !== undefined) throw this.#place.failure;
+          if (result.done && this.#engine.failure !== undefined) throw this.#engine.failure;
           return result;
         },
-        (error: unknown) => Promise.reject(this.#explained(error)),
+        (error: unknown) => Promise.reject(this.#withFailure(error)),
       );
     return watch;
   }
@@ -173,22 +176,22 @@ export class SharedClient extends EncodingClient {
 
   override async grantLease(ttlMs: number, options: GrantOptions = {}): Promise<Lease> {
     const lease = await super.grantLease(ttlMs, options);
-    // An id that was asked for may be another's by the time at which this process is found dead.
+    // A caller-chosen id could belong to another client by the time this process is found dead.
     const isOwn = options.id === undefined || options.id === 0;
-    if (isOwn && options.keepAlive !== false) this.#place.hold(lease.id, lease.lost);
+    if (isOwn && options.keepAlive !== false) this.#engine.hold(lease.id, lease.lost);
     return lease;
   }
 
   async openSession(options?: SessionOptions): Promise<ClientSession> {
     this.#checkOpen();
     const host = { client: this, clock: this.clock, sessions: this.sessions };
-    const session = await this.#keepAlive.during(openSession(host, options));
-    this.#place.hold(session.id, session.expired);
+    const session = await this.#processRef.during(openSession(host, options));
+    this.#engine.hold(session.id, session.expired);
     return session;
   }
 
   close(): Promise<void> {
-    this.#closed ??= this.#keepAlive.during(this.#close());
+    this.#closed ??= this.#processRef.during(this.#close());
     return this.#closed;
   }
 
@@ -202,43 +205,46 @@ export class SharedClient extends EncodingClient {
   }
 
   #either<T>(call: (client: AbstractKvClient) => Promise<T>): Promise<T> {
-    return this.#ask(call, () => call(this.#guest));
+    return this.#route(call, () => call(this.#guest));
   }
 
-  /** Here if this process hosts. What an engine that has ended here did not take is done by the next host. */
-  async #ask<T>(
+  /**
+   * Calls the local engine if this process hosts. If it has closed and rejects the call, tries the
+   * next host.
+   */
+  async #route<T>(
     here: (host: AbstractKvClient) => Promise<T>,
     elsewhere: () => Promise<T>,
   ): Promise<T> {
     this.#checkOpen();
-    const release = this.#keepAlive.hold();
+    const release = this.#processRef.hold();
     try {
-      const { hosted } = this.#place;
-      if (hosted === undefined) return await this.#visit(elsewhere);
+      const { hosted } = this.#engine;
+      if (hosted === undefined) return await this.#callHost(elsewhere);
       try {
         return await here(hosted);
       } catch (error) {
         const isLeft = isEngineError(error, "CLOSED") && error.outcome === "rejected";
-        if (!isLeft || this.#place.isClosed) throw error;
-        return await this.#visit(elsewhere);
+        if (!isLeft || this.#engine.isClosed) throw error;
+        return await this.#callHost(elsewhere);
       }
     } finally {
       release();
     }
   }
 
-  async #visit<T>(elsewhere: () => Promise<T>): Promise<T> {
-    const waiting = this.clock.setTimer(longMs, () => this.#place.doubt?.());
+  async #callHost<T>(elsewhere: () => Promise<T>): Promise<T> {
+    const waiting = this.clock.setTimer(slowCallMs, () => this.#engine.doubt?.());
     try {
       return await elsewhere();
     } catch (error) {
-      throw this.#explained(error);
+      throw this.#withFailure(error);
     } finally {
       waiting.cancel();
     }
   }
 
-  /** Writes of a session are applied once, however often the host has changed before one was answered. */
+  /** Runs a write in a session, so that it applies exactly once even if the host changes. */
   async #once<T>(write: (session: ClientSession) => Promise<T>): Promise<T> {
     this.#writes += 1;
     this.#idle?.cancel();
@@ -269,14 +275,16 @@ export class SharedClient extends EncodingClient {
     this.#idle = this.clock.setTimer(sessionIdleMs, () => {
       const idle = this.#session;
       this.#session = undefined;
-      // Ends by itself where nobody takes note of that.
+      // If closing fails, the session simply expires.
       void idle?.then((session) => session.close()).catch(() => undefined);
     });
   }
 
-  /** A call that ended because the engine stopped says why, and keeps its outcome. */
-  #explained(error: unknown): unknown {
-    const { failure } = this.#place;
+  /**
+   * Adds the engine's failure to the error of an interrupted call, preserving the call's outcome.
+   */
+  #withFailure(error: unknown): unknown {
+    const { failure } = this.#engine;
     if (failure === undefined || !isEngineError(error)) return error;
     if (error.outcome === "rejected") return failure;
     const message = `the engine stopped before the write was acknowledged: ${failure.message}`;
@@ -284,8 +292,8 @@ export class SharedClient extends EncodingClient {
   }
 
   #checkOpen(): void {
-    if (this.#closed === undefined && !this.#place.isClosed) return;
-    throw this.#place.failure ?? new EngineError("CLOSED", "the client is closed");
+    if (this.#closed === undefined && !this.#engine.isClosed) return;
+    throw this.#engine.failure ?? new EngineError("CLOSED", "the client is closed");
   }
 }
 

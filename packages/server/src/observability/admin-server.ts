@@ -12,26 +12,26 @@ import { type NodeReading, readNode } from "./observed-node.js";
 
 export interface AdminServerOptions {
   readonly started: StartedKvNode;
-  /** `host:port`; port 0 lets the system choose. */
+  /** `host:port` to listen on. Port 0 picks a free port. */
   readonly listen: string;
   readonly nowMs: () => number;
-  /** Answers what none of the pages is, if it is its own. Closed with the server. */
+  /** Serves additional paths on the same port. Closed along with the server. */
   readonly site?: AdminSite | undefined;
-  /** Told of errors that are bugs of ours; whoever asked gets a 500. */
+  /** Called for an internal error. The client receives a 500 response. */
   readonly onBug: (error: unknown, path: string) => void;
 }
 
-/** More pages behind the same port, which may stay open: the console. */
+/** Additional pages on the admin port, such as the web console. Responses may be long-lived. */
 export interface AdminSite {
-  /** Whether it answers this path. */
+  /** Whether this site serves the path. */
   has(path: string): boolean;
-  /** Must not throw. */
+  /** Handles a request. Must not throw. */
   answer(request: IncomingMessage, response: ServerResponse, path: string): void;
-  /** Ends what is open. Idempotent. */
+  /** Ends all open responses. Idempotent. */
   close(): void;
 }
 
-/** What answers one path. */
+/** The HTTP response for an admin endpoint. */
 export interface Page {
   readonly status: number;
   readonly contentType: string;
@@ -39,12 +39,12 @@ export interface Page {
 }
 
 /**
- * The port for operators: `/health` (also `/health/live` and `/health/ready`), `/primary`,
- * `/replica`, `/metrics`. Nothing can be changed through these, and nobody has to log in: give it an
- * address that only those reach who may see it. What a `site` shows besides is its own to guard.
+ * The admin HTTP server: `/health` (also `/health/live` and `/health/ready`), `/primary`,
+ * `/replica` and `/metrics`. These endpoints are read-only and unauthenticated, so bind the server
+ * to a trusted network. A `site` must do its own access control.
  */
 export class AdminServer implements AsyncDisposable {
-  /** `host:port` as bound. */
+  /** The bound `host:port`. */
   readonly address: string;
   readonly #server: Server;
   readonly #http: Http1Server;
@@ -76,13 +76,13 @@ export class AdminServer implements AsyncDisposable {
     await listening(server, host, port, options.listen);
     server.on("error", events.acceptFailure);
     const bound = server.address() as AddressInfo;
-    // Whoever closes the node closes this; it must not keep a process alive that has ended its work.
+    // The admin server closes with the node and must not keep the process alive on its own.
     server.unref();
     const address = parseHostPort(`${bracketed(host)}:${bound.port}`).text;
     return new AdminServer(server, http, address, options.site);
   }
 
-  /** Takes no more questions, answers those under way. Idempotent; never rejects. */
+  /** Stops accepting requests and finishes those in flight. Idempotent; never rejects. */
   close(): Promise<void> {
     this.#site?.close();
     this.#closed ??= new Promise((resolve) => {
@@ -120,7 +120,7 @@ function pagesOf(options: AdminServerOptions) {
     }),
   };
   return (request: IncomingMessage, response: ServerResponse): void => {
-    // Not parsed as a URL: whoever asks may have written anything, and nothing of it must throw.
+    // Avoid `new URL()`, which can throw on untrusted input.
     const [path = "/"] = (request.url ?? "/").split("?", 1);
     if (site?.has(path)) return site.answer(request, response, path);
     answer(request, path, pages, read, () => started.node.health()).then(
@@ -130,7 +130,7 @@ function pagesOf(options: AdminServerOptions) {
         send(
           request,
           response,
-          plain(500, "this is a bug in d-engine; the log of the node has details"),
+          plain(500, "this is a bug in d-engine; see the node's log for details"),
         );
       },
     );
@@ -146,9 +146,9 @@ async function answer(
 ): Promise<Page> {
   const handler = Object.hasOwn(pages, path) ? pages[path] : undefined;
   if (handler === undefined) {
-    return plain(404, `there is no ${path}; ask ${Object.keys(pages).join(", ")}`);
+    return plain(404, `${path} not found; try ${Object.keys(pages).join(", ")}`);
   }
-  if (method !== "GET" && method !== "HEAD") return plain(405, "only GET and HEAD");
+  if (method !== "GET" && method !== "HEAD") return plain(405, "only GET and HEAD are allowed");
   return await handler(read(), health());
 }
 
@@ -157,7 +157,7 @@ function healthPage(isGood: boolean, { raft, store, room }: NodeReading, health:
   const { live, ready } = health;
   const isFull = room?.level === "full";
   const reasons = isFull
-    ? [...health.reasons, "the store is full: it refuses what adds to it"]
+    ? [...health.reasons, "the store is full and rejects writes that add data"]
     : health.reasons;
   const facts = { node: id, role, term, leader: leaderId ?? null, commitIndex };
   const body = { live, ready, ...facts, lastApplied: store.lastApplied, reasons };
@@ -191,7 +191,7 @@ function listening(server: Server, host: string, port: number, given: string): P
   return new Promise((resolve, reject) => {
     server.once("error", (cause: NodeJS.ErrnoException) => {
       const why = cause.code === "EADDRINUSE" ? "the port is in use" : cause.message;
-      const message = `cannot listen on ${given} for operators: ${why}`;
+      const message = `cannot listen on admin address ${given}: ${why}`;
       reject(new EngineError("INVALID_ADDRESS", message, { cause }));
     });
     server.listen(port, host, () => resolve());
@@ -202,6 +202,6 @@ function bracketed(host: string): string {
   return host.includes(":") ? `[${host}]` : host;
 }
 
-/** This port allows few connections, and its requests are small, so it waits less than the others. */
+/** Caps the admin port's timeouts, since it allows few connections and its requests are small. */
 const timeoutMsMax = 5_000;
 const drainMs = 1_000;

@@ -17,7 +17,7 @@ afterEach(() => {
 });
 
 describe("Diagnostics", () => {
-  it("tells of a slow disk, a full one, and the error that ends the node", async () => {
+  it("publishes slow writes, a full disk and the node's fatal error", async () => {
     const observer = new Diagnostics(source);
     const { clock, storage, node } = await startLeader({ observer });
     observer.follow(node.driver);
@@ -43,7 +43,7 @@ describe("Diagnostics", () => {
     ]);
   });
 
-  it("tells of a snapshot that replaced the state", async () => {
+  it("publishes an installed snapshot", async () => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     await cluster.leaveBehind(lagging);

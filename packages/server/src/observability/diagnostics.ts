@@ -4,13 +4,13 @@ import type { LogId, MembershipConfiguration, NodeIdentity, RoleChange } from "@
 import type { Driver, DriverObserver } from "@d-engine/node";
 import type { RefusedConnection } from "../wire/connection-gate.js";
 
-/** Which node of the process tells it. */
+/** Identifies the node that published a diagnostics message. */
 export type DiagnosticsSource = Pick<NodeIdentity, "nodeId" | "clusterId">;
 
 /**
- * What nodes publish on `node:diagnostics_channel`, by the name of the channel. Each message also
- * has the fields of `DiagnosticsSource`. Listeners are called in the middle of the node's work, so
- * they should be quick; what they throw ends the process, as Node.js has it.
+ * The events that nodes publish on `node:diagnostics_channel`, by channel name. Each message also
+ * has the fields of `DiagnosticsSource`. Listeners run synchronously inside the node, so keep them
+ * fast. Node.js treats an error thrown by a listener as an uncaught exception.
  *
  * @example
  * import { subscribe } from "node:diagnostics_channel";
@@ -21,22 +21,22 @@ export type DiagnosticsSource = Pick<NodeIdentity, "nodeId" | "clusterId">;
  */
 export interface DiagnosticsEvents {
   "d-engine:role-change": RoleChange;
-  /** Who leads and can serve; `undefined` while nobody does. */
+  /** The leader changed. `leader` is `undefined` while no leader is ready to serve. */
   "d-engine:leader-change": { readonly leader: LeaderInfo | undefined };
   "d-engine:membership-applied": { readonly configuration: MembershipConfiguration };
   "d-engine:snapshot-made": SnapshotFacts & { readonly tookMs: number };
-  /** The state of another node took the place of this one's. */
+  /** A snapshot from another node replaced this node's state. */
   "d-engine:snapshot-installed": SnapshotFacts;
   /** The log took 100 ms or longer to make a batch durable. */
   "d-engine:slow-write": { readonly tookMs: number };
-  /** Without room writes are refused, until it is told that there is some again. */
+  /** The disk filled up or has free space again. Writes are rejected while `available` is false. */
   "d-engine:disk-room": { readonly available: boolean };
   "d-engine:connection-refused": RefusedConnection;
-  /** The error that ended the node; one that is closed tells nothing. */
+  /** The node stopped with a fatal error. Not published on a normal close. */
   "d-engine:node-failed": { readonly error: Error };
 }
 
-/** What a subscriber of the channel `Name` is handed: the event, and the node that tells it. */
+/** The message that subscribers of the channel `Name` receive: the event plus its source node. */
 export type DiagnosticsMessage<Name extends keyof DiagnosticsEvents> = DiagnosticsEvents[Name] &
   DiagnosticsSource;
 
@@ -57,10 +57,10 @@ const channels: { readonly [Name in keyof DiagnosticsEvents]: ReturnType<typeof 
   "d-engine:node-failed": channel("d-engine:node-failed"),
 };
 
-/** The names of all channels. */
+/** The names of all diagnostics channels. */
 export const DIAGNOSTICS_CHANNELS = Object.keys(channels) as readonly (keyof DiagnosticsEvents)[];
 
-/** Publishes what happens to one node. While nobody listens that costs one look at a flag. */
+/** Publishes one node's diagnostics events. Without subscribers, an event costs one flag check. */
 export class Diagnostics implements DriverObserver {
   readonly #source: DiagnosticsSource;
 
@@ -68,7 +68,7 @@ export class Diagnostics implements DriverObserver {
     this.#source = { nodeId, clusterId };
   }
 
-  /** Listens to what a node tells anybody. */
+  /** Subscribes to the driver's leader, membership and failure events. */
   follow(driver: Pick<Driver<unknown>, "leader" | "subscribeMembership" | "closed">): void {
     const leads = (leader: LeaderInfo | undefined): void =>
       this.#publish("d-engine:leader-change", { leader });

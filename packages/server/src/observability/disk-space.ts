@@ -1,23 +1,23 @@
 import { statfs } from "node:fs/promises";
 
 export interface DiskSpaceReading {
-  /** What a process without special rights can still write. */
+  /** Bytes available to an unprivileged process. */
   readonly freeBytes: number;
   readonly sizeBytes: number;
 }
 
-/** An answer that is older says nothing about now. */
+/** Readings older than this are discarded as stale. */
 const staleMs = 120_000;
 
 /**
- * The room on the file system of a data directory. The answer is that of the look before, and each
- * question begins another: a file system that hangs must not keep those waiting who ask about it.
+ * Reports free space on a data directory's file system. Each read returns the previous result and
+ * starts a refresh, so that a hung file system never blocks the caller.
  */
 export class DiskSpace {
   readonly #directory: string;
   readonly #nowMs: () => number;
   #latest: (DiskSpaceReading & { readonly atMs: number }) | undefined;
-  #looking = false;
+  #refreshing = false;
 
   constructor(directory: string, nowMs: () => number) {
     this.#directory = directory;
@@ -25,25 +25,25 @@ export class DiskSpace {
     void this.look();
   }
 
-  /** `undefined` before the first answer, and when there has been none for two minutes. */
+  /** Returns `undefined` before the first result, or if the last one is over two minutes old. */
   read(): DiskSpaceReading | undefined {
     void this.look();
     const latest = this.#latest;
     return latest === undefined || this.#nowMs() - latest.atMs > staleMs ? undefined : latest;
   }
 
-  /** Resolves when an answer has come, or none could be had. One question at a time is open. */
+  /** Refreshes the reading; never rejects. Does nothing if a refresh is already in flight. */
   async look(): Promise<void> {
-    if (this.#looking) return;
-    this.#looking = true;
+    if (this.#refreshing) return;
+    this.#refreshing = true;
     try {
       const { bavail, blocks, bsize } = await statfs(this.#directory);
       this.#latest = { freeBytes: bavail * bsize, sizeBytes: blocks * bsize, atMs: this.#nowMs() };
     } catch {
-      // Whoever reads sees that there is no answer; what is wrong with the disk, the log finds out.
+      // Just report no reading. Log writes will surface any real disk problem.
       this.#latest = undefined;
     } finally {
-      this.#looking = false;
+      this.#refreshing = false;
     }
   }
 }

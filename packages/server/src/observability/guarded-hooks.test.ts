@@ -2,7 +2,7 @@ import type { Logger } from "@d-engine/core";
 import { expect, it } from "vitest";
 import { guardedHooks, guardedLogger } from "./guarded-hooks.js";
 
-it("counts the lines that a logger of the user's could not write, and goes on", async () => {
+it("counts lines as dropped when the user's logger throws or rejects", async () => {
   const lines: string[] = [];
   const logger: Logger = {
     linesDropped: 1,
@@ -20,7 +20,7 @@ it("counts the lines that a logger of the user's could not write, and goes on", 
   expect(lines).toEqual(["a"]);
 });
 
-it("lets a start go on whose reader of its progress throws", () => {
+it("ignores an error thrown by the progress callback", () => {
   const { onProgress } = guardedHooks({
     onProgress: () => {
       throw new Error("no screen");

@@ -1,12 +1,12 @@
 import type { LogFields, Logger, RecoveryProgress } from "@d-engine/core";
 
-/** What a program may hand over with the start of an engine. */
+/** Callbacks that an application can pass when it starts an engine. */
 export interface ProgramHooks {
   readonly logger?: Logger | undefined;
   readonly onProgress?: ((progress: RecoveryProgress) => void) | undefined;
 }
 
-/** The same hooks, by whose errors no start fails and no node breaks. */
+/** Wraps the hooks so that their errors cannot fail startup or crash the node. */
 export function guardedHooks({ logger, onProgress }: ProgramHooks): ProgramHooks {
   return {
     logger: logger && guardedLogger(logger),
@@ -14,10 +14,10 @@ export function guardedHooks({ logger, onProgress }: ProgramHooks): ProgramHooks
       onProgress &&
       ((progress) => {
         try {
-          const told: unknown = onProgress(progress);
-          if (told instanceof Promise) told.catch(() => undefined);
+          const result: unknown = onProgress(progress);
+          if (result instanceof Promise) result.catch(() => undefined);
         } catch {
-          // Told for people: the start goes on without.
+          // Progress is only informational, so keep starting.
         }
       }),
   };
@@ -26,8 +26,8 @@ export function guardedHooks({ logger, onProgress }: ProgramHooks): ProgramHooks
 type Level = "info" | "warn" | "error";
 
 /**
- * A logger of the user's that may throw: lines are written on the way of votes and writes, none of which may
- * fail for it. Such a line counts as dropped.
+ * Wraps a user's logger so that it cannot fail the vote or write that is being logged. A line for
+ * which the logger throws or rejects counts as dropped.
  */
 export function guardedLogger(logger: Logger): Logger {
   let failed = 0;

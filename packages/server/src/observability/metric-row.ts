@@ -2,18 +2,18 @@ import type { MemorySize } from "@d-engine/kv";
 import type { DriverMetrics } from "@d-engine/node";
 import type { NodeReading } from "./observed-node.js";
 
-/** One value of a metric, with what tells it from the others of the same name. */
+/** One value of a metric, with the labels that distinguish it from the metric's other values. */
 export interface Sample {
   readonly value: number;
   readonly labels?: Readonly<Record<string, string>>;
 }
 
 export interface MetricRow {
-  /** Without the prefix `d_engine_`. Counters end in `_total`. */
+  /** The name without the `d_engine_` prefix. Counter names end in `_total`. */
   readonly name: string;
   readonly help: string;
   readonly kind: "counter" | "gauge";
-  /** What tells its values apart, when it has several. */
+  /** The label name, for a metric with several values. */
   readonly label?: string;
   readonly read: (reading: NodeReading) => readonly Sample[];
 }
@@ -35,7 +35,7 @@ export const counter = (
   read: (reading: NodeReading) => number,
 ): MetricRow => ({ name, help, kind: "counter", read: (reading) => [{ value: read(reading) }] });
 
-/** Counters of the driver whose names say all there is to say, by the name of the metric. */
+/** Builds a labeled counter. `fields` maps each label value to a driver counter. */
 export const byLabel = (
   name: string,
   help: string,
@@ -53,7 +53,7 @@ export const byLabel = (
     })),
 });
 
-export const ofPeers = (
+export const perPeer = (
   name: string,
   help: string,
   read: (peer: NodeReading["raft"]["peers"][number], reading: NodeReading) => number,
@@ -69,7 +69,7 @@ export const ofPeers = (
     })),
 });
 
-/** Nothing is shown of what is not known. */
+/** Emits no sample for an unknown value. */
 export const optional = (value: number | undefined): readonly Sample[] =>
   value === undefined ? [] : [{ value }];
 

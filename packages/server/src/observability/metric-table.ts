@@ -6,23 +6,23 @@ import {
   counter,
   gauge,
   type MetricRow,
-  ofPeers,
   optional,
+  perPeer,
   sizeSamples,
 } from "./metric-row.js";
 
 const ROLES: readonly RoleKind[] = ["learner", "follower", "preCandidate", "candidate", "leader"];
 
-/** What an operator asks a node, in the order of the questions. */
+/** All counters and gauges of a node, in the order in which they are exported. */
 export const METRICS: readonly MetricRow[] = [
   {
     name: "build_info",
-    help: "1, labelled with the running version",
+    help: "always 1, labeled with the running version",
     kind: "gauge",
     label: "version",
     read: () => [{ value: 1, labels: { version: VERSION } }],
   },
-  gauge("auth_enabled", "1 if clients need a user", ({ auth }) => (auth.enabled ? 1 : 0)),
+  gauge("auth_enabled", "1 if authentication is enabled", ({ auth }) => (auth.enabled ? 1 : 0)),
   gauge(
     "cluster_secret_missing",
     "1 if the cluster has users and several members, but this node has no `cluster_secret`",
@@ -30,17 +30,17 @@ export const METRICS: readonly MetricRow[] = [
   ),
   gauge(
     "certificate_end_timestamp_seconds",
-    "when the certificate expires, in seconds since 1970; +Inf without TLS",
+    "certificate expiry time, in Unix seconds; +Inf without TLS",
     ({ security }) => security.certificateEndsMs / 1_000,
   ),
   counter(
     "certificates_refused_total",
-    "changed certificate files that could not be used",
+    "certificate reloads rejected because the new files were unusable",
     ({ security }) => security.certificatesRefused,
   ),
   {
     name: "auth_attempts_total",
-    help: "password checks by result; `limited` ones were refused unchecked",
+    help: "password logins by result; `limited` means rate-limited before the check",
     kind: "counter",
     label: "result",
     read: ({ auth }) => [
@@ -60,43 +60,53 @@ export const METRICS: readonly MetricRow[] = [
         labels: { role },
       })),
   },
-  gauge("term", "Raft term; each election adds one", ({ raft }) => raft.term),
-  gauge("leader_id", "leader that this node knows; 0 if none", (r) => r.raft.leaderId ?? 0),
-  gauge("leader_ready", "1 if this node leads and can serve", (r) => Number(r.raft.leaderReady)),
-  counter("role_changes_total", "changes of role or term", ({ driver }) => driver.roleChanges),
+  gauge("term", "current Raft term; increases with each election", ({ raft }) => raft.term),
+  gauge("leader_id", "id of the leader known to this node; 0 if none", (r) => r.raft.leaderId ?? 0),
+  gauge("leader_ready", "1 if this node is the leader and ready to serve", (r) =>
+    Number(r.raft.leaderReady),
+  ),
+  counter("role_changes_total", "role or term changes", ({ driver }) => driver.roleChanges),
   counter("leader_changes_total", "leaders seen, counted once per term", (r) => {
     return r.driver.leaderChanges;
   }),
-  gauge("members", "members of the cluster", (r) => {
+  gauge("members", "number of cluster members", (r) => {
     return r.raft.configuration.members.length;
   }),
-  gauge("voters", "members that vote", (r) => {
+  gauge("voters", "number of voting members", (r) => {
     return r.raft.configuration.members.filter(({ status }) => status === "active").length;
   }),
   {
     name: "spare_voters",
-    help: "on the leader: voters that it can lose and still have a majority",
+    help: "voters that can fail without losing quorum; reported by the leader only",
     kind: "gauge",
     read: ({ raft: { spareVoters } }) => optional(spareVoters),
   },
-  gauge("log_last_index", "newest log entry, on disk or not yet", ({ raft }) => raft.last.index),
-  gauge("log_durable_index", "newest log entry on disk", ({ raft }) => raft.durableIndex),
-  gauge("commit_index", "newest committed entry", (r) => r.raft.commitIndex),
-  gauge("applied_index", "newest applied entry", ({ store }) => store.lastApplied),
-  ofPeers("peer_match_index", "newest entry that a peer has", (p) => p.matchIndex),
-  ofPeers("peer_lag_entries", "entries that a peer still lacks", (p, r) => {
+  gauge(
+    "log_last_index",
+    "index of the last log entry, durable or not",
+    ({ raft }) => raft.last.index,
+  ),
+  gauge(
+    "log_durable_index",
+    "index of the last log entry on disk",
+    ({ raft }) => raft.durableIndex,
+  ),
+  gauge("commit_index", "index of the last committed entry", (r) => r.raft.commitIndex),
+  gauge("applied_index", "index of the last applied entry", ({ store }) => store.lastApplied),
+  perPeer("peer_match_index", "highest log index replicated to a peer", (p) => p.matchIndex),
+  perPeer("peer_lag_entries", "log entries not yet replicated to a peer", (p, r) => {
     return Math.max(0, r.raft.last.index - p.matchIndex);
   }),
-  ofPeers("peer_silent_seconds", "time since a peer last answered", (p) => {
+  perPeer("peer_silent_seconds", "time since a peer last responded", (p) => {
     return Math.round(p.silentMs) / 1_000;
   }),
-  ofPeers(
+  perPeer(
     "peer_inflight_bytes",
     "bytes sent to a peer and not yet acknowledged",
     (p) => p.inflightBytes,
   ),
   counter("proposals_total", "writes accepted", ({ driver }) => driver.proposals),
-  byLabel("proposals_refused_total", "writes refused without effect", "reason", {
+  byLabel("proposals_refused_total", "writes rejected with no effect", "reason", {
     rate_limited: "rateLimited",
     disk_full: "diskFull",
     log_full: "logFull",
@@ -107,18 +117,14 @@ export const METRICS: readonly MetricRow[] = [
   counter("proposals_unknown_total", "writes that ended with OUTCOME_UNKNOWN", (r) => {
     return r.driver.proposalsUnknown;
   }),
-  gauge(
-    "proposals_pending",
-    "writes that wait for their outcome",
-    (r) => r.driver.pendingProposals,
-  ),
-  gauge("proposals_pending_bytes", "bytes of these writes", (r) => {
+  gauge("proposals_pending", "writes awaiting their outcome", (r) => r.driver.pendingProposals),
+  gauge("proposals_pending_bytes", "total size of pending writes", (r) => {
     return r.driver.pendingProposalBytes;
   }),
-  counter("gatherings_expired_total", "batches of writes that waited in full for others", (r) => {
+  counter("gatherings_expired_total", "write batches that waited their full linger time", (r) => {
     return r.driver.gatheringsExpired ?? 0;
   }),
-  byLabel("reads_total", "reads, by how they were served", "level", {
+  byLabel("reads_total", "reads by consistency level served", "level", {
     eventual: "readsEventual",
     lease: "readsLease",
     linearizable: "readsLinearizable",
@@ -126,15 +132,19 @@ export const METRICS: readonly MetricRow[] = [
   counter("lease_fallbacks_total", "lease reads that found no valid lease", (r) => {
     return r.driver.leaseFallbacks;
   }),
-  gauge("reads_pending", "linearizable reads that wait", ({ driver }) => driver.pendingReads),
-  counter("entries_applied_total", "entries applied", (r) => {
+  gauge(
+    "reads_pending",
+    "linearizable reads waiting to be served",
+    ({ driver }) => driver.pendingReads,
+  ),
+  counter("entries_applied_total", "log entries applied", (r) => {
     return r.driver.entriesApplied;
   }),
   counter("log_batches_total", "batches written to the log", ({ driver }) => driver.batchesWritten),
   gauge("disk_wait_seconds", "age of the oldest unfinished disk write", (r) => {
     return r.diskWaitMs / 1_000;
   }),
-  gauge("disk_full", "1 if the disk has no room for another log segment", (r) => {
+  gauge("disk_full", "1 if the disk has no space for another log segment", (r) => {
     return r.hasRoom ? 0 : 1;
   }),
   counter("slow_writes_total", "log writes that took 100 ms or longer", (r) => {
@@ -148,14 +158,14 @@ export const METRICS: readonly MetricRow[] = [
   },
   {
     name: "disk_size_bytes",
-    help: "size of that file system",
+    help: "total size of the data directory's file system",
     kind: "gauge",
     read: ({ diskSpace }) => optional(diskSpace?.sizeBytes),
   },
   gauge("log_bytes", "size of the log on disk", ({ driver }) => driver.logBytes),
   {
     name: "log_segments_total",
-    help: "log files started; `made` ones had to be created, as no old one could be reused",
+    help: "log segments started; `made` counts new files, created when no old one could be reused",
     kind: "counter",
     label: "origin",
     read: ({ log }) => [
@@ -163,8 +173,8 @@ export const METRICS: readonly MetricRow[] = [
       { value: log.segmentsReused, labels: { origin: "reused" } },
     ],
   },
-  gauge("snapshot_bytes", "size of the newest snapshot; 0 if none", (r) => r.snapshotBytes),
-  gauge("snapshot_index", "newest entry in the newest snapshot", (r) => {
+  gauge("snapshot_bytes", "size of the latest snapshot; 0 if none", (r) => r.snapshotBytes),
+  gauge("snapshot_index", "last log index in the latest snapshot", (r) => {
     return r.driver.snapshotIndex;
   }),
   byLabel("snapshots_total", "snapshots by outcome", "outcome", {
@@ -173,7 +183,7 @@ export const METRICS: readonly MetricRow[] = [
     sent: "snapshotsSent",
     installed: "snapshotsInstalled",
   }),
-  counter("snapshot_made_bytes_total", "bytes of snapshots made", (r) => {
+  counter("snapshot_made_bytes_total", "bytes of snapshots created", (r) => {
     return r.driver.snapshotBytesMade;
   }),
   counter("snapshot_sent_bytes_total", "bytes of snapshots sent", (r) => {
@@ -181,13 +191,13 @@ export const METRICS: readonly MetricRow[] = [
   }),
   counter(
     "log_purges_total",
-    "how often old entries were deleted from the log",
+    "times that old entries were purged from the log",
     ({ driver }) => driver.logPurges,
   ),
   gauge("revision", "current revision of the store", ({ store }) => store.revision),
   gauge("oldest_revision", "oldest revision that can be read", (r) => r.store.oldestRevision),
   gauge("keys", "keys in the store", ({ store }) => store.keys),
-  gauge("store_bytes", "bytes of all keys and values", ({ store }) => store.bytes),
+  gauge("store_bytes", "total size of all keys and values", ({ store }) => store.bytes),
   {
     name: "store_memory_bytes",
     help: "estimated memory use of the store, on the `heap` and in `total`",
@@ -197,53 +207,61 @@ export const METRICS: readonly MetricRow[] = [
   },
   {
     name: "store_memory_max_bytes",
-    help: "its limit, set by the member with the least room",
+    help: "memory quota of the store, set by the member with the lowest limit",
     kind: "gauge",
     label: "of",
     read: ({ room }) => sizeSamples(room?.max),
   },
-  gauge("store_full", "1 if the store refuses to grow", ({ room }) => {
+  gauge("store_full", "1 if the store is full and rejects writes that add data", ({ room }) => {
     return Number(room?.level === "full");
   }),
-  counter("store_full_refusals_total", "writes refused because the store is full", (r) => {
+  counter("store_full_refusals_total", "writes rejected because the store was full", (r) => {
     return r.room?.refused ?? 0;
   }),
-  gauge("leases", "leases, including those of single keys with a TTL", ({ store }) => store.leases),
+  gauge(
+    "leases",
+    "active leases, including those of single keys with a TTL",
+    ({ store }) => store.leases,
+  ),
   counter(
     "lease_expiries_total",
-    "commands that ended expired leases",
+    "commands that revoked expired leases",
     ({ driver }) => driver.expiries,
   ),
   gauge("watches", "open watches", ({ watch }) => watch.watches),
   gauge("watches_behind", "watches that are still catching up", (r) => r.watch.watchesBehind),
-  counter("watches_overflowed_total", "watches ended because their reader was too slow", (r) => {
-    return r.watch.watchesOverflowed;
-  }),
-  counter("watches_refused_total", "watches refused at `watches_max`", (r) => {
+  counter(
+    "watches_overflowed_total",
+    "watches canceled because the client read too slowly",
+    (r) => {
+      return r.watch.watchesOverflowed;
+    },
+  ),
+  counter("watches_refused_total", "watches rejected by the `watches_max` limit", (r) => {
     return r.watch.watchesRefused;
   }),
-  gauge("watch_unread_bytes", "bytes of events that no watch has handed out yet", (r) => {
+  gauge("watch_unread_bytes", "bytes of watch events not yet delivered", (r) => {
     return r.watch.watchUnreadBytes;
   }),
-  gauge("answers_unread_bytes", "bytes of answers that clients have not read yet", (r) => {
+  gauge("answers_unread_bytes", "bytes of responses that clients have not read yet", (r) => {
     return r.ports.ended.unreadBytes?.() ?? 0;
   }),
   counter(
     "still_readers_ended_total",
-    "calls ended because too many answers were unread and their client read nothing",
+    "calls of stalled clients aborted because too many responses were unread",
     ({ ports }) => ports.ended.stillReaders ?? 0,
   ),
   counter(
     "unread_requests_ended_total",
-    "connections ended because they sent more than the node was ready to read",
+    "connections closed for sending more than the node was ready to read",
     ({ ports }) => ports.ended.unreadRequests ?? 0,
   ),
-  gauge("requests_unfinished_bytes", "bytes of requests that are arriving or being served", (r) => {
+  gauge("requests_unfinished_bytes", "bytes of requests being received or served", (r) => {
     return r.ports.ended.requestBytes();
   }),
   counter(
     "requests_evicted_total",
-    "calls ended because unfinished requests took too much memory",
+    "calls aborted because unfinished requests used too much memory",
     ({ ports }) => ports.ended.requestsEvicted,
   ),
   counter(
@@ -268,7 +286,7 @@ export const METRICS: readonly MetricRow[] = [
   ),
   counter(
     "request_waits_total",
-    "times that a client's requests were left for a later turn of the event loop",
+    "times that a client's requests were deferred to a later event-loop iteration",
     ({ ports }) => ports.ended.requestWaits ?? 0,
   ),
   counter(
@@ -281,13 +299,13 @@ export const METRICS: readonly MetricRow[] = [
     "messages received from peers",
     (r) => r.driver.messagesReceived,
   ),
-  counter("peer_messages_malformed_total", "unreadable messages from peers", (r) => {
+  counter("peer_messages_malformed_total", "malformed messages received from peers", (r) => {
     return r.peers.malformedMessages;
   }),
   counter("peer_connections_lost_total", "lost connections to peers", (r) => {
     return r.peers.connectionsLost;
   }),
-  counter("peers_refused_total", "peers refused for a wrong identity or secret", (r) => {
+  counter("peers_refused_total", "peers rejected for a wrong identity or secret", (r) => {
     return r.peers.peersRefused;
   }),
   {
@@ -303,7 +321,7 @@ export const METRICS: readonly MetricRow[] = [
   },
   {
     name: "connections_refused_total",
-    help: "connections refused, by the setting that was exceeded",
+    help: "connections rejected, by the limit that was exceeded",
     kind: "counter",
     label: "limit",
     read: ({ ports: { clients, operators, guests } }) => [
@@ -315,7 +333,7 @@ export const METRICS: readonly MetricRow[] = [
   },
   {
     name: "limits_reached_total",
-    help: "connections, calls and watches ended, by the setting that was exceeded",
+    help: "connections, calls and watches ended, by the limit that was exceeded",
     kind: "counter",
     label: "limit",
     read: ({ ports: { ended } }) => [
@@ -327,36 +345,36 @@ export const METRICS: readonly MetricRow[] = [
       { value: ended.watchesRefused, labels: { limit: "watches_per_connection_max" } },
     ],
   },
-  counter("clock_jumps_total", "how often the system clock jumped", (r) => {
+  counter("clock_jumps_total", "system clock jumps detected", (r) => {
     return r.driver.clockJumps;
   }),
-  counter(
-    "event_loop_blocked_seconds_total",
-    "time during which the event loop was blocked",
-    (r) => {
-      return r.loopBlockedMs / 1_000;
-    },
-  ),
-  gauge("event_loop_longest_turn_seconds", "longest turn of the event loop so far", (r) => {
+  counter("event_loop_blocked_seconds_total", "total time the event loop was blocked", (r) => {
+    return r.loopBlockedMs / 1_000;
+  }),
+  gauge("event_loop_longest_turn_seconds", "longest event-loop iteration so far", (r) => {
     return r.turns.longestMs / 1_000;
   }),
-  counter("event_loop_long_turns_total", "event loop turns longer than 50 ms", (r) => {
+  counter("event_loop_long_turns_total", "event-loop iterations longer than 50 ms", (r) => {
     return r.turns.longTurns;
   }),
-  counter("log_lines_dropped_total", "log lines dropped because nobody read them", (r) => {
-    return r.logLinesDropped;
-  }),
+  counter(
+    "log_lines_dropped_total",
+    "log lines dropped because the log output was not being read",
+    (r) => {
+      return r.logLinesDropped;
+    },
+  ),
 ];
 
-/** Histograms, by the name of the reading that they show. Seconds, as Prometheus wants them. */
+/** Latency histograms, keyed by the reading they export. In seconds, per Prometheus convention. */
 export const HISTOGRAMS = {
   write: {
     name: "write_duration_seconds",
-    help: "time from a write call to its answer; slowest of each batch",
+    help: "write latency from call to response; slowest of each batch",
   },
   read: {
     name: "linearizable_read_duration_seconds",
-    help: "time from a linearizable read call to its answer; slowest of each batch",
+    help: "linearizable read latency from call to response; slowest of each batch",
   },
   sync: {
     name: "sync_duration_seconds",
@@ -364,10 +382,10 @@ export const HISTOGRAMS = {
   },
   commit: {
     name: "commit_duration_seconds",
-    help: "time until a majority has a write, on the leader",
+    help: "time to replicate a write to a majority, measured on the leader",
   },
   apply: {
     name: "apply_duration_seconds",
-    help: "time from the commit of an entry until it is applied",
+    help: "time from committing an entry to applying it",
   },
 } as const;

@@ -14,14 +14,14 @@ import type { NodeReading } from "./observed-node.js";
 export const METRIC_PREFIX = "d_engine_";
 
 /**
- * The metrics of one node in the text of Prometheus, with those of its process: memory, CPU, event
- * loop delay, garbage collection, file descriptors. Those of the node are read when they are asked
- * for, so that nothing is paid between.
+ * Renders a node's metrics in the Prometheus text format, along with process metrics (memory, CPU,
+ * event-loop delay, GC, file descriptors). Node metrics are read only when scraped, so they cost
+ * nothing between scrapes.
  */
 export class NodeRegistry {
   readonly #registry = new Registry();
   readonly #read: () => NodeReading;
-  /** Of the scrape under way: all metrics of one text are of one moment. */
+  /** Taken once per scrape, so that all metrics in a response are consistent. */
   #reading: NodeReading;
 
   constructor(read: () => NodeReading) {
@@ -40,7 +40,7 @@ export class NodeRegistry {
     return this.#registry.contentType;
   }
 
-  /** One text of all metrics. */
+  /** Renders all metrics. */
   async text(): Promise<string> {
     this.#reading = this.#read();
     return `${await this.#registry.metrics()}\n${await processMetrics().metrics()}`;
@@ -74,21 +74,21 @@ export class NodeRegistry {
   }
 }
 
-let ofProcess: Registry | undefined;
+let processRegistry: Registry | undefined;
 
 /**
- * One for all nodes of a process, made when it is asked for: its observers of the event loop and of
- * garbage collection live as long as the process, whoever closes.
+ * One lazily created registry for all nodes in the process, because its event-loop and GC observers
+ * live as long as the process does.
  */
 function processMetrics(): Registry {
-  if (ofProcess === undefined) {
-    ofProcess = new Registry();
-    collectDefaultMetrics({ register: ofProcess });
+  if (processRegistry === undefined) {
+    processRegistry = new Registry();
+    collectDefaultMetrics({ register: processRegistry });
   }
-  return ofProcess;
+  return processRegistry;
 }
 
-/** Shows counts that are kept elsewhere: to observe each one by itself would cost the hot path. */
+/** Exports bucket counts that are kept elsewhere, to keep `observe()` off the hot path. */
 class ReadHistogram extends Histogram {
   readonly #read: () => HistogramReading;
   readonly #name: string;
@@ -129,10 +129,10 @@ class ReadHistogram extends Histogram {
   }
 }
 
-/** What is read is always of this moment. */
+/** A no-op collector: histogram values are read on demand. */
 function noCollect(): void {
-  // Nothing is kept here.
+  // Nothing to collect.
 }
 
-/** The enumeration is declared by the library, but is not there when the program runs. */
+/** The library declares the `MetricType` enum but does not export it at runtime. */
 const histogramType = "histogram" as unknown as MetricType;

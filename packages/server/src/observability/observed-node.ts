@@ -10,7 +10,7 @@ import type { GateMetrics } from "../wire/connection-gate.js";
 import type { PortMetrics } from "../wire/port-metrics.js";
 import type { DiskSpaceReading } from "./disk-space.js";
 
-/** One reading of a node: all of it at the same moment, and nothing that costs more than a look. */
+/** A point-in-time view of a node's state and counters. Cheap to take. */
 export interface NodeReading {
   readonly clusterId: string;
   readonly state: NodeState;
@@ -28,7 +28,7 @@ export interface NodeReading {
   readonly loopBlockedMs: number;
   readonly turns: { readonly longestMs: number; readonly longTurns: number };
   readonly diskSpace: DiskSpaceReading | undefined;
-  /** Of the newest one. */
+  /** Size of the latest snapshot. */
   readonly snapshotBytes: number;
   readonly logLinesDropped: number;
   readonly store: StoreReading;
@@ -51,7 +51,7 @@ export interface StoreReading {
   readonly leases: number;
 }
 
-/** Reads a running node of the key-value store. */
+/** Takes a reading of a running key-value node. */
 export function readNode(
   { node, attempts, peers, security, ports, logger, diskSpace, logCounters }: StartedKvNode,
   nowMs: number,

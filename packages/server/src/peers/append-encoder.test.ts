@@ -14,13 +14,13 @@ function request({ term = 2, after = 5, count = 2, leaderCommit = 4, round = 3 }
   return fields as unknown as AppendEntries;
 }
 
-it("encodes once what two followers are sent alike", () => {
+it("encodes a request once when two followers get the same one", () => {
   const encoder = new AppendEncoder();
   expect(encoder.encode(request())).toBe(encoder.encode(request()));
 });
 
 it.each([{ term: 3 }, { after: 6 }, { count: 1 }, { leaderCommit: 5 }, { round: 4 }])(
-  "encodes anew with %o, and leaves the bytes before as they were",
+  "re-encodes after the change %o without touching the earlier bytes",
   (change) => {
     const encoder = new AppendEncoder();
     const first = encoder.encode(request());

@@ -1,13 +1,13 @@
 import { encodeAppendEntriesRequest, Slab } from "@d-engine/codec";
 import type { AppendEntries } from "@d-engine/core";
 
-/** Encodes the appends of one node. Followers that keep up are sent the same, one after the other, and share it. */
+/** Encodes a leader's AppendEntries requests. Up-to-date followers share one encoding. */
 export class AppendEncoder {
   readonly #slab = new Slab();
-  /** Kept until the next request, which is a heartbeat at the latest. */
+  /** Cached until the next request, so for one heartbeat interval at most. */
   #last: { readonly request: AppendEntries; readonly bytes: Uint8Array } | undefined;
 
-  /** The bytes must not be changed. */
+  /** The returned bytes are shared and must not be modified. */
   encode(request: AppendEntries): Uint8Array {
     if (this.#last === undefined || !isSame(this.#last.request, request)) {
       this.#last = { request, bytes: encodeAppendEntriesRequest(request, this.#slab) };
@@ -16,7 +16,9 @@ export class AppendEncoder {
   }
 }
 
-/** Within a term a leader's log only grows, so the same place and length mean the same entries (Raft §5.3). */
+/**
+ * A leader only appends within a term, so equal index and length mean equal entries (Raft §5.3).
+ */
 function isSame(one: AppendEntries, other: AppendEntries): boolean {
   return (
     one.term === other.term &&

@@ -1,6 +1,6 @@
 import { CALL_STATUS, type CallEnd, callStatusName } from "@d-engine/rpc";
 
-/** Why a call is over, in one line for people. */
+/** Describes how a call ended, in one human-readable line. */
 export function reasonOf({ code, details }: CallEnd): string {
   return code === CALL_STATUS.OK ? "the call ended" : `${callStatusName(code)}: ${details}`;
 }

@@ -1,6 +1,6 @@
 import type { CallChannel, CallEnd, CallStart, OpenCall } from "@d-engine/rpc";
 
-/** A call for who takes one message after the other and needs time for each. */
+/** Pull-based reader of a streaming call, for a consumer that needs time for each message. */
 export class CallReader {
   readonly call: OpenCall;
   readonly #waiting: Uint8Array[] = [];
@@ -21,7 +21,10 @@ export class CallReader {
     });
   }
 
-  /** The next message, or how the call ended. Until it is asked for, the other side is held back. */
+  /**
+   * Resolves to the next message, or to the call's final status. The stream is paused between
+   * reads.
+   */
   async next(): Promise<Uint8Array | CallEnd> {
     for (;;) {
       const message = this.#waiting.shift();

@@ -8,35 +8,36 @@ import {
 } from "@d-engine/rpc";
 import { PEER_PATHS } from "./peer-methods.js";
 
-export interface PulseOptions {
-  /** A connection of its own: on any other a beat would stand behind what is being sent. */
+export interface HeartbeatChannelOptions {
+  /** Opens a dedicated connection. On a shared one, heartbeats would queue behind other data. */
   readonly dial: () => CallChannel;
   readonly headers: () => CallHeaders;
-  /** Why the answering node is not the one meant; `undefined` when it is. */
+  /** Returns why the responding node is not the expected peer, or `undefined` if it is. */
   readonly refuse: (headers: ReceivedHeaders) => string | undefined;
   readonly onAnswer: (bytes: Uint8Array) => void;
-  /** Deadline of one beat. */
+  /** Timeout for each heartbeat. */
   readonly timeoutMs: number;
 }
 
-/** Beats that wait for an answer; more say nothing new. */
+/** Maximum heartbeats in flight. More would add no information. */
 const beatsMax = 4;
 
 /**
- * Heartbeats that overtake a large entry. Over a narrow way one takes longer than an election timeout, and
- * the heartbeats behind it on the append stream come too late for the follower, and their answers for the
- * leader. These stand at the beginning of the log, where all logs agree, so that overtaking does no harm.
+ * Sends heartbeats on a separate connection while a large entry blocks the append stream. On a slow
+ * link, such an entry can take longer than an election timeout, so queued heartbeats and their
+ * responses would arrive too late. These heartbeats refer to the start of the log, where all logs
+ * match, so they can safely overtake the entry.
  */
 export class HeartbeatChannel {
-  readonly #options: PulseOptions;
+  readonly #options: HeartbeatChannelOptions;
   #calls: CallChannel | undefined;
   #beats = 0;
 
-  constructor(options: PulseOptions) {
+  constructor(options: HeartbeatChannelOptions) {
     this.#options = options;
   }
 
-  /** Tells the peer of the same leader and round as `heartbeat`. */
+  /** Sends a heartbeat with the same leader and round as `heartbeat`. */
   beat(heartbeat: AppendEntries): void {
     if (this.#beats >= beatsMax) return;
     const { dial, headers, refuse, onAnswer, timeoutMs } = this.#options;
@@ -66,7 +67,7 @@ export class HeartbeatChannel {
     });
   }
 
-  /** Until the next beat. */
+  /** Closes the connection. The next heartbeat reopens it. */
   close(): void {
     const calls = this.#calls;
     this.#calls = undefined;

@@ -6,22 +6,22 @@ import { InboundStreams } from "./inbound-streams.js";
 const two = nodeId(2);
 const answer = new Uint8Array(60);
 let streams: InboundStreams;
-/** What became of the streams, by their names. */
-let told: string[];
+/** The events recorded for each stream, prefixed with the stream's name. */
+let events: string[];
 beforeEach(() => {
   streams = new InboundStreams(100);
-  told = [];
+  events = [];
 });
 
-/** A stream of node 2 that takes what it is sent at once, unless it `hangs`. */
+/** Opens a stream from node 2 whose sends complete immediately, unless `hangs` is set. */
 function open(name: string, { hangs = false } = {}): ServedCall {
   const call: Pick<ServedCall, "send" | "end" | "drop"> = {
     send: (_, taken) => {
-      told.push(`${name} sent`);
+      events.push(`${name} sent`);
       if (!hangs) taken?.();
     },
-    end: () => void told.push(`${name} ended`),
-    drop: () => void told.push(`${name} dropped`),
+    end: () => void events.push(`${name} ended`),
+    drop: () => void events.push(`${name} dropped`),
   };
   const stream = call as ServedCall;
   streams.add(two, stream);
@@ -29,20 +29,20 @@ function open(name: string, { hangs = false } = {}): ServedCall {
 }
 
 describe("InboundStreams", () => {
-  it("answers on the newest stream of a peer, also when the end of an older one comes later", () => {
+  it("responds on a peer's newest stream, even if an older one ends later", () => {
     const old = open("old");
     open("new");
     streams.remove(two, old);
     expect(streams.send(two, answer)).toBe(true);
-    expect(told).toEqual(["old ended", "new sent"]);
+    expect(events).toEqual(["old ended", "new sent"]);
   });
 
-  it("drops the stream of a peer that does not read, and of no other", () => {
+  it("drops a stream only if its peer stops reading", () => {
     open("quick");
     for (let at = 0; at < 10; at += 1) expect(streams.send(two, answer)).toBe(true);
     open("slow", { hangs: true });
     expect([streams.send(two, answer), streams.send(two, answer)]).toEqual([true, false]);
-    expect(told.slice(-2)).toEqual(["slow sent", "slow dropped"]);
+    expect(events.slice(-2)).toEqual(["slow sent", "slow dropped"]);
     expect(streams.count).toBe(0);
   });
 });

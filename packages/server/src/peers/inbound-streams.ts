@@ -7,8 +7,8 @@ interface Registered {
 }
 
 /**
- * The append streams that peers have opened to this node; answers go back on them. One per peer:
- * a newer one replaces an older one, whose connection the peer has given up.
+ * The append streams that peers have opened to this node, which also carry the responses. Each peer
+ * has one: a new stream means that the peer has abandoned its previous connection.
  */
 export class InboundStreams {
   readonly #queueBytesMax: number;
@@ -32,7 +32,7 @@ export class InboundStreams {
     if (this.#streams.get(peer)?.stream === stream) this.#streams.delete(peer);
   }
 
-  /** False when the peer has no stream here, or reads too slowly: the answer is dropped. */
+  /** Returns false and drops the response if the peer has no stream or reads too slowly. */
   send(peer: NodeId, bytes: Uint8Array): boolean {
     const registered = this.#streams.get(peer);
     if (registered === undefined) return false;

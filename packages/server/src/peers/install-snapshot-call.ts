@@ -5,13 +5,13 @@ import { memberStream } from "./member-stream.js";
 import type { PeerTransport } from "./peer-transport.js";
 import { decodeChunk, encodeSnapshotResponse, snapshotTag } from "./snapshot-codec.js";
 
-/** Calls of one peer at a time: its present one, and one whose connection it has given up. */
+/** Concurrent calls allowed per peer: the current one, plus one on an abandoned connection. */
 const callsPerPeerMax = 2;
 
 /**
- * Takes one InstallSnapshot call. What our leaders send is one message for the node; a call with
- * more than `installBytesMax` becomes several, the next when the node has answered the last, and
- * ends with the answer that does not ask for the chunk that follows.
+ * Serves the InstallSnapshot RPC. A call from one of our leaders becomes one message to the node. A
+ * call larger than `installBytesMax` is split into several, each delivered after the node has
+ * responded to the last. The call ends at the first response that does not ask for the next chunk.
  */
 export function installSnapshot(transport: PeerTransport): ServeStream {
   const { admission } = transport;
@@ -19,7 +19,7 @@ export function installSnapshot(transport: PeerTransport): ServeStream {
   return memberStream(admission, (call, { nodeId: from }) => {
     const count = open.get(from) ?? 0;
     if (count >= callsPerPeerMax) {
-      const details = `${count} calls of node ${from} with a snapshot are under way`;
+      const details = `node ${from} already has ${count} InstallSnapshot calls in flight`;
       throw new StatusError("RESOURCE_EXHAUSTED", details);
     }
     open.set(from, count + 1);
@@ -40,8 +40,8 @@ class InstallCall implements ServedStream {
   readonly #atEnd: () => void;
   #inputEnded = false;
   #answer: InstallSnapshotResponse | undefined;
-  /** Gives up the question that the node has not answered yet. */
-  #forget: (() => void) | undefined;
+  /** Cancels the wait for the node's pending response. */
+  #cancelWait: (() => void) | undefined;
 
   constructor(call: ServedCall, from: NodeId, transport: PeerTransport, atEnd: () => void) {
     this.#call = call;
@@ -55,25 +55,25 @@ class InstallCall implements ServedStream {
     try {
       this.#window.add(decodeChunk(bytes));
     } catch (error) {
-      throw this.#unreadable(error);
+      throw this.#malformed(error);
     }
-    if (this.#window.isFull) this.#ask(this.#window.take()!);
+    if (this.#window.isFull) this.#deliver(this.#window.take()!);
   }
 
   inputEnded(): void {
     this.#inputEnded = true;
-    if (this.#forget === undefined) this.#finish();
+    if (this.#cancelWait === undefined) this.#finish();
   }
 
   closed(): void {
-    this.#forget?.();
+    this.#cancelWait?.();
     this.#atEnd();
   }
 
-  /** Hands the message to the node; more chunks wait until it has answered. */
-  #ask(message: InstallSnapshot): void {
+  /** Delivers the message to the node and pauses the stream until the node responds. */
+  #deliver(message: InstallSnapshot): void {
     this.#call.setPaused(true);
-    this.#forget = this.#transport.pending.add(this.#from, {
+    this.#cancelWait = this.#transport.pending.add(this.#from, {
       kind: "installSnapshotResponse",
       tag: snapshotTag(message.label.lastIncluded),
       answer: (answer) => this.#answered(message, answer as InstallSnapshotResponse),
@@ -82,19 +82,19 @@ class InstallCall implements ServedStream {
   }
 
   #answered({ term }: InstallSnapshot, answer: InstallSnapshotResponse): void {
-    this.#forget = undefined;
+    this.#cancelWait = undefined;
     this.#answer = answer;
-    const goesOn = answer.term <= term && answer.nextChunk === this.#window.nextSequence;
-    if (answer.installed || !goesOn) this.#end(answer);
+    const wantsNext = answer.term <= term && answer.nextChunk === this.#window.nextSequence;
+    if (answer.installed || !wantsNext) this.#end(answer);
     else if (this.#inputEnded) this.#finish();
     else this.#call.setPaused(false);
   }
 
   #finish(): void {
     const rest = this.#window.take();
-    if (rest !== undefined) this.#ask(rest);
+    if (rest !== undefined) this.#deliver(rest);
     else if (this.#answer !== undefined) this.#end(this.#answer);
-    else throw this.#unreadable(new RangeError("it has no chunk"));
+    else throw this.#malformed(new RangeError("the call contains no chunks"));
   }
 
   #end(answer: InstallSnapshotResponse): void {
@@ -102,9 +102,9 @@ class InstallCall implements ServedStream {
     this.#call.end();
   }
 
-  #unreadable(error: unknown): StatusError {
+  #malformed(error: unknown): StatusError {
     this.#transport.metrics.malformedMessages++;
-    const details = `the snapshot of node ${this.#from} cannot be read: ${String(error)}`;
+    const details = `malformed snapshot from node ${this.#from}: ${String(error)}`;
     return new StatusError("INVALID_ARGUMENT", details);
   }
 }

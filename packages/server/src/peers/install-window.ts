@@ -7,8 +7,8 @@ interface Head extends ChunkMetadata {
 }
 
 /**
- * Gathers the chunks of one call into messages for the node. What one of our leaders sends is one
- * message; a snapshot that comes as a whole is cut into several, so that memory stays bounded.
+ * Batches the chunks of one InstallSnapshot call into messages for the node. A call from one of our
+ * leaders fits in one message. A whole snapshot sent in one call is split, to bound memory use.
  */
 export class InstallWindow {
   readonly #from: NodeId;
@@ -17,47 +17,51 @@ export class InstallWindow {
   #chunks: SnapshotChunk[] = [];
   #bytes = 0;
   #nextSequence: number | undefined;
-  /** The call only asks where to go on. */
-  #isQuestion = false;
+  /** Set when the call carries no data and only asks which chunk to resume from. */
+  #isProbe = false;
 
   constructor(from: NodeId, bytesMax: number) {
     this.#from = from;
     this.#bytesMax = bytesMax;
   }
 
-  /** The sequence that comes next; `undefined` before the first chunk with data. */
+  /** The next expected chunk number; `undefined` before the first chunk with data. */
   get nextSequence(): number | undefined {
     return this.#nextSequence;
   }
 
-  /** No further chunk fits: take the message first. */
+  /** Whether the next chunk would not fit. If so, call `take()` before adding more. */
   get isFull(): boolean {
     const next = this.#head?.chunkBytes ?? 0;
     return this.#chunks.length > 0 && this.#bytes + next > this.#bytesMax;
   }
 
-  /** @throws RangeError for a chunk that breaks a rule of the contract, naming it */
+  /** @throws RangeError if the chunk violates the protocol */
   add(frame: ChunkFrame): void {
     const head = this.#head ?? this.#begin(frame);
     const { sequence, data } = frame.chunk;
     if (frame.leaderId !== this.#from) {
-      throw new RangeError(`node ${this.#from} sent a chunk of leader ${frame.leaderId}`);
+      throw new RangeError(
+        `node ${this.#from} sent a chunk that names node ${frame.leaderId} as leader`,
+      );
     }
     if (frame.term !== head.term || frame.totalChunks !== head.totalChunks) {
-      throw new RangeError(`chunk ${sequence} has another term or number of chunks than the first`);
+      throw new RangeError(`chunk ${sequence} differs from the first chunk in term or chunk count`);
     }
-    if (this.#isQuestion) throw new RangeError("chunks follow an empty one");
+    if (this.#isProbe) throw new RangeError("received another chunk after an empty chunk");
     if (data.length === 0 && this.#nextSequence === undefined) {
-      this.#isQuestion = true;
+      this.#isProbe = true;
       return;
     }
     if (this.#nextSequence !== undefined && sequence !== this.#nextSequence) {
-      throw new RangeError(`chunk ${sequence} follows chunk ${this.#nextSequence - 1}`);
+      throw new RangeError(
+        `chunk ${sequence} is out of order after chunk ${this.#nextSequence - 1}`,
+      );
     }
     const size = chunkSize(head, sequence);
     if (sequence >= head.totalChunks || data.length !== size) {
       throw new RangeError(
-        `chunk ${sequence} of ${head.totalChunks} has ${data.length} bytes, not ${size}`,
+        `chunk ${sequence} of ${head.totalChunks} has ${data.length} bytes, expected ${size}`,
       );
     }
     this.#chunks.push(frame.chunk);
@@ -65,14 +69,14 @@ export class InstallWindow {
     this.#nextSequence = sequence + 1;
   }
 
-  /** What was gathered since the last call, if anything, as a message. */
+  /** Returns the chunks added since the last call as one message, if there are any. */
   take(): InstallSnapshot | undefined {
     const head = this.#head;
-    if (head === undefined || (this.#chunks.length === 0 && !this.#isQuestion)) return undefined;
+    if (head === undefined || (this.#chunks.length === 0 && !this.#isProbe)) return undefined;
     const chunks = this.#chunks;
     this.#chunks = [];
     this.#bytes = 0;
-    this.#isQuestion = false;
+    this.#isProbe = false;
     return { kind: "installSnapshot", leaderId: this.#from, ...head, chunks };
   }
 
@@ -81,7 +85,7 @@ export class InstallWindow {
     const { label, chunkBytes } = metadata;
     if (chunkCount(label.bytes, chunkBytes) !== totalChunks) {
       throw new RangeError(
-        `${label.bytes} bytes in chunks of ${chunkBytes} are not ${totalChunks} chunks`,
+        `${label.bytes} bytes in ${chunkBytes}-byte chunks do not make ${totalChunks} chunks`,
       );
     }
     this.#head = { term, totalChunks, label, chunkBytes };

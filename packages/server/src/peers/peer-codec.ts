@@ -17,12 +17,12 @@ import { decodeRequest } from "@d-engine/node";
 import { create, election, fromBinary, peer, toBinary } from "@d-engine/proto";
 
 /**
- * The rare messages between nodes, through the generated code; the hot path has codecs of its
- * own. Numbers past 2^53 and node id 0 throw `RangeError`, malformed bytes throw too: the caller
- * refuses the call (scenario 78).
+ * Codecs for infrequent peer messages, using the generated protobuf code; the hot path has its own.
+ * Decoders throw on malformed bytes (`RangeError` for node id 0 or a number above 2^53), and the
+ * caller then rejects the RPC.
  */
 
-/** A request together with the node that it says it is from. */
+/** A request together with its claimed sender. */
 export interface Addressed<M> {
   readonly from: NodeId;
   readonly message: M;
@@ -165,9 +165,11 @@ function asked(request: LogPosition) {
   return { term: term(Number(request.term)), lastLog };
 }
 
-/** A number that could not be given back as it was would break the answer, and with it the node. */
+/** Rejects ids that cannot be echoed exactly, since encoding the response would crash the node. */
 function readId({ nonce, sequence }: { readonly nonce: bigint; readonly sequence: bigint }) {
   const id = { nonce: Number(nonce), sequence: Number(sequence) };
   if (Number.isSafeInteger(id.nonce) && Number.isSafeInteger(id.sequence)) return id;
-  throw new RangeError(`the numbers of a question end at 2^53 - 1, got ${nonce} and ${sequence}`);
+  throw new RangeError(
+    `ReadIndex nonce and sequence must be at most 2^53 - 1, got ${nonce} and ${sequence}`,
+  );
 }

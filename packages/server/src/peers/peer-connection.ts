@@ -12,59 +12,59 @@ import { PEER_PATHS } from "./peer-methods.js";
 import { ReadIndexStream } from "./read-index-stream.js";
 
 export interface PeerConnectionOptions {
-  /** A new connection to the peer. */
+  /** Opens a new connection to the peer. */
   readonly dial: () => CallChannel;
-  /** Sent with every call: who this node is then. */
+  /** Returns this node's current identity headers, which are sent with every call. */
   readonly headers: () => CallHeaders;
-  /** Why the answering node is not the one meant; `undefined` when it is. */
+  /** Returns why the responding node is not the expected peer, or `undefined` if it is. */
   readonly refuse: (headers: ReceivedHeaders) => string | undefined;
   readonly onAppendResponse: (bytes: Uint8Array) => void;
   readonly onReadIndexResponse: (bytes: Uint8Array) => void;
   /**
-   * What was sent may be lost. Called once for each connection that ends. `wasGreeted`: whether the peer had
-   * answered on it.
+   * Called once per closed connection; sent messages may have been lost. `wasGreeted` is true if
+   * the handshake had completed.
    */
   readonly onLost: (reason: string, wasGreeted: boolean) => void;
-  /** The peer did not let this node in. */
+  /** Called when the peer rejects this node. */
   readonly onRefused: (trailers: ReceivedHeaders) => void;
   readonly nowMs: () => number;
   readonly random: () => number;
-  /** Most bytes handed to the stream and not yet passed on to the socket. */
+  /** Maximum bytes queued on the stream and not yet flushed to the socket. */
   readonly queueBytesMax: number;
-  /** Longest wait for any sign of life on a connection that was written to; see `#patienceMs`. */
+  /** How long to wait for any data after a write before reconnecting. See `#silenceTimeoutMs`. */
   readonly silenceMs: number;
-  /** Deadline of the unary calls. */
+  /** Timeout for unary calls. */
   readonly callTimeoutMs: number;
 }
 
-/** Part of the longest silence after which heartbeats seek another way. */
-const heldUpShare = 0.3;
-/** Of a connection on which nothing is asked: it is silent for as long between two signs of life. */
-const idlePatience = 3;
+/** Fraction of `silenceMs` after which heartbeats also use a separate connection. */
+const stallFraction = 0.3;
+/** Idle connections time out after this multiple of `silenceMs`, as they only carry keepalives. */
+const idleTimeoutFactor = 3;
 const reconnectFirstMs = 50;
 const reconnectMaxMs = 1000;
 
 /**
- * The way to one peer: a long-lived append stream and unary calls beside it on one connection.
- * Opened by the first thing to send, closed when the peer refuses, errs or falls silent, opened
- * again after a pause. Nothing is kept for a peer that is away: what cannot be sent is dropped
- * and the core told, so a dead peer costs no memory.
+ * The connection to one peer, carrying a long-lived append stream and unary calls. It opens on the
+ * first send, closes if the peer rejects us, fails or goes silent, and reopens after a backoff.
+ * Messages for an unreachable peer are dropped and the core is notified, so a dead peer costs no
+ * memory.
  */
 export class PeerConnection {
   readonly #options: PeerConnectionOptions;
   readonly #backoff: Backoff;
   #calls: CallChannel | undefined;
   #stream: OpenCall | undefined;
-  #questions: ReadIndexStream | undefined;
+  #readIndexStream: ReadIndexStream | undefined;
   #queuedBytes = 0;
-  /** When something was first written that nothing has come back for. */
+  /** Time of the oldest write that has had no response. */
   #unansweredSinceMs: number | undefined;
-  /** What had come at the last look, and since when nothing has. */
+  /** The byte count at the last check. `#heardMs` is when it last changed. */
   #bytesReceived: number | undefined;
   #heardMs = 0;
   #retryAtMs = 0;
-  /** Whether the peer has answered on this connection. */
-  #isGreeted = false;
+  /** Whether the handshake has completed on this connection. */
+  #isEstablished = false;
   #closed = false;
 
   constructor(options: PeerConnectionOptions) {
@@ -75,39 +75,39 @@ export class PeerConnection {
     );
   }
 
-  /** Bytes written and not yet on their way. */
+  /** Bytes written to the stream but not yet flushed to the socket. */
   get queuedBytes(): number {
     return this.#queuedBytes;
   }
 
-  /** Whether the peer has answered on this connection. */
+  /** Whether the handshake has completed on this connection. */
   get isGreeted(): boolean {
-    return this.#isGreeted;
+    return this.#isEstablished;
   }
 
-  /** Whether what was sent stays unanswered for so long that the next heartbeat may come too late. */
-  get isHeldUp(): boolean {
+  /** Whether responses are so overdue that the next heartbeat may arrive too late. */
+  get isStalled(): boolean {
     const sinceMs = this.#unansweredSinceMs;
-    if (!this.#isGreeted || sinceMs === undefined) return false;
-    return this.#options.nowMs() - sinceMs >= heldUpShare * this.#options.silenceMs;
+    if (!this.#isEstablished || sinceMs === undefined) return false;
+    return this.#options.nowMs() - sinceMs >= stallFraction * this.#options.silenceMs;
   }
 
-  /** Connects, unless it has or its pause lasts, so that whatever comes finds a way. */
+  /** Connects ahead of need, unless already connected or backing off. */
   prepare(): void {
     if (this.#closed) return;
     if (this.#stream !== undefined) {
-      this.#lookAtIdle();
+      this.#checkIdle();
       return;
     }
     if (this.#options.nowMs() >= this.#retryAtMs) this.#open();
   }
 
-  /** Writes one append request to the stream; false when it was dropped. */
+  /** Writes an append request to the stream. Returns false if it was dropped. */
   append(bytes: Uint8Array): boolean {
     if (!this.#ready()) return false;
     const stream = this.#stream!;
     if (this.#queuedBytes + bytes.length > this.#options.queueBytesMax) {
-      this.#fail(`more than ${this.#options.queueBytesMax} bytes are queued`);
+      this.#fail(`send queue exceeds ${this.#options.queueBytesMax} bytes`);
       return false;
     }
     this.#queuedBytes += bytes.length;
@@ -117,12 +117,12 @@ export class PeerConnection {
     return true;
   }
 
-  /** Asks for a read index. No answer is reported, as of calls. */
+  /** Sends a ReadIndex request. As with unary calls, a missing response is not reported. */
   askReadIndex(bytes: Uint8Array): void {
-    if (this.#ready()) this.#questions?.ask(bytes);
+    if (this.#ready()) this.#readIndexStream?.ask(bytes);
   }
 
-  /** Makes one unary call. No answer is reported: the core asks again by itself. */
+  /** Makes a unary call. A missing response is not reported, because the core retries. */
   call(path: string, bytes: Uint8Array, onAnswer: (bytes: Uint8Array) => void): void {
     if (!this.#ready()) return;
     const calls = this.#calls!;
@@ -136,7 +136,7 @@ export class PeerConnection {
       },
     };
     calls.ask(call, bytes, (answer) => {
-      if (!(answer instanceof Uint8Array)) this.#lookAt(answer);
+      if (!(answer instanceof Uint8Array)) this.#checkRejection(answer);
       else if (accepted) {
         if (this.#calls === calls) this.#unansweredSinceMs = undefined;
         onAnswer(answer);
@@ -144,7 +144,7 @@ export class PeerConnection {
     });
   }
 
-  /** Connects anew, so that the peer looks at this node again; in a pause, when that is over. */
+  /** Reconnects to force a new handshake. During a backoff, this happens once the delay is over. */
   renew(): void {
     if (this.#closed) return;
     this.#release();
@@ -156,7 +156,7 @@ export class PeerConnection {
     this.#release();
   }
 
-  /** Whether something may be written now; opens the connection when its time has come. */
+  /** Whether the connection is writable. Opens it if the backoff has elapsed. */
   #ready(): boolean {
     if (this.#closed) return false;
     const now = this.#options.nowMs();
@@ -165,18 +165,18 @@ export class PeerConnection {
       this.#open();
     }
     if (this.#unansweredSinceMs === undefined) this.#unansweredSinceMs = now;
-    const patienceMs = this.#patienceMs;
+    const patienceMs = this.#silenceTimeoutMs;
     const silentSinceMs = Math.max(this.#unansweredSinceMs, this.#lastHeardMs(now));
     if (now - silentSinceMs <= patienceMs) return true;
-    // A cut network gives no error: the socket would try again ever more rarely, and a healed
-    // network would find it waiting. A new connection is tried at a steady pace instead.
+    // A partition produces no socket error, and TCP's growing retransmit delay would stall recovery
+    // after it heals. Reconnect at a steady rate instead.
     this.#fail(`silent for ${patienceMs} ms`);
     return false;
   }
 
   /**
-   * When a byte last came. A peer that takes a large entry over a narrow way has no answer yet, and is
-   * there all the same.
+   * Returns when data last arrived. A peer that is receiving a large entry over a slow link has not
+   * responded yet, but is still alive.
    */
   #lastHeardMs(now: number): number {
     const bytes = this.#calls?.bytesReceived;
@@ -187,25 +187,27 @@ export class PeerConnection {
     return this.#heardMs;
   }
 
-  /** On a connection that is kept for later nobody misses an answer, but signs of life come all the time. */
-  #lookAtIdle(): void {
+  /**
+   * Detects a dead idle connection. No response is due on it, but keepalives should still arrive.
+   */
+  #checkIdle(): void {
     const now = this.#options.nowMs();
     const silentMs = now - this.#lastHeardMs(now);
-    if (!this.#isGreeted || this.#bytesReceived === undefined) return;
+    if (!this.#isEstablished || this.#bytesReceived === undefined) return;
     if (this.#unansweredSinceMs !== undefined) return;
-    const patienceMs = idlePatience * this.#options.silenceMs;
-    if (silentMs > patienceMs) this.#fail(`no sign of life for ${patienceMs} ms`);
+    const patienceMs = idleTimeoutFactor * this.#options.silenceMs;
+    if (silentMs > patienceMs) this.#fail(`no keepalive for ${patienceMs} ms`);
   }
 
   /**
-   * A handshake may take longer than silence on a connection that stands: over TLS, far away, on a
-   * machine at its end. If each attempt were given up alike, none would ever succeed; so every second
-   * one in a row has twice the time, and every fourth four times. Not all of them: behind a network
-   * that was cut and is healed, a new attempt is faster than one that waits.
+   * The current silence timeout. A handshake can outlast the normal one (TLS, high latency, an
+   * overloaded machine), so with a fixed timeout no attempt might ever succeed. Every second
+   * attempt therefore gets twice the time, and every fourth four times. The rest stay short,
+   * because a new attempt recovers faster from a healed partition than a waiting one.
    */
-  get #patienceMs(): number {
+  get #silenceTimeoutMs(): number {
     const { silenceMs } = this.#options;
-    if (this.#isGreeted) return silenceMs;
+    if (this.#isEstablished) return silenceMs;
     const attempt = this.#backoff.failures + 1;
     if (attempt % 4 === 0) return 4 * silenceMs;
     return attempt % 2 === 0 ? 2 * silenceMs : silenceMs;
@@ -219,7 +221,7 @@ export class PeerConnection {
       headers,
       refuse,
       onAnswer: (bytes) => {
-        if (this.#questions !== questions) return;
+        if (this.#readIndexStream !== questions) return;
         this.#unansweredSinceMs = undefined;
         onReadIndexResponse(bytes);
       },
@@ -229,7 +231,7 @@ export class PeerConnection {
       path: PEER_PATHS.streamAppendEntries,
       isGathered: true,
       headers: headers(),
-      greeted: (answer: ReceivedHeaders) => this.#greeted(stream, answer),
+      greeted: (answer: ReceivedHeaders) => this.#onHandshake(stream, answer),
     };
     const stream = calls.open(start, {
       received: (bytes) => {
@@ -240,12 +242,12 @@ export class PeerConnection {
       ended: (end) => this.#ended(stream, end),
     });
     this.#calls = calls;
-    this.#questions = questions;
+    this.#readIndexStream = questions;
     this.#stream = stream;
     this.#unansweredSinceMs = undefined;
   }
 
-  #greeted(stream: OpenCall, headers: ReceivedHeaders): void {
+  #onHandshake(stream: OpenCall, headers: ReceivedHeaders): void {
     if (this.#stream !== stream) return;
     const reason = this.#options.refuse(headers);
     if (reason !== undefined) {
@@ -253,22 +255,22 @@ export class PeerConnection {
       return;
     }
     this.#unansweredSinceMs = undefined;
-    this.#isGreeted = true;
+    this.#isEstablished = true;
     this.#backoff.reset();
   }
 
-  #lookAt({ code, metadata }: CallEnd): void {
+  #checkRejection({ code, metadata }: CallEnd): void {
     if (code === CALL_STATUS.PERMISSION_DENIED) this.#options.onRefused(metadata);
   }
 
   #ended(stream: OpenCall, end: CallEnd): void {
     if (this.#stream !== stream) return;
-    this.#lookAt(end);
+    this.#checkRejection(end);
     this.#fail(reasonOf(end));
   }
 
   #fail(reason: string): void {
-    const wasGreeted = this.#isGreeted;
+    const wasGreeted = this.#isEstablished;
     this.#release();
     this.#retryAtMs = this.#options.nowMs() + this.#backoff.nextMs();
     if (!this.#closed) this.#options.onLost(reason, wasGreeted);
@@ -277,15 +279,15 @@ export class PeerConnection {
   #release(): void {
     const stream = this.#stream;
     const calls = this.#calls;
-    const questions = this.#questions;
+    const questions = this.#readIndexStream;
     this.#stream = undefined;
-    this.#questions = undefined;
+    this.#readIndexStream = undefined;
     this.#calls = undefined;
     this.#queuedBytes = 0;
     this.#unansweredSinceMs = undefined;
     this.#bytesReceived = undefined;
     this.#heardMs = 0;
-    this.#isGreeted = false;
+    this.#isEstablished = false;
     questions?.close();
     stream?.cancel();
     calls?.close();

@@ -55,13 +55,13 @@ const vote: PreVoteResponse = {
 
 let channel: RecordedChannel;
 let link: PeerLink;
-/** The data directory that node 2 is known by. */
+/** The instance id recorded for node 2. */
 let recorded: string;
 let answers: Message[];
 let garbled: string[];
 let lost: string[];
 let nowMs: number;
-/** What connections were made for, oldest first. */
+/** The purpose of each dialed connection, oldest first. */
 let dialed: string[];
 beforeEach(() => {
   nowMs = 0;
@@ -102,18 +102,20 @@ beforeEach(() => {
 });
 
 describe("PeerLink", () => {
-  it("counts an answer for the member that gave it, and for no other (I7)", () => {
+  it("rejects a response that names a different member", () => {
     link.send(append);
     const [stream] = channel.opened;
     stream?.call.greeted?.(said);
     stream?.listener.received(encodeAppendEntriesResponse(nodeId(3), appended));
     expect(answers).toEqual([]);
-    expect(garbled).toEqual([expect.stringContaining("answer of node 3 on the way of 2")]);
+    expect(garbled).toEqual([
+      expect.stringContaining("response from node 3 on the link to node 2"),
+    ]);
     stream?.listener.received(encodeAppendEntriesResponse(two.nodeId, appended));
     expect(answers).toEqual([appended]);
   });
 
-  it("counts the votes of a member, and none of a directory that took its place (scenario 35)", () => {
+  it("accepts votes only from the member's recorded instance", () => {
     for (const instance of ["9".repeat(32), two.instanceId]) {
       recorded = instance;
       link.send({ kind: "preVote", term: vote.campaignTerm, lastLog });
@@ -124,7 +126,7 @@ describe("PeerLink", () => {
     }
   });
 
-  it("sends heartbeats by another way while nothing is answered on the first", () => {
+  it("sends heartbeats on a second connection while the first is stalled", () => {
     link.send(append);
     channel.opened[0]?.call.greeted?.(said);
     link.send(append);
@@ -142,7 +144,7 @@ describe("PeerLink", () => {
     expect(answers).toEqual([{ ...answer, isPulse: true }]);
   });
 
-  it("keeps a connection on which bytes come, however late the answer is", () => {
+  it("keeps a connection open while bytes arrive, however late the response is", () => {
     link.send(append);
     channel.opened[0]?.call.greeted?.(said);
     for (channel.bytesReceived = 0; nowMs < 5_000; nowMs += 500) {
@@ -154,7 +156,7 @@ describe("PeerLink", () => {
     expect(lost).toEqual(["silent for 1000 ms"]);
   });
 
-  it("gives up a connection that is kept for later and shows no sign of life", () => {
+  it("drops an idle connection that receives no keepalives", () => {
     link.prepare();
     channel.bytesReceived = 100;
     channel.opened[0]?.call.greeted?.(said);
@@ -162,10 +164,10 @@ describe("PeerLink", () => {
     for (nowMs = 1_000; nowMs <= 3_000; nowMs += 1_000) link.prepare();
     expect(lost).toEqual([]);
     link.prepare();
-    expect(lost).toEqual(["no sign of life for 3000 ms"]);
+    expect(lost).toEqual(["no keepalive for 3000 ms"]);
   });
 
-  it("keeps its connection however much it sends, as long as that leaves", () => {
+  it("keeps the connection open as long as its send queue drains", () => {
     for (let round = 0; round < 100; round += 1) {
       expect(link.send(append)).toBe(true);
       channel.opened[0]?.taken.pop()?.();

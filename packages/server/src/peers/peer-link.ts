@@ -31,8 +31,10 @@ import { PEER_PATHS } from "./peer-methods.js";
 import { SnapshotCalls } from "./snapshot-calls.js";
 import { decodeSnapshotResponse } from "./snapshot-codec.js";
 
-/** What a node begins; everything else is an answer, and goes back on the way that the question came. */
-export type Question =
+/**
+ * The messages that a node initiates. All others are responses and use the request's connection.
+ */
+export type PeerRequest =
   | AppendEntries
   | InstallSnapshot
   | PreVote
@@ -40,21 +42,21 @@ export type Question =
   | RequestVote
   | TimeoutNow;
 
-/** Told of everything that comes back from peers. */
+/** Receives responses and connection events from peer links. */
 export interface PeerLinkListener {
   answered(peer: NodeId, answer: Message): void;
-  /** It sent an answer that cannot be read. */
+  /** The peer sent a malformed response. */
   garbled(peer: NodeId, error: unknown): void;
-  /** It has answered, and is the member that was meant. */
+  /** The peer responded and proved to be the expected member. */
   present(peer: NodeId): void;
   /**
-   * What was sent may be lost. Called once for each connection that ends. `wasGreeted`: whether the peer had
-   * answered on it.
+   * Called once per closed connection; sent messages may have been lost. `wasGreeted` is true if
+   * the handshake had completed.
    */
   lost(peer: NodeId, reason: string, wasGreeted: boolean): void;
-  /** It did not let this node in. */
+  /** The peer rejected this node. */
   refused(peer: NodeId, trailers: ReceivedHeaders): void;
-  /** A message with a part of a snapshot may be lost. */
+  /** An InstallSnapshot message may have been lost. */
   installFailed(peer: NodeId, reason: string): void;
 }
 
@@ -66,24 +68,24 @@ export interface PeerLinkOptions {
   readonly appends: AppendEncoder;
   readonly nowMs: () => number;
   readonly random: () => number;
-  /** The bound for unary calls and for silence; the node's election timeout fits. */
+  /** The node's election timeout, used as the timeout for unary calls and silent connections. */
   readonly electionTimeoutMs: number;
-  /** Most bytes queued for one peer. */
+  /** Maximum bytes queued per peer. */
   readonly peerQueueBytesMax: number;
-  /** Deadline of one message with chunks of a snapshot, its installation included. */
+  /** Timeout for one InstallSnapshot call, including the time to install the snapshot. */
   readonly snapshotCallTimeoutMs: number;
   readonly setTimer: (delayMs: number, run: () => void) => { cancel(): void };
 }
 
 const silenceMsMin = 500;
 
-/** What leads to one peer: encodes what it is asked, and decodes what it answers. */
+/** The outbound link to one peer. Encodes requests and decodes responses. */
 export class PeerLink {
   readonly #peer: NodeId;
   readonly #self: NodeId;
   readonly #listener: PeerLinkListener;
   readonly #connection: PeerConnection;
-  readonly #pulse: HeartbeatChannel;
+  readonly #heartbeats: HeartbeatChannel;
   readonly #snapshots: SnapshotCalls;
   readonly #appends: AppendEncoder;
 
@@ -93,7 +95,7 @@ export class PeerLink {
     this.#self = admission.identity.nodeId;
     this.#listener = listener;
     this.#appends = options.appends;
-    const way = {
+    const identityChecks = {
       headers: () => admission.ownHeaders(peer),
       refuse: (headers: ReceivedHeaders): string | undefined => {
         const admitted = admission.admitAnswerer(headers, peer, address);
@@ -104,7 +106,7 @@ export class PeerLink {
     };
     const silenceMs = Math.max(silenceMsMin, electionTimeoutMs);
     this.#connection = new PeerConnection({
-      ...way,
+      ...identityChecks,
       dial: () => dial(address, { kind: "consensus", silenceMs }),
       onAppendResponse: (bytes) => this.#answered(bytes, this.#decodeAppendResponse),
       onReadIndexResponse: (bytes) => this.#answered(bytes, decodeReadIndexResponse),
@@ -116,14 +118,14 @@ export class PeerLink {
       silenceMs,
       callTimeoutMs: electionTimeoutMs,
     });
-    this.#pulse = new HeartbeatChannel({
-      ...way,
+    this.#heartbeats = new HeartbeatChannel({
+      ...identityChecks,
       dial: () => dial(address, { kind: "pulse" }),
-      onAnswer: (bytes) => this.#answered(bytes, this.#decodePulse),
+      onAnswer: (bytes) => this.#answered(bytes, this.#decodeHeartbeatResponse),
       timeoutMs: electionTimeoutMs,
     });
     this.#snapshots = new SnapshotCalls({
-      ...way,
+      ...identityChecks,
       dial: () => dial(address, { kind: "sendSnapshots" }),
       onAnswer: (bytes, { label }) =>
         this.#answered(bytes, (answer) => decodeSnapshotResponse(answer, label.lastIncluded)),
@@ -134,16 +136,17 @@ export class PeerLink {
     });
   }
 
-  /** Whether the peer has answered on the connection that there is. */
+  /** Whether the handshake has completed on the current connection. */
   get isGreeted(): boolean {
     return this.#connection.isGreeted;
   }
 
-  /** False when the message was dropped. */
-  send(message: Question): boolean {
+  /** Returns false if the message was dropped. */
+  send(message: PeerRequest): boolean {
     switch (message.kind) {
       case "appendEntries":
-        if (message.entries.length === 0 && this.#connection.isHeldUp) this.#pulse.beat(message);
+        if (message.entries.length === 0 && this.#connection.isStalled)
+          this.#heartbeats.beat(message);
         return this.#connection.append(this.#appends.encode(message));
       case "installSnapshot":
         return this.#snapshots.install(message);
@@ -159,7 +162,7 @@ export class PeerLink {
         return this.#call(PEER_PATHS.preVote, request, decodePreVoteResponse);
       }
       case "timeoutNow":
-        // Its effect is an election; the answer says nothing.
+        // The response is empty; the only effect is an election.
         this.#connection.call(
           PEER_PATHS.timeoutNow,
           encodeTimeoutNow(this.#self, message),
@@ -171,19 +174,19 @@ export class PeerLink {
     }
   }
 
-  /** Connects, unless it has or its pause lasts, so that whatever comes finds a way. */
+  /** Connects ahead of need, unless already connected or backing off. */
   prepare(): void {
     this.#connection.prepare();
   }
 
-  /** Connects anew, so that the peer looks at this node again. */
+  /** Reconnects to force a new handshake. */
   renew(): void {
     this.#connection.renew();
   }
 
   close(): void {
     this.#connection.close();
-    this.#pulse.close();
+    this.#heartbeats.close();
     this.#snapshots.close();
   }
 
@@ -203,8 +206,11 @@ export class PeerLink {
     this.#listener.answered(this.#peer, answer);
   }
 
-  /** An answer at the beginning of the log says nothing of where it ends. */
-  readonly #decodePulse = (bytes: Uint8Array): AppendEntriesResponse => {
+  /**
+   * Flags side-channel heartbeat responses, whose match at index 0 says nothing about the log's
+   * end.
+   */
+  readonly #decodeHeartbeatResponse = (bytes: Uint8Array): AppendEntriesResponse => {
     const response = this.#decodeAppendResponse(bytes);
     const { result } = response;
     const isOwn = result.kind === "success" && result.lastMatch.index === LOG_ORIGIN.index;
@@ -214,6 +220,6 @@ export class PeerLink {
   readonly #decodeAppendResponse = (bytes: Uint8Array): AppendEntriesResponse => {
     const { nodeId, response } = decodeAppendEntriesResponse(bytes);
     if (nodeId === this.#peer) return response;
-    throw new RangeError(`answer of node ${nodeId} on the way of ${this.#peer}`);
+    throw new RangeError(`response from node ${nodeId} on the link to node ${this.#peer}`);
   };
 }

@@ -5,7 +5,7 @@ const append = replication.RaftReplicationService.method;
 const snapshot = storage.SnapshotService.method;
 const ours = peer.PeerService.method;
 
-/** The calls that nodes make to each other. */
+/** The gRPC paths of node-to-node calls. */
 export const PEER_PATHS = {
   appendEntries: pathOf(append.appendEntries),
   streamAppendEntries: pathOf(append.streamAppendEntries),

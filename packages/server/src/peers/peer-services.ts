@@ -26,12 +26,15 @@ import type { PeerTransport } from "./peer-transport.js";
 import type { SnapshotSource } from "./snapshot-source.js";
 import { STREAM_SNAPSHOT_DEFAULTS, streamSnapshot } from "./stream-snapshot-call.js";
 
-/** How one unary method leads a request into the node and the node's answer back out. */
+/** Describes how a unary RPC's request reaches the node and how its response is sent back. */
 interface UnaryRule {
   readonly decode: (bytes: Uint8Array) => Addressed<Message>;
-  /** A leader that was removed hands over when its removal is applied, elsewhere too. */
+  /**
+   * Accept the call from a removed member. A removed leader hands over after its removal is
+   * applied.
+   */
   readonly fromRemoved?: boolean;
-  /** The answer to wait for; `undefined` when the call is answered at once and empty. */
+  /** The response to wait for. If `undefined`, the call returns an empty response immediately. */
   readonly answer?: AnswerRule;
 }
 
@@ -42,14 +45,14 @@ interface AnswerRule {
 }
 
 /**
- * The services that only members may call (WIRE tables; our own PeerService beside them). Without
- * a source nobody can pull a snapshot.
+ * The gRPC services that only members may call: upstream's, plus our own PeerService.
+ * StreamSnapshot is served only if `source` is given.
  */
 export function peerServices(
   transport: PeerTransport,
   source?: SnapshotSource,
 ): readonly ServedService[] {
-  const unary = (rule: UnaryRule): ServeUnary => answerBy(rule, transport);
+  const unary = (rule: UnaryRule): ServeUnary => serveUnary(rule, transport);
   return [
     {
       service: replication.RaftReplicationService,
@@ -119,7 +122,7 @@ function snapshotsOf(source: SnapshotSource, transport: PeerTransport): ServeStr
 
 function streamAppendEntries(transport: PeerTransport): ServeStream {
   return memberStream(transport.admission, (call, member) => {
-    greetMember(call, transport);
+    sendIdentity(call, transport);
     const from = member.nodeId;
     const slab = new Slab();
     const decode = (bytes: Uint8Array): Addressed<AppendEntries> =>
@@ -135,10 +138,13 @@ function streamAppendEntries(transport: PeerTransport): ServeStream {
   });
 }
 
-/** Each question is answered when the core has its answer; those of a broken stream are forgotten. */
+/**
+ * Responds to each ReadIndex request once the core has a result. A broken stream's requests are
+ * dropped.
+ */
 function streamReadIndex(transport: PeerTransport): ServeStream {
   return memberStream(transport.admission, (call, member) => {
-    greetMember(call, transport);
+    sendIdentity(call, transport);
     const from = member.nodeId;
     const { kind, tag, encode } = readIndexAnswer;
     call.hurry?.();
@@ -159,12 +165,12 @@ function streamReadIndex(transport: PeerTransport): ServeStream {
 }
 
 /** Sends this node's identity to an admitted member. */
-function greetMember(call: ServedCall, transport: PeerTransport): void {
+function sendIdentity(call: ServedCall, transport: PeerTransport): void {
   transport.calledAt(call.authority);
   call.greet(transport.admission.ownHeaders());
 }
 
-function answerBy(rule: UnaryRule, transport: PeerTransport): ServeUnary {
+function serveUnary(rule: UnaryRule, transport: PeerTransport): ServeUnary {
   const { admission, pending } = transport;
   return (bytes, call) => {
     const seen = admission.admitCaller(call.headers);
@@ -195,7 +201,7 @@ function answerBy(rule: UnaryRule, transport: PeerTransport): ServeUnary {
   };
 }
 
-/** Decodes a request and holds its sender to the identity of the connection. */
+/** Decodes a request and checks that its sender matches the connection's identity. */
 function read<M extends Message>(
   bytes: Uint8Array,
   decode: (bytes: Uint8Array) => Addressed<M>,
@@ -208,7 +214,7 @@ function read<M extends Message>(
     if (from === sender) return message;
     reason = `node ${sender} sent a message that names node ${from} as its sender`;
   } catch (error) {
-    reason = `the request of node ${sender} cannot be read: ${String(error)}`;
+    reason = `malformed request from node ${sender}: ${String(error)}`;
   }
   metrics.malformedMessages++;
   throw new StatusError("INVALID_ARGUMENT", reason);

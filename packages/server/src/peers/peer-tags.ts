@@ -1,6 +1,6 @@
 import type { ReadIndexId } from "@d-engine/core";
 
-/** Tells the read-index calls of one peer apart. */
+/** Returns a tag that distinguishes one peer's ReadIndex requests. */
 export function readIdTag(id: ReadIndexId): string {
   return `${id.nonce}:${id.sequence}`;
 }

@@ -25,20 +25,20 @@ export interface PeerTransportOptions extends Omit<PeerAdmissionOptions, "metric
   readonly dial: Dial;
   readonly nowMs: () => number;
   readonly random: () => number;
-  /** The bound for unary calls and for silence; the node's election timeout fits. */
+  /** The node's election timeout, used as the timeout for unary calls and silent connections. */
   readonly electionTimeoutMs: number;
-  /** Most bytes queued for one peer. */
+  /** Maximum bytes queued per peer. */
   readonly peerQueueBytesMax: number;
-  /** Deadline of one message with chunks of a snapshot, its installation included. */
+  /** Timeout for one InstallSnapshot call, including the time to install the snapshot. */
   readonly snapshotCallTimeoutMs?: number;
-  /** Bytes of chunks that are handed to the node at a time. */
+  /** Maximum bytes of snapshot chunks delivered to the node at a time. */
   readonly installBytesMax?: number;
-  /** @defaultValue the timers of this process, which do not keep it alive */
+  /** @defaultValue system timers that do not keep the process alive */
   readonly setTimer?: PeerLinkOptions["setTimer"];
 }
 
 const snapshotCallTimeoutDefaultMs = 60_000;
-/** How often connections to all members are looked after, while any of them speaks. */
+/** How often to check the connections to all members, as long as messages keep arriving. */
 const prepareEveryMs = 500;
 
 export interface PeerTransportMetrics {
@@ -52,9 +52,9 @@ export interface PeerTransportMetrics {
 }
 
 /**
- * The `Transport` between real processes: appends on one stream per peer, everything else by
- * unary calls, answers on the way that the question came (DESIGN of the wire contract). Identity
- * is checked on both ends of every connection before a message is believed.
+ * The gRPC `Transport` between processes. Appends use one stream per peer, most other messages use
+ * unary calls, and responses return on the request's connection. Both ends verify each other's
+ * identity before they accept a message.
  */
 export class PeerTransport implements Transport {
   readonly admission: PeerAdmission;
@@ -69,14 +69,14 @@ export class PeerTransport implements Transport {
     peersRefused: 0,
     snapshotCallsFailed: 0,
   };
-  /** Bytes of chunks that one peer's call may have in memory. */
+  /** Maximum bytes of snapshot chunks that one peer's call may hold in memory. */
   readonly installBytesMax: number;
   readonly #answers = new Slab();
   readonly #options: PeerTransportOptions;
   readonly #links: PeerLinks<PeerLink>;
-  readonly #away = new Set<NodeId>();
+  readonly #unreachable = new Set<NodeId>();
   #listener: TransportListener | undefined;
-  /** Where a member has reached this node last. */
+  /** The address at which a member last reached this node. */
   #calledAt = "";
   #preparedMs = Number.NEGATIVE_INFINITY;
   #closed = false;
@@ -115,7 +115,7 @@ export class PeerTransport implements Transport {
     });
   }
 
-  /** Of this node. */
+  /** This node's identity. */
   get identity(): PeerIdentity {
     return this.admission.identity;
   }
@@ -124,7 +124,7 @@ export class PeerTransport implements Transport {
     this.#listener = listener;
   }
 
-  /** Where the members can be reached, as far as they do not say so themselves. */
+  /** Sets the members' addresses. An address that a member announces itself takes precedence. */
   setMembers(members: readonly { readonly id: NodeId; readonly address: string }[]): void {
     const others = members.filter(({ id }) => id !== this.identity.nodeId);
     this.#links.setMembers(new Map(others.map(({ id, address }) => [id, address])));
@@ -134,7 +134,7 @@ export class PeerTransport implements Transport {
     if (!this.#closed) this.#links.relocate(peer, address);
   }
 
-  /** A member has called this node at `address`. */
+  /** Records that a member reached this node at `address`. */
   calledAt(address: string): void {
     this.#calledAt = address;
   }
@@ -153,7 +153,7 @@ export class PeerTransport implements Transport {
     this.#links.to(peer)?.renew();
   }
 
-  /** Hands a checked message to the node. */
+  /** Delivers a validated message to the node. */
   deliver(from: NodeId, message: Message): void {
     if (this.#closed) return;
     this.metrics.messagesReceived++;
@@ -207,8 +207,8 @@ export class PeerTransport implements Transport {
   }
 
   /**
-   * Followers have nothing to tell each other until their leader is gone, and then everything
-   * waits for the connection; so it is there before.
+   * Connects to all members ahead of need. Followers only talk to each other once the leader fails,
+   * and the election should not have to wait for a handshake.
    */
   #prepareConnections(): void {
     const nowMs = this.#options.nowMs();
@@ -223,21 +223,21 @@ export class PeerTransport implements Transport {
       answered: (peer, answer) => this.deliver(peer, answer),
       garbled: (peer, error) => {
         this.metrics.malformedMessages++;
-        logger.warn(`node ${peer} sent an answer that cannot be read`, { error: String(error) });
+        logger.warn(`node ${peer} sent a malformed response`, { error: String(error) });
       },
       present: (peer) => {
-        if (this.#away.delete(peer)) logger.info(`node ${peer} is back`);
+        if (this.#unreachable.delete(peer)) logger.info(`node ${peer} is reachable again`);
       },
       lost: (peer, reason, wasGreeted) => this.#lost(peer, reason, wasGreeted),
       refused: (peer, trailers) => this.#refusedBy(peer, trailers),
       installFailed: (peer, reason) => {
         this.metrics.snapshotCallsFailed++;
-        logger.info(`a part of a snapshot may not have reached node ${peer}: ${reason}`);
+        logger.info(`snapshot chunks may not have reached node ${peer}: ${reason}`);
       },
     };
   }
 
-  /** The peer does not take this node for a member; perhaps it says that it is one no more. */
+  /** Handles a peer's rejection, which may say that this node is outdated or was removed. */
   #refusedBy(peer: NodeId, trailers: ReceivedHeaders): void {
     if (this.admission.outdatedToldBy(peer, trailers) && !this.#closed) {
       this.#listener?.outdated?.(peer);
@@ -250,9 +250,10 @@ export class PeerTransport implements Transport {
   #lost(peer: NodeId, reason: string, wasGreeted: boolean): void {
     this.metrics.connectionsLost++;
     if (!wasGreeted) this.#links.failed(peer);
-    // Once for each time that it goes away, not for every attempt to come back.
-    if (!this.#away.has(peer)) this.#options.logger.info(`node ${peer} is away: ${reason}`);
-    this.#away.add(peer);
+    // Log once per outage, not for every reconnect attempt.
+    if (!this.#unreachable.has(peer))
+      this.#options.logger.info(`node ${peer} is unreachable: ${reason}`);
+    this.#unreachable.add(peer);
     this.#listener?.unreachable(peer);
   }
 }

@@ -1,18 +1,18 @@
 import type { Message, NodeId } from "@d-engine/core";
 
-/** The unary calls of peers that this node has not answered yet. */
+/** A peer's unary call that this node has not responded to yet. */
 interface PendingAnswer {
   readonly kind: Message["kind"];
-  /** Which of several calls of one kind an answer belongs to, where the message says so. */
+  /** Matches a response to one of several calls of the same kind, if the message allows that. */
   readonly tag: string;
   readonly answer: (message: Message) => void;
 }
 
 /**
- * Leads the core's answers back to the calls that asked. The core sees messages, not calls; an
- * answer goes to the oldest call of its kind and tag. Every answer says by itself what it
- * answers (term, campaign term, read id), so one that went to a sibling call would do no harm.
- * Bounded per peer: beyond it the oldest call is given up, and its deadline ends it.
+ * Routes the core's responses back to the pending calls. The core only sees messages, so a response
+ * goes to the oldest call with its kind and tag. Responses are self-describing (term, campaign
+ * term, read id), so a mix-up between similar calls is harmless. Past the per-peer limit, the
+ * oldest call is dropped and left to time out.
  */
 export class PendingAnswers {
   readonly #max: number;
@@ -22,7 +22,7 @@ export class PendingAnswers {
     this.#max = max;
   }
 
-  /** Returns what removes the call again, for one that was cancelled. */
+  /** Registers a call. Returns a function that removes it if it is canceled. */
   add(peer: NodeId, pending: PendingAnswer): () => void {
     const list = this.#byPeer.get(peer) ?? [];
     this.#byPeer.set(peer, list);
@@ -34,7 +34,7 @@ export class PendingAnswers {
     };
   }
 
-  /** Gives the message to its call; false when none waits for it. */
+  /** Delivers a response to its call. Returns false if no call is waiting for it. */
   resolve(peer: NodeId, kind: Message["kind"], tag: string, message: Message): boolean {
     const list = this.#byPeer.get(peer);
     const at = list?.findIndex((pending) => pending.kind === kind && pending.tag === tag) ?? -1;

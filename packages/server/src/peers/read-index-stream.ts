@@ -9,25 +9,25 @@ import { PEER_PATHS } from "./peer-methods.js";
 
 export interface ReadIndexStreamOptions {
   readonly calls: CallChannel;
-  /** Who this node is, as it is when a call begins. */
+  /** Returns this node's current identity headers. */
   readonly headers: () => CallHeaders;
-  /** Why the answering node is not the one meant; `undefined` when it is. */
+  /** Returns why the responding node is not the expected peer, or `undefined` if it is. */
   readonly refuse: (headers: ReceivedHeaders) => string | undefined;
   readonly onAnswer: (bytes: Uint8Array) => void;
-  /** Asks by a call of its own. */
+  /** Fallback that sends a request as a unary call. */
   readonly call: (bytes: Uint8Array) => void;
 }
 
 /**
- * Questions for a read index, which a follower asks for each linearizable read that finds none under
- * way. In one stream they take half of the processor time that a call for each takes. A peer of a
- * version that knows calls alone is asked by those. What is lost with the stream the core asks again.
+ * Streams a follower's ReadIndex requests, one for each linearizable read that finds none in
+ * flight. A stream takes half the CPU time of one call per request. Falls back to unary calls for
+ * older peers. The core retries any requests that are lost with the stream.
  */
 export class ReadIndexStream {
   readonly #options: ReadIndexStreamOptions;
   #stream: OpenCall | undefined;
-  #isUnknown = false;
-  /** Asked before the peer has said that it knows the stream. */
+  #isUnsupported = false;
+  /** Requests sent before the peer confirmed that it supports the stream. */
   #early: Uint8Array[] | undefined;
 
   constructor(options: ReadIndexStreamOptions) {
@@ -35,7 +35,7 @@ export class ReadIndexStream {
   }
 
   ask(bytes: Uint8Array): void {
-    if (this.#isUnknown) {
+    if (this.#isUnsupported) {
       this.#options.call(bytes);
       return;
     }
@@ -70,14 +70,14 @@ export class ReadIndexStream {
       ended: ({ code }) => {
         if (this.#stream !== stream) return;
         this.#stream = undefined;
-        if (code === CALL_STATUS.UNIMPLEMENTED) this.#askEarlyByCalls();
+        if (code === CALL_STATUS.UNIMPLEMENTED) this.#resendAsUnary();
       },
     });
     return stream;
   }
 
-  #askEarlyByCalls(): void {
-    this.#isUnknown = true;
+  #resendAsUnary(): void {
+    this.#isUnsupported = true;
     for (const bytes of this.#early ?? []) this.#options.call(bytes);
   }
 }

@@ -12,25 +12,25 @@ import { PEER_PATHS } from "./peer-methods.js";
 import { encodeInstallSnapshot } from "./snapshot-codec.js";
 
 export interface SnapshotCallsOptions {
-  /** A new connection to the peer. */
+  /** Opens a new connection to the peer. */
   readonly dial: () => CallChannel;
-  /** Sent with every call: who this node is then. */
+  /** Returns this node's current identity headers, which are sent with every call. */
   readonly headers: () => CallHeaders;
-  /** Why the answering node is not the one meant; `undefined` when it is. */
+  /** Returns why the responding node is not the expected peer, or `undefined` if it is. */
   readonly refuse: (headers: ReceivedHeaders) => string | undefined;
   readonly onAnswer: (bytes: Uint8Array, request: InstallSnapshot) => void;
-  /** The message is lost, as any may be. */
+  /** Called when the message was lost, which Raft tolerates. */
   readonly onFailed: (reason: string) => void;
-  /** For one call as a whole, chunks and all. */
+  /** Timeout for a whole call, including all its chunks. */
   readonly callTimeoutMs: number;
-  /** For the answer, once everything is sent. */
+  /** Timeout for the response, counted from when the last chunk is sent. */
   readonly answerTimeoutMs: number;
   readonly setTimer: (delayMs: number, run: () => void) => { cancel(): void };
 }
 
 /**
- * Sends snapshots to one peer, one message and so one call at a time. On a connection of its own:
- * behind megabytes of chunks a heartbeat would come too late.
+ * Sends snapshots to one peer, one call at a time. Uses a dedicated connection, so that heartbeats
+ * do not queue behind megabytes of chunks.
  */
 export class SnapshotCalls {
   readonly #options: SnapshotCallsOptions;
@@ -43,7 +43,7 @@ export class SnapshotCalls {
     this.#options = options;
   }
 
-  /** False when the message was dropped, because the one before it is still under way. */
+  /** Returns false and drops the message if the previous one is still in flight. */
   install(message: InstallSnapshot): boolean {
     if (this.#closed || this.#call !== undefined) return false;
     const { dial, headers, callTimeoutMs, refuse } = this.#options;
@@ -81,7 +81,7 @@ export class SnapshotCalls {
     this.#calls = undefined;
   }
 
-  /** The next chunk is encoded when the one before is on its way. */
+  /** Encodes each chunk only after the previous one has been flushed. */
   #write(call: OpenCall, frames: Iterator<Uint8Array, undefined>): void {
     if (this.#call !== call) return;
     const frame = frames.next();
@@ -92,14 +92,15 @@ export class SnapshotCalls {
   }
 
   /**
-   * A node that has nothing to say to a message, as while it ends another receipt, leaves it
-   * without an answer. The call must not keep the next message back for as long as it may last.
+   * Cancels the call if no response arrives. The peer may ignore a message, for example while it
+   * finishes another snapshot, and the call must not block the next message until its deadline.
    */
   #awaitAnswer(call: OpenCall): void {
     const { setTimer, answerTimeoutMs } = this.#options;
     const before = this.#calls?.bytesReceived;
     this.#answerTimer = setTimer(answerTimeoutMs, () => {
-      // Over a narrow way the last chunks are still arriving, and the peer says so.
+      // On a slow link the last chunks may still be in transit. Keep waiting while the peer sends
+      // data.
       if (this.#calls?.bytesReceived !== before) this.#awaitAnswer(call);
       else call.cancel();
     });
@@ -109,7 +110,7 @@ export class SnapshotCalls {
     this.#call = undefined;
     this.#answerTimer?.cancel();
     if (end.code !== CALL_STATUS.OK) this.#failed(reasonOf(end));
-    else if (answer === undefined) this.#failed("another node answered");
+    else if (answer === undefined) this.#failed("the response came from a different node");
     else this.#options.onAnswer(answer, request);
   }
 

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { decodeChunk } from "./snapshot-codec.js";
 
-it("refuses a flood of fields in a chunk with an error after which a pull is retried", () => {
+it("rejects a chunk with too many fields, using a retryable error", () => {
   const decode = () => decodeChunk(Buffer.alloc(4_000, "0801", "hex"));
   expect(decode).toThrow(RangeError);
   expect(decode).toThrow("more than 1024 fields");

@@ -13,12 +13,14 @@ import {
 import { decodeRequest, snapshotMetadata } from "@d-engine/node";
 import { create, fromBinary, storage, toBinary } from "@d-engine/proto";
 
-/** One `SnapshotChunk` message of the wire. Numbers are in range, sizes are not compared yet. */
+/**
+ * A decoded `SnapshotChunk` message. Numbers are range-checked, but sizes are not validated yet.
+ */
 export interface ChunkFrame {
   readonly term: Term;
   readonly leaderId: NodeId;
   readonly totalChunks: number;
-  /** In the first message of a call. */
+  /** Present in the first message of a call. */
   readonly metadata: ChunkMetadata | undefined;
   readonly chunk: SnapshotChunk;
 }
@@ -28,12 +30,12 @@ export interface ChunkMetadata {
   readonly chunkBytes: number;
 }
 
-/** What every message of a call repeats. */
+/** The fields that are repeated in every message of a call. */
 export type ChunkSender = Pick<ChunkFrame, "term" | "leaderId" | "totalChunks">;
 
 const checksumBytes = 32;
 
-/** Made one by one, as they can be sent: a message without chunks is one empty chunk. */
+/** Encodes chunks lazily, as they are sent. A message without chunks becomes one empty chunk. */
 export function* encodeInstallSnapshot(message: InstallSnapshot): Generator<Uint8Array, undefined> {
   const { label, chunkBytes } = message;
   const chunks = message.chunks.length > 0 ? message.chunks : [noChunk];
@@ -76,11 +78,11 @@ function readChunk(bytes: Uint8Array): storage.SnapshotChunk {
   }
 }
 
-/** @throws RangeError for bytes that are not a chunk */
+/** @throws RangeError if the bytes are not a valid chunk */
 export function decodeChunk(bytes: Uint8Array): ChunkFrame {
   const frame = readChunk(bytes);
   const { metadata, chunkChecksum: sum } = frame;
-  if (sum.length !== 4) throw new RangeError(`chunk_checksum has ${sum.length} bytes, not 4`);
+  if (sum.length !== 4) throw new RangeError(`chunk_checksum has ${sum.length} bytes, expected 4`);
   const crc32 = new DataView(sum.buffer, sum.byteOffset, sum.byteLength).getUint32(0);
   return {
     term: term(Number(frame.leaderTerm)),
@@ -100,7 +102,7 @@ export function encodeSnapshotResponse(answer: InstallSnapshotResponse): Uint8Ar
   return toBinary(storage.SnapshotResponseSchema, response);
 }
 
-/** The wire leaves out which snapshot an answer is about: the one of its call. */
+/** The wire format omits which snapshot a response is for, so the caller passes `lastIncluded`. */
 export function decodeSnapshotResponse(
   bytes: Uint8Array,
   lastIncluded: LogId,
@@ -115,30 +117,34 @@ export function decodeSnapshotResponse(
   };
 }
 
-/** How many chunks a snapshot of this size has. */
+/** Returns the number of chunks in a snapshot of this size. */
 export function chunkCount(bytes: number, chunkBytes: number): number {
   return Math.ceil(bytes / chunkBytes);
 }
 
-/** The size that the chunk of this sequence must have. */
+/** Returns the expected size of chunk number `sequence`. */
 export function chunkSize({ label, chunkBytes }: ChunkMetadata, sequence: number): number {
   return Math.max(0, Math.min(chunkBytes, label.bytes - sequence * chunkBytes));
 }
 
-/** Tells the calls about one peer's snapshots apart. */
+/** Returns a tag that distinguishes one peer's InstallSnapshot calls. */
 export function snapshotTag({ term, index }: LogId): string {
   return `${term}:${index}`;
 }
 
 function checkedMetadata(metadata: storage.SnapshotMetadata): ChunkMetadata {
   const { lastIncluded, checksum, bytes, chunkBytes } = metadata;
-  if (lastIncluded === undefined) throw new RangeError("the metadata names no last_included");
+  if (lastIncluded === undefined) throw new RangeError("snapshot metadata has no last_included");
   if (checksum.length !== checksumBytes) {
-    throw new RangeError(`the checksum has ${checksum.length} bytes, not ${checksumBytes}`);
+    throw new RangeError(
+      `snapshot checksum has ${checksum.length} bytes, expected ${checksumBytes}`,
+    );
   }
   const size = Number(bytes);
   if (!Number.isSafeInteger(size) || size < 1 || chunkBytes < 1) {
-    throw new RangeError(`a snapshot of ${bytes} bytes in chunks of ${chunkBytes}`);
+    throw new RangeError(
+      `invalid snapshot size of ${bytes} bytes or chunk size of ${chunkBytes} bytes`,
+    );
   }
   const at = { term: term(Number(lastIncluded.term)), index: logIndex(Number(lastIncluded.index)) };
   return { label: { lastIncluded: at, checksum, bytes: size }, chunkBytes };

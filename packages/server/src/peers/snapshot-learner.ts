@@ -1,18 +1,18 @@
 import { decodeRequest, type ServedCall, type ServedStream } from "@d-engine/node";
 import { storage } from "@d-engine/proto";
-import type { SnapshotSending } from "./snapshot-sending.js";
+import type { SnapshotSender } from "./snapshot-sending.js";
 
-/** The learner at the other end of a StreamSnapshot call. What it says steers what it is sent. */
+/** The learner's end of a StreamSnapshot call. Its acks determine which chunks are sent. */
 export class SnapshotLearner implements ServedStream {
   readonly #call: ServedCall;
   readonly #silenceMs: number;
   readonly #over: Promise<void>;
   #resolve!: () => void;
   #reject!: (reason: unknown) => void;
-  #sending: SnapshotSending | undefined;
+  #sending: SnapshotSender | undefined;
   #silence: NodeJS.Timeout | undefined;
   #isGone = false;
-  /** Of the chunk that is not on its way yet. */
+  /** Rejects the send of the chunk that has not been flushed yet. */
   #giveUpChunk: (reason: unknown) => void = () => undefined;
 
   constructor(call: ServedCall, silenceMs: number) {
@@ -22,13 +22,15 @@ export class SnapshotLearner implements ServedStream {
       this.#resolve = resolve;
       this.#reject = reject;
     });
-    this.#over.catch(() => undefined); // it may go before anybody waits for it
-    // It is listened to when there is something to steer.
+    this.#over.catch(() => undefined); // may reject before it is awaited
+    // Do not read acks until sending starts.
     call.setPaused(true);
   }
 
-  /** Resolves when the learner wants no more; rejects when it goes, errs or falls silent. */
-  steers(sending: SnapshotSending): Promise<void> {
+  /**
+   * Resolves when the learner is done. Rejects if it disconnects, sends a bad ack or goes silent.
+   */
+  drive(sending: SnapshotSender): Promise<void> {
     this.#sending = sending;
     const tooLong = new Error(`the learner has been silent for ${this.#silenceMs} ms`);
     this.#silence = setTimeout(() => this.#reject(tooLong), this.#silenceMs).unref();
@@ -36,7 +38,7 @@ export class SnapshotLearner implements ServedStream {
     return this.#over;
   }
 
-  /** Resolves when the chunk is on its way; a learner that does not read holds it up. */
+  /** Resolves once the chunk is flushed. Blocks while the learner is not reading. */
   send(chunk: Uint8Array): Promise<void> {
     return new Promise((resolve, reject) => {
       if (this.#isGone) reject(gone());
@@ -45,10 +47,10 @@ export class SnapshotLearner implements ServedStream {
     });
   }
 
-  /** Waits for nothing more, nor for a chunk that is not taken. */
+  /** Stops the silence timer and rejects any pending send. */
   stop(): void {
     clearTimeout(this.#silence);
-    this.#giveUpChunk(new Error("nothing more is sent"));
+    this.#giveUpChunk(new Error("the snapshot transfer has stopped"));
   }
 
   received(bytes: Uint8Array): void {
@@ -72,13 +74,13 @@ export class SnapshotLearner implements ServedStream {
 }
 
 function gone(): Error {
-  return new Error("the learner has gone");
+  return new Error("the learner has disconnected");
 }
 
 function decodeAck(bytes: Uint8Array): storage.SnapshotAck {
   try {
     return decodeRequest(storage.SnapshotAckSchema, bytes);
   } catch (error) {
-    throw new RangeError(`an acknowledgement cannot be read: ${String(error)}`);
+    throw new RangeError(`malformed snapshot ack: ${String(error)}`);
   }
 }

@@ -15,11 +15,11 @@ import { reasonOf } from "./call-end.js";
 import { CallReader } from "./call-reader.js";
 import { PEER_PATHS } from "./peer-methods.js";
 import { type ChunkFrame, decodeChunk } from "./snapshot-codec.js";
-import { type Ack, FINAL, requestAck, SnapshotReceipt } from "./snapshot-receipt.js";
+import { type Ack, FINAL, requestAck, SnapshotReceiver } from "./snapshot-receipt.js";
 
 export interface PullProgress {
   readonly label: SnapshotLabel;
-  /** What is there of it. */
+  /** Bytes received so far. */
   readonly bytes: number;
 }
 
@@ -27,7 +27,7 @@ export interface PullAttempt {
   readonly endpoint: string;
   readonly dial: Dial;
   readonly identity: PeerIdentity;
-  /** What the leader must prove to know, as this node does; `undefined`: nothing. */
+  /** The cluster secret, if any. This node and the leader must both prove that they know it. */
   readonly secret?: PeerProof | undefined;
   readonly snapshots: SnapshotStore;
   readonly crc32: Crc32;
@@ -46,10 +46,10 @@ export class PullRefused extends Error {
   }
 }
 
-/** Making a snapshot may take the leader a while. */
+/** Generous, because the leader may have to create a snapshot first. */
 const silenceMs = 60_000;
 
-/** One StreamSnapshot call. Rejects with how it ended, keeping what has come for the next. */
+/** Makes one StreamSnapshot call. On failure, keeps the received bytes for the next attempt. */
 export async function pullOnce(attempt: PullAttempt): Promise<SnapshotLabel> {
   const { endpoint, dial, identity, secret, signal } = attempt;
   const calls = dial(endpoint, { kind: "pullSnapshot" });
@@ -84,7 +84,7 @@ async function receive(
   onHeard: () => void,
 ): Promise<SnapshotLabel> {
   const { call } = reader;
-  let receipt: SnapshotReceipt | undefined;
+  let receipt: SnapshotReceiver | undefined;
   let isCommitted = false;
   try {
     send(call, requestAck(0));
@@ -96,14 +96,14 @@ async function receive(
       if (receipt === undefined) {
         const { label } = metadataOf(frame);
         if (isSame(attempt.snapshots.newest, label)) return label;
-        receipt = await SnapshotReceipt.begin(attempt.snapshots, metadataOf(frame), attempt.crc32);
+        receipt = await SnapshotReceiver.begin(attempt.snapshots, metadataOf(frame), attempt.crc32);
         if (receipt.wanted > 0 && !receipt.isComplete) send(call, requestAck(receipt.wanted));
       }
       const ack = receipt.isComplete ? undefined : await receipt.take(frame);
       if (ack !== undefined) send(call, ack);
       attempt.onProgress(receipt);
       if (!receipt.isComplete) continue;
-      isCommitted = true; // or given up: nothing is left to go on with
+      isCommitted = true; // even a failed commit leaves nothing to resume
       const label = await receipt.commit();
       send(call, FINAL);
       return label;
@@ -130,7 +130,10 @@ function send(call: OpenCall, ack: Ack): void {
   call.send(toBinary(storage.SnapshotAckSchema, create(storage.SnapshotAckSchema, ack)));
 }
 
-/** The answering node must be of the same cluster; which of its members leads is its to say. */
+/**
+ * Checks that the responding node belongs to this cluster. Any member may turn out to be the
+ * leader.
+ */
 function refuseAnswer(
   { identity, secret }: PullAttempt,
   headers: ReceivedHeaders,

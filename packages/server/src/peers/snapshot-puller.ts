@@ -16,44 +16,46 @@ import { type Dial, dialer } from "../wire/dial.js";
 import { type PullProgress, PullRefused, pullOnce } from "./snapshot-pull.js";
 
 export interface PullSnapshotOptions {
-  /** `host:port` of the leader, or of members that know it: the next after each failure. */
+  /**
+   * `host:port` of the leader, or of members that know it. Tried in rotation after each failure.
+   */
   readonly endpoints: readonly [string, ...string[]];
-  /** @defaultValue over gRPC, in plaintext */
+  /** @defaultValue plaintext gRPC */
   readonly dial?: Dial;
-  /** Of the node that pulls. */
+  /** The identity of the node that pulls the snapshot. */
   readonly identity: PeerIdentity;
-  /** What the leader must prove to know, as this node does; `undefined`: nothing. */
+  /** The cluster secret, if any. This node and the leader must both prove that they know it. */
   readonly secret?: PeerProof | undefined;
   readonly snapshots: SnapshotStore;
   readonly crc32: Crc32;
   readonly logger: Logger;
   readonly signal?: AbortSignal | undefined;
-  /** @defaultValue that of this process */
+  /** @defaultValue the system clock */
   readonly clock?: Clock;
-  /** Numbers in [0, 1). */
+  /** Returns a random number in [0, 1). */
   readonly random?: () => number;
 }
 
-/** Attempts in a row that bring nothing new. */
+/** Maximum consecutive attempts without progress. */
 const attemptsMax = 8;
-const pauseFirstMs = 100;
-const pauseMaxMs = 5_000;
+const backoffFirstMs = 100;
+const backoffMaxMs = 5_000;
 const reportEveryMs = 1_000;
 
 /**
- * Pulls the newest snapshot of the leader into the store of a node that has none of its state yet,
- * before it starts: otherwise it would be sent the log from its beginning, or the snapshot later,
- * while it holds up others. Goes on where a broken attempt ended. Resolves to the label of what the
- * store has now; `undefined` when the cluster has no snapshots.
+ * Downloads the leader's latest snapshot into an empty node's store before the node starts.
+ * Otherwise the leader would have to send the whole log, or a snapshot while the node holds up the
+ * cluster. Interrupted downloads resume. Resolves to the stored snapshot's label, or `undefined` if
+ * the cluster has no snapshots.
  *
- * @throws EngineError `CLUSTER_UNAVAILABLE` after attempts that brought nothing new,
- *   `INVALID_REQUEST` when the leader refuses this node, `DISK_FULL`, `STORAGE_IO_ERROR`
+ * @throws EngineError `CLUSTER_UNAVAILABLE` after repeated attempts without progress,
+ *   `INVALID_REQUEST` if the leader rejects this node, `DISK_FULL`, `STORAGE_IO_ERROR`
  */
 export async function pullSnapshot(
   options: PullSnapshotOptions,
 ): Promise<SnapshotLabel | undefined> {
   const { logger, signal, clock = nodeClock, random = Math.random, dial = dialer() } = options;
-  const backoff = new Backoff({ firstMs: pauseFirstMs, maxMs: pauseMaxMs }, random);
+  const backoff = new Backoff({ firstMs: backoffFirstMs, maxMs: backoffMaxMs }, random);
   const report = reporter(logger, clock);
   const { endpoints } = options;
   let [endpoint] = endpoints;
@@ -74,30 +76,30 @@ export async function pullSnapshot(
       });
     } catch (error) {
       signal?.throwIfAborted();
-      const next = judge(error, endpoint);
+      const next = classifyFailure(error, endpoint);
       if (next.kind === "none") return undefined;
       if (next.kind === "fatal") throw next.error;
       attempts++;
       if (attempts >= attemptsMax) {
-        const message = `${next.reason} (${attempts} attempts in a row); see to the leader's log`;
+        const message = `${next.reason} (${attempts} attempts in a row); check the leader's log`;
         throw new EngineError("CLUSTER_UNAVAILABLE", message, { cause: error });
       }
       endpoint = next.endpoint ?? endpoints[attempts % endpoints.length] ?? endpoint;
-      logger.warn(`pulling a snapshot was interrupted, and goes on: ${next.reason}`);
+      logger.warn(`snapshot download was interrupted; resuming: ${next.reason}`);
       await sleep(clock, backoff.nextMs(), { signal, ref: false });
     }
   }
 }
 
-type Judgement =
+type RetryDecision =
   | { readonly kind: "none" }
   | { readonly kind: "fatal"; readonly error: unknown }
   | { readonly kind: "again"; readonly reason: string; readonly endpoint?: string };
 
-/** What an attempt that failed means for the next. */
-function judge(error: unknown, endpoint: string): Judgement {
+/** Decides whether and where to retry after a failed attempt. */
+function classifyFailure(error: unknown, endpoint: string): RetryDecision {
   if (isEngineError(error)) {
-    // The bytes were damaged on their way or over there: a new attempt takes them anew.
+    // The data was corrupted in transit or on the leader, so download it again.
     if (error.code === "DATA_CORRUPTION") return { kind: "again", reason: error.message };
     return { kind: "fatal", error };
   }
@@ -141,6 +143,6 @@ function reporter(logger: Logger, clock: Clock): (progress: PullProgress) => voi
     saidMs = clock.nowMs();
     const percent = Math.floor((bytes / label.bytes) * 100);
     const { index } = label.lastIncluded;
-    logger.info(`pulled ${percent} % of the snapshot at ${index} (${label.bytes} bytes)`);
+    logger.info(`downloaded ${percent}% of the snapshot at index ${index} (${label.bytes} bytes)`);
   };
 }

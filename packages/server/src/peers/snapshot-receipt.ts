@@ -8,34 +8,34 @@ import { FINAL_ACK } from "./snapshot-sending.js";
 export type Ack = MessageInitShape<typeof storage.SnapshotAckSchema>;
 
 const ChunkStatus = storage.SnapshotAck_ChunkStatus;
-/** Chunks with a wrong checksum after which a way is not trusted any more. */
+/** Maximum checksum mismatches before the connection is considered unreliable. */
 const mismatchesMax = 8;
 
-/** Asks for the chunks from `sequence` on. */
+/** Builds an ack that requests the chunks starting at `sequence`. */
 export function requestAck(sequence: number): Ack {
   return { seq: sequence, status: ChunkStatus.REQUESTED, nextRequested: sequence };
 }
 
 export const FINAL: Ack = { seq: FINAL_ACK, status: ChunkStatus.ACCEPTED };
 
-/** A snapshot on its way into a store: chunks in, acknowledgements out. */
-export class SnapshotReceipt {
+/** Receives a snapshot into a store, taking chunks and producing acks. */
+export class SnapshotReceiver {
   readonly label: SnapshotLabel;
   readonly #metadata: ChunkMetadata;
   readonly #writer: SnapshotWriter;
   readonly #crc32: Crc32;
   #wanted: number;
-  /** Bytes of the wanted chunk that the store has already. */
+  /** Bytes of the next expected chunk that the store already has. */
   #skip: number;
   #mismatches = 0;
 
-  /** Begins, or goes on with what the store has of this snapshot. */
+  /** Starts receiving, resuming from any partial copy of this snapshot in the store. */
   static async begin(
     store: SnapshotStore,
     metadata: ChunkMetadata,
     crc32: Crc32,
-  ): Promise<SnapshotReceipt> {
-    return new SnapshotReceipt(await store.receive(metadata.label), metadata, crc32);
+  ): Promise<SnapshotReceiver> {
+    return new SnapshotReceiver(await store.receive(metadata.label), metadata, crc32);
   }
 
   private constructor(writer: SnapshotWriter, metadata: ChunkMetadata, crc32: Crc32) {
@@ -55,15 +55,16 @@ export class SnapshotReceipt {
     return this.bytes >= this.label.bytes;
   }
 
-  /** The chunk that is wanted next. */
+  /** The number of the next expected chunk. */
   get wanted(): number {
     return this.#wanted;
   }
 
   /**
-   * Takes a chunk; one that is not wanted now was asked for in vain and needs no answer.
+   * Stores a chunk and returns its ack. An unexpected chunk is stale, so it is ignored without an
+   * ack.
    *
-   * @throws RangeError for a chunk of a wrong size, and when too many were damaged
+   * @throws RangeError if the chunk has the wrong size, or after too many checksum mismatches
    */
   async take({ chunk, totalChunks }: ChunkFrame): Promise<Ack | undefined> {
     const { sequence, crc32, data } = chunk;
@@ -72,13 +73,13 @@ export class SnapshotReceipt {
     const size = chunkSize(this.#metadata, sequence);
     if (data.length !== size || totalChunks !== chunkCount(label.bytes, chunkBytes)) {
       throw new RangeError(
-        `chunk ${sequence} of ${totalChunks} has ${data.length} bytes, not ${size}`,
+        `chunk ${sequence} of ${totalChunks} has ${data.length} bytes, expected ${size}`,
       );
     }
     if (this.#crc32(data) !== crc32) {
       this.#mismatches++;
       if (this.#mismatches > mismatchesMax) {
-        throw new RangeError(`${this.#mismatches} chunks had a wrong checksum`);
+        throw new RangeError(`${this.#mismatches} snapshot chunks failed their checksum`);
       }
       return { seq: sequence, status: ChunkStatus.CHECKSUM_MISMATCH, nextRequested: sequence };
     }
@@ -88,7 +89,7 @@ export class SnapshotReceipt {
     return { seq: sequence, status: ChunkStatus.ACCEPTED, nextRequested: this.#wanted };
   }
 
-  /** Makes it durable; rejects with `DATA_CORRUPTION` when the whole is not what was announced. */
+  /** Makes the snapshot durable. Rejects with `DATA_CORRUPTION` if it does not match its label. */
   async commit(): Promise<SnapshotLabel> {
     try {
       return await this.#writer.commit();
@@ -98,7 +99,7 @@ export class SnapshotReceipt {
     }
   }
 
-  /** Keeps what has come for the next attempt. */
+  /** Keeps the received bytes for the next attempt. */
   suspend(): Promise<void> {
     return this.#writer.suspend();
   }

@@ -19,24 +19,24 @@ import {
 
 export interface SendingOptions {
   readonly chunkBytes: number;
-  /** Chunks that may be unacknowledged. */
+  /** Maximum unacknowledged chunks. */
   readonly windowChunks: number;
-  /** `Infinity` does not slow down. */
+  /** Rate limit. `Infinity` disables it. */
   readonly bytesPerSecondMax: number;
 }
 
-/** In `SnapshotAck.seq`: acknowledges the whole. */
+/** The value of `SnapshotAck.seq` that acknowledges the whole snapshot. */
 export const FINAL_ACK = 0xffff_ffff;
 
 const ChunkStatus = storage.SnapshotAck_ChunkStatus;
 
 /**
- * Sends the chunks of one snapshot as far as its receiver acknowledges them. After the first word
- * of the receiver a single chunk is sent, whose metadata shows it whether it has a part of this
- * snapshot already; the window opens when it has said where to go on.
+ * Sends one snapshot's chunks, paced by the receiver's acks. The first ack triggers a single chunk,
+ * whose metadata lets the receiver check for a partial copy. The full window opens once the
+ * receiver has said where to resume.
  */
-export class SnapshotSending {
-  /** Rejects when the file cannot be read or a chunk not be sent; never resolves. */
+export class SnapshotSender {
+  /** Rejects if reading the file or sending a chunk fails. Never resolves. */
   readonly failed: Promise<never>;
   readonly #file: SnapshotFile;
   readonly #sender: ChunkSender;
@@ -69,20 +69,22 @@ export class SnapshotSending {
     this.failed = new Promise((_, reject) => {
       this.#fail = reject;
     });
-    this.failed.catch(() => undefined); // whoever waits for it hears of it
+    // avoid an unhandled rejection; awaiting callers still see it
+    this.failed.catch(() => undefined);
   }
 
   /**
-   * Takes one acknowledgement; `over` when the receiver wants no more.
+   * Handles an ack. Returns `"over"` when the receiver is done.
    *
-   * @throws RangeError for one that makes no sense
+   * @throws RangeError if the ack is invalid
    */
   acknowledged({ seq, status, nextRequested }: storage.SnapshotAck): "goesOn" | "over" {
     this.#acks++;
     switch (status) {
       case ChunkStatus.ACCEPTED:
         if (seq === FINAL_ACK) return "over";
-        if (seq >= this.#next) throw new RangeError(`chunk ${seq} is acknowledged, but not sent`);
+        if (seq >= this.#next)
+          throw new RangeError(`received an ack for chunk ${seq}, which was never sent`);
         this.#acknowledged = Math.max(this.#acknowledged, seq + 1);
         break;
       case ChunkStatus.CHECKSUM_MISMATCH:
@@ -95,14 +97,15 @@ export class SnapshotSending {
       case ChunkStatus.FAILED:
         return "over";
       default:
-        throw new RangeError(`${status} is no status of an acknowledgement`);
+        throw new RangeError(`unknown snapshot ack status ${status}`);
     }
-    // Only when there is something to send: a pump that ends at once would never be forgotten.
-    if (this.#mayGoOn) this.#pumping ??= this.#pump();
+    // Start only if there is work: a pump that ends synchronously would leave `#pumping` set
+    // forever.
+    if (this.#canSend) this.#pumping ??= this.#pump();
     return "goesOn";
   }
 
-  /** Resolves when nothing is read or sent any more. */
+  /** Stops sending, and resolves once pending reads and writes have finished. */
   async stop(): Promise<void> {
     this.#stopped = true;
     await this.#pumping;
@@ -111,7 +114,9 @@ export class SnapshotSending {
   #seek(sequence: number): void {
     const { totalChunks } = this.#sender;
     if (sequence > totalChunks) {
-      throw new RangeError(`chunk ${sequence} of ${totalChunks} is asked for`);
+      throw new RangeError(
+        `requested chunk ${sequence} is out of range; the snapshot has ${totalChunks} chunks`,
+      );
     }
     this.#next = sequence;
     this.#acknowledged = sequence;
@@ -119,7 +124,7 @@ export class SnapshotSending {
 
   async #pump(): Promise<void> {
     try {
-      while (this.#mayGoOn) await this.#sendNext();
+      while (this.#canSend) await this.#sendNext();
     } catch (error) {
       this.#fail(error);
     } finally {
@@ -127,7 +132,7 @@ export class SnapshotSending {
     }
   }
 
-  get #mayGoOn(): boolean {
+  get #canSend(): boolean {
     const window = this.#acks > 1 ? this.#options.windowChunks : 1;
     return (
       !this.#stopped &&
@@ -137,7 +142,7 @@ export class SnapshotSending {
   }
 
   async #sendNext(): Promise<void> {
-    // Taken before anything is awaited: the receiver may seek meanwhile.
+    // Claim the number before any await, because the receiver may seek in the meantime.
     const sequence = this.#next++;
     const { chunkBytes } = this.#options;
     const { label } = this.#file;
@@ -145,7 +150,7 @@ export class SnapshotSending {
     if (data.length !== chunkSize({ label, chunkBytes }, sequence)) {
       throw new EngineError("DATA_CORRUPTION", `the snapshot is shorter than ${label.bytes} bytes`);
     }
-    // A chunk waits only for the debt of those before it.
+    // Wait only for the token debt of earlier chunks, not for this chunk's own tokens.
     const delayMs = this.#bucket.take(0, nodeClock.nowMs());
     this.#bucket.take(data.length, nodeClock.nowMs());
     if (delayMs > 0) await sleep(nodeClock, delayMs, { ref: false });

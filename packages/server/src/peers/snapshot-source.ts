@@ -1,12 +1,12 @@
 import type { LeaderHint, SnapshotFile, Term } from "@d-engine/core";
 
-/** Where learners pull snapshots from: the node behind the port. */
+/** The node that serves snapshots to learners. */
 export interface SnapshotSource {
-  /** The term in which this node leads; `undefined` when it does not. */
+  /** Returns the current term if this node is the leader, or else `undefined`. */
   leadingTerm(): Term | undefined;
   leaderHint(): LeaderHint | undefined;
-  /** The newest complete snapshot; one is made when there is none. Closed by the caller. */
+  /** Opens the latest snapshot, creating one if there is none. The caller must close it. */
   openSnapshot(): Promise<SnapshotFile>;
-  /** @defaultValue no bound */
+  /** @defaultValue unlimited */
   readonly bytesPerSecondMax?: number;
 }

@@ -5,13 +5,13 @@ import type { CallStatus } from "@d-engine/rpc";
 import { memberStream } from "./member-stream.js";
 import type { PeerTransport } from "./peer-transport.js";
 import { SnapshotLearner } from "./snapshot-learner.js";
-import { type SendingOptions, SnapshotSending } from "./snapshot-sending.js";
+import { type SendingOptions, SnapshotSender } from "./snapshot-sending.js";
 import type { SnapshotSource } from "./snapshot-source.js";
 
 export interface StreamSnapshotOptions extends SendingOptions {
-  /** Learners that are served at a time. */
+  /** Maximum learners served concurrently. */
   readonly callsMax: number;
-  /** Silence after which a learner is given up: it holds a snapshot open. */
+  /** How long a learner may stay silent before it is dropped, since it holds a snapshot open. */
   readonly silenceMs: number;
 }
 
@@ -24,8 +24,8 @@ export const STREAM_SNAPSHOT_DEFAULTS: StreamSnapshotOptions = Object.freeze({
 });
 
 /**
- * Sends the leader's newest snapshot to a learner that asks for it (StreamSnapshot of the
- * contract). The learner steers by acknowledgements, and ends the call with one for the whole.
+ * Serves the StreamSnapshot RPC, which sends the leader's latest snapshot to a learner. The learner
+ * controls the flow with acks and ends the call with a final ack.
  */
 export function streamSnapshot(
   transport: PeerTransport,
@@ -43,11 +43,11 @@ export function streamSnapshot(
   return memberStream(admission, (call) => {
     const term = source.leadingTerm();
     if (term === undefined) {
-      const details = `node ${nodeId} does not lead, and only leaders send`;
+      const details = `node ${nodeId} is not the leader, and only the leader sends snapshots`;
       throw refusal("FAILED_PRECONDITION", details);
     }
     if (open >= options.callsMax) {
-      const details = `${open} learners are being sent a snapshot; ask again when one is done`;
+      const details = `already sending snapshots to ${open} learners; try again later`;
       throw refusal("RESOURCE_EXHAUSTED", details);
     }
     open++;
@@ -76,9 +76,9 @@ async function serve(
   options: StreamSnapshotOptions,
 ): Promise<void> {
   const file = await source.openSnapshot();
-  const sending = new SnapshotSending(file, leader, options, (bytes) => learner.send(bytes));
+  const sending = new SnapshotSender(file, leader, options, (bytes) => learner.send(bytes));
   try {
-    await Promise.race([learner.steers(sending), sending.failed]);
+    await Promise.race([learner.drive(sending), sending.failed]);
   } finally {
     learner.stop();
     await sending.stop();

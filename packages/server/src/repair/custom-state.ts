@@ -12,7 +12,7 @@ import { readSnapshot } from "../snapshots/read-snapshot.js";
 
 /**
  * Whether the directory belongs to a custom state machine, whose data the key-value store would
- * mistake for damage. Nothing records this, so it is inferred from the commands, or from the
+ * mistake for corruption. This is not recorded, so it is inferred from the commands, or from the
  * snapshot if the log has none.
  */
 export async function hasCustomState(
@@ -54,12 +54,12 @@ function isKvBoundary(record: SnapshotRecord): boolean {
   }
 }
 
-/** Whether `error` says that stored bytes are not what this version expects. */
+/** Whether `error` means that stored data is corrupt or from a newer version. */
 export function isUnreadable(error: unknown): boolean {
   return isEngineError(error, "DATA_CORRUPTION") || isEngineError(error, "VERSION_MISMATCH");
 }
 
-/** Stands in for a custom state machine, so that everything around it can still be checked. */
+/** A no-op stand-in for a custom state machine, so that the rest of the data can be checked. */
 export function ignoringMachine(): StateMachine<void> {
   let lastApplied = 0 as LogIndex;
   const advance = (index: LogIndex): void => {

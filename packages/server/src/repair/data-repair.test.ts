@@ -34,7 +34,7 @@ beforeAll(async () => {
   samples = await makeSamples();
 });
 
-describe("damage with valid checksums", () => {
+describe("corruption with valid checksums", () => {
   const faults = [...LOG_FAULTS, ...ENTRY_FAULTS, ...SNAPSHOT_FAULTS, ...FILE_FAULTS];
 
   it.each(faults.map((fault) => [fault.name, fault] as const))("finds and repairs %s", (_, fault) =>
@@ -67,25 +67,25 @@ describe("damage with valid checksums", () => {
     }),
   );
 
-  it("does not promise that nothing is lost when a conflict lies below a snapshot", () =>
+  it("reports possible data loss when a conflict precedes a snapshot", () =>
     withDirectory(samples.withSnapshots, async (dataDir) => {
-      await LOG_FAULTS.find(({ name }) => name.includes("goes down between segments"))!.cause(
-        dataDir,
-      );
+      await LOG_FAULTS.find(({ name }) =>
+        name.includes("current term that decreases between segments"),
+      )!.cause(dataDir);
       expect(await examine(dataDir)).toMatchObject({ remedy: "goBack", hasConflict: true });
     }));
 
-  it("does not promise it either when entries after the damage replace committed ones", () =>
+  it("reports possible data loss when entries after the damage replace committed ones", () =>
     withDirectory(samples.plain, async (dataDir) => {
       const lost = await append(dataDir, () => ({ hardState: hardStateOf(3, 1) }));
       await append(dataDir, ({ index }) => ({ entries: [entryOf(index, 3, { kind: "noop" })] }));
-      // A batch between the two writers is lost, so no replay sees both.
+      // Destroy the batch between the two writers, so that no replay sees both.
       const bytes = readFileSync(lost.file);
       write(lost.file, bytes.fill(0, lost.offset, lost.offset + 512));
       expect(await examine(dataDir)).toMatchObject({ remedy: "goBack" });
     }));
 
-  it("does not promise it when the snapshots are gone and the log is empty", () =>
+  it("reports nothing left when the snapshots are gone and the log is empty", () =>
     withDirectory(new Map(), async (dataDir) => {
       await (await openStorage(dataDir)).close();
       rmSync(join(dataDir, "snapshots"), { recursive: true });
@@ -93,7 +93,7 @@ describe("damage with valid checksums", () => {
       expect(await examine(dataDir)).toMatchObject({ remedy: "nothingLeft" });
     }));
 
-  it("finds snapshots that contradict each other", () =>
+  it("detects snapshots that contradict each other", () =>
     withDirectory(samples.withSnapshots, async (dataDir) => {
       const position = { index: 90, term: 9 };
       const older = editSnapshot(dataDir, { name: position, head: position });
@@ -104,7 +104,7 @@ describe("damage with valid checksums", () => {
       expect(damages.at(-1)?.what).toMatch(/contradicts snapshot-0+9-0+90/);
     }));
 
-  it("keeps the files of a repair that cannot be finished", () =>
+  it("keeps the files of an interrupted repair that cannot be finished", () =>
     withDirectory(samples.plain, async (dataDir) => {
       write(join(dataDir, "prepared/identity.json"), "the only copy");
       write(join(dataDir, "exchange.json"), "unreadable");
@@ -114,7 +114,7 @@ describe("damage with valid checksums", () => {
     }));
 });
 
-describe("what a newer version wrote", () => {
+describe("data written by a newer version", () => {
   const raiseLevel = command(0xe2, 0x06, 2, 0x08, FEATURE_LEVEL + 1);
   it.each([
     {
@@ -132,7 +132,7 @@ describe("what a newer version wrote", () => {
       cause: async (dataDir: string) => {
         const change = { kind: "removeNode", nodeId: nodeId(7) } as const;
         const place = await appendEntry({ kind: "config", change }, { isCommitted: true })(dataDir);
-        // The tag of the change becomes that of field 15.
+        // Rewrite the change's protobuf tag to field 15.
         editBatch(place, (batch) =>
           batch.writeUInt8(0x7a, batch.lastIndexOf(Buffer.of(2, 8, 7)) - 1),
         );
@@ -159,7 +159,7 @@ describe("what a newer version wrote", () => {
         editJson(join(dataDir, "identity.json"), { format: 2, bootstrap: 1 }),
       says: /identity.json has format 2/,
     },
-  ])("is not taken for damage: $name", ({ cause, says }) =>
+  ])("reports a version mismatch, not corruption, for $name", ({ cause, says }) =>
     withDirectory(samples.withSnapshots, async (dataDir) => {
       await cause(dataDir);
       const mismatch = { code: "VERSION_MISMATCH", message: expect.stringMatching(says) };
@@ -169,7 +169,7 @@ describe("what a newer version wrote", () => {
   );
 });
 
-describe("a member of a cluster", () => {
+describe("a cluster member's directory", () => {
   const members = [1, 2, 3].map(
     (id): Member => ({ id: nodeId(id), address: `n:${id}`, status: "active" }),
   );
@@ -195,7 +195,7 @@ describe("a member of a cluster", () => {
       await use(dataDir);
     });
 
-  it("is reported as removed, can be salvaged, and starts after a reset", () =>
+  it("reports a removed member, salvages its data and starts after a reset", () =>
     withMember([put, removal], 2, async (dataDir) => {
       expect(await tryStart(dataDir)).toMatchObject({ code: "NODE_REMOVED" });
       expect(await examine(dataDir)).toMatchObject({
@@ -213,32 +213,32 @@ describe("a member of a cluster", () => {
       expect(await tryStart(dataDir)).toEqual([]);
     }));
 
-  it("is sound while its removal is not committed", () =>
+  it("reports no damage while the member's removal is uncommitted", () =>
     withMember([put, removal], 1, async (dataDir) => {
       expect(await examine(dataDir)).toMatchObject({ remedy: "none" });
       expect(await tryStart(dataDir)).toEqual(["k"]);
     }));
 
-  it("has to rejoin if it would stop on an entry that is not committed yet", () =>
+  it("requires a rejoin if an uncommitted entry would crash the node", () =>
     withMember([put, command(0x0a, 0x7f)], 1, async (dataDir) => {
       expect(await examine(dataDir)).toMatchObject({ remedy: "rejoin", lost: { from: 2 } });
     }));
 
-  it("salvages only what it knows to be committed", () =>
+  it("salvages only entries known to be committed", () =>
     withMember([{ kind: "noop" }, put], 1, async (dataDir) => {
       expect(await salvagedKeys(dataDir)).toBe(0);
     }));
 });
 
-describe("a directory without damage", () => {
-  it("may have a list of starts with the wrong shape, which a start replaces", () =>
+describe("an undamaged directory", () => {
+  it("tolerates a malformed .starts file, which the next start replaces", () =>
     withDirectory(samples.plain, async (dataDir) => {
       editJson(join(dataDir, ".starts"), { own: {} });
       expect(await examine(dataDir)).toMatchObject({ remedy: "none" });
       expect(await tryStart(dataDir)).toHaveLength(SAMPLE_KEYS);
     }));
 
-  it("may have a hard state that is behind its log", () =>
+  it("tolerates a hard state that lags behind the log", () =>
     withDirectory(samples.plain, async (dataDir) => {
       await append(dataDir, ({ index }) => ({
         entries: [entryOf(index + 1, 9, { kind: "noop" })],
@@ -250,7 +250,7 @@ describe("a directory without damage", () => {
   it.each([
     { name: "commands", isPurged: false },
     { name: "snapshot", isPurged: true },
-  ])("may hold the $name of a custom state machine", ({ isPurged }) =>
+  ])("accepts the $name of a custom state machine", ({ isPurged }) =>
     withDirectory(new Map(), async (dataDir) => {
       const { driver } = await startOffline(dataDir, ignoringMachine());
       await leading(driver);
@@ -271,7 +271,7 @@ describe("a directory without damage", () => {
     }),
   );
 
-  it("is not judged while a link in it is broken", () =>
+  it("refuses to examine a directory with a broken symbolic link", () =>
     withDirectory(samples.plain, async (dataDir) => {
       rmSync(join(dataDir, "log"), { recursive: true });
       symlinkSync(join(dataDir, "unmounted"), join(dataDir, "log"));

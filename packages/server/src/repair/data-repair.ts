@@ -12,15 +12,15 @@ import { loadNewest, type NewestState } from "./load-newest.js";
 import type { LoadedState } from "./load-state.js";
 import type { LostEntries, ReadableContent, Remedy, RepairReport } from "./repair-report.js";
 
-/** What a repair has done. */
+/** The result of a repair. */
 export interface Repaired {
-  /** Directory within the data directory that has everything that was taken away. */
+  /** The subdirectory of the data directory that holds every file the repair set aside. */
   readonly keptIn: string;
 }
 
 /**
- * The data directory of a key-value node that is not running, with its damages and the ways out.
- * Opening changes nothing. Nothing is ever removed: what is taken away is set aside.
+ * Examines and repairs the data directory of a stopped key-value node. Opening it changes nothing.
+ * A repair never deletes files; it moves them to a subdirectory.
  *
  * @example
  * await using repair = await DataRepair.open("./data");
@@ -38,11 +38,11 @@ export class DataRepair implements AsyncDisposable {
   }
 
   /**
-   * Takes a data directory, reads all of it and tries a start on it in memory.
+   * Locks a data directory, reads all of it and simulates a start in memory.
    *
-   * @throws EngineError `DATA_DIR_LOCKED` while a node runs on it, `INVALID_REQUEST` where there is
-   *   no data, `VERSION_MISMATCH` for that of a newer version, `STORAGE_PERMISSION_DENIED` for a
-   *   file that this user cannot read
+   * @throws EngineError `DATA_DIR_LOCKED` if a node is using it, `INVALID_REQUEST` if it has no
+   *   data, `VERSION_MISMATCH` if a newer version wrote it, `STORAGE_PERMISSION_DENIED` if this
+   *   user cannot read a file
    */
   static async open(dataDir: string): Promise<DataRepair> {
     const repair = await openDirectoryRepair(dataDir);
@@ -57,54 +57,55 @@ export class DataRepair implements AsyncDisposable {
   }
 
   /**
-   * A backup of the newest state that can be read, for `d-engine snapshot restore`; of a member of a
-   * cluster up to the newest entry that it knows to be committed.
+   * Yields a backup of the latest readable state, for `d-engine snapshot restore`. For a cluster
+   * member, the backup ends at the last entry known to be committed.
    */
   async *salvage(): AsyncGenerator<Uint8Array, void> {
-    if (this.#loaded === undefined) throw this.#refusal("no state can be read in it");
+    if (this.#loaded === undefined) throw this.#refusal("it contains no readable state");
     yield* sealedBackup(snapshotPieces(this.#loaded), undefined);
   }
 
   /**
-   * Does what `report.remedy` says, where the directory can be repaired in its place.
+   * Applies `report.remedy`, if the directory can be repaired in place.
    *
-   * @throws EngineError `INVALID_REQUEST` when it cannot, or not without a loss that was not accepted
+   * @throws EngineError `INVALID_REQUEST` if it cannot, or if data would be lost and
+   *   `acceptDataLoss` is false
    */
   async apply({ acceptDataLoss }: { readonly acceptDataLoss: boolean }): Promise<Repaired> {
     const { remedy, members } = this.report;
     this.#refuseObstacles();
     switch (remedy) {
       case "none":
-        throw this.#refusal("nothing in it is damaged");
+        throw this.#refusal("no damage was found");
       case "mend":
         return { keptIn: await this.#repair.mend({ isAlone: members.length === 1 }) };
       case "goBack":
         if (acceptDataLoss) return { keptIn: await this.#goBack() };
-        throw this.#refusal("acknowledged writes would be lost: say that you accept that");
+        throw this.#refusal("acknowledged writes would be lost; accept the data loss to continue");
       case "rejoin":
         if (this.#isRemoved)
-          throw this.#refusal("a node that was removed has to join its cluster again");
-        throw this.#refusal("a member of a cluster that has lost entries has to join it anew");
+          throw this.#refusal("this node was removed and must join its cluster again");
+        throw this.#refusal("this member has lost log entries and must join its cluster again");
       case "salvage":
-        throw this.#refusal("nobody knows who else was a member: salvage it, and restore that");
+        throw this.#refusal("the cluster's membership is unknown; salvage a backup and restore it");
       case "nothingLeft":
-        throw this.#refusal("no state can be read in it");
+        throw this.#refusal("it contains no readable state");
     }
   }
 
   /**
-   * Sets everything aside, so that a node can join, or begin, in this directory.
+   * Sets all files aside, so that a node can join or start a cluster in this directory.
    *
-   * @throws EngineError `INVALID_REQUEST` when nothing is damaged, and for a node that is, or may be,
-   *   alone, unless the loss is accepted
+   * @throws EngineError `INVALID_REQUEST` if nothing is damaged, or if the node may be the only
+   *   member and `acceptDataLoss` is false
    */
   async reset({ acceptDataLoss }: { readonly acceptDataLoss: boolean }): Promise<Repaired> {
     const { remedy, members, dataDir } = this.report;
     this.#refuseObstacles();
-    if (remedy === "none") throw this.#refusal("nothing in it is damaged");
+    if (remedy === "none") throw this.#refusal("no damage was found");
     if (members.length < 2 && !this.#isRemoved && !acceptDataLoss) {
       throw this.#refusal(
-        "no other member is known that has the data: say that you accept the loss",
+        "no other member is known to have the data; accept the data loss to continue",
       );
     }
     const keptIn = await this.#repair.reset();
@@ -121,13 +122,15 @@ export class DataRepair implements AsyncDisposable {
   }
 
   /**
-   * Restores the newest readable state in place, as a backup would be (rule R19): what was lost may
-   * have given out revisions and fencing tokens, which must not come again.
+   * Restores the latest readable state in place as if it were a backup, because lost entries may
+   * have issued revisions and fencing tokens that must not be reused
+   * (rule: restore-as-new-cluster).
    */
   async #goBack(): Promise<string> {
     const state = this.#loaded;
     const own = state?.configuration.members[0];
-    if (state === undefined || own === undefined) throw this.#refusal("no state can be read in it");
+    if (state === undefined || own === undefined)
+      throw this.#refusal("it contains no readable state");
     const identity = bootstrapIdentity({ nodeId: own.id, address: own.address });
     const { segmentBytes } = this.#repair;
     return this.#repair.replace((dataDir) =>
@@ -139,7 +142,7 @@ export class DataRepair implements AsyncDisposable {
     return this.report.obstacles?.some(({ code }) => code === "NODE_REMOVED") === true;
   }
 
-  /** The repair could fail halfway, and the node would not start after it anyway. */
+  /** Throws on an obstacle: the repair could fail halfway, and the node would still not start. */
   #refuseObstacles(): void {
     const { dataDir, obstacles } = this.report;
     const obstacle = obstacles?.find(({ code }) => code !== "NODE_REMOVED");
@@ -184,7 +187,7 @@ async function reportOf(
     readable,
     commitIndex: log.commitIndex,
     state: isSound || loaded?.isCustom !== false ? undefined : await contentOf(loaded.state),
-    lost: isSound || remedy === "mend" ? undefined : lostBehind(loaded, newest),
+    lost: isSound || remedy === "mend" ? undefined : lostAfter(loaded, newest),
     remedy,
     ...(obstacles.length > 0 && { obstacles }),
     ...(hasConflict && { hasConflict }),
@@ -210,17 +213,17 @@ function membersOf(
   if (identity === undefined) return [];
   const first = identity.bootstrap.members;
   if (identity.joinedAt === 0) return first;
-  // It was let in by others, of whom the first are known.
+  // The node joined an existing cluster, of which only the initial members are known.
   const own: Member = { id: identity.nodeId, address: "", status: "promotable" };
   return [...first.filter(({ id }) => id !== own.id), own];
 }
 
-function lostBehind(loaded: NewestState | undefined, newest: LogIndex): LostEntries {
+function lostAfter(loaded: NewestState | undefined, newest: LogIndex): LostEntries {
   const from = ((loaded?.state.meta.lastIncluded.index ?? 0) + 1) as LogIndex;
   return { from, to: Math.max(from, newest) as LogIndex };
 }
 
-/** What a cluster has that is restored from this state. */
+/** Summarizes what a cluster restored from this state would contain. */
 async function contentOf(state: LoadedState): Promise<ReadableContent> {
   const { members } = state.configuration;
   const { store } = await inspectSnapshot(snapshotPieces(state));

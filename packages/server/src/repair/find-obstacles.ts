@@ -5,13 +5,13 @@ import { PENDING_JOIN_NAME } from "../join/pending-join.js";
 import type { NewestState } from "./load-newest.js";
 import type { StartObstacle } from "./repair-report.js";
 
-/** Finds what is not damage but would still stop a start by this user. */
+/** Finds problems other than corruption that would stop this user from starting the node. */
 export async function findObstacles(
   { directory, findings }: DirectoryRepair,
   newest: NewestState | undefined,
 ): Promise<readonly StartObstacle[]> {
   const obstacles: StartObstacle[] = [];
-  // These are replaced as a whole, so they only have to be readable.
+  // These files are replaced, not modified in place, so they only need to be readable.
   const read = [LONE_STARTS_NAME, STARTS_NAME].map((name) => `${directory}/${name}`);
   for (const file of [...(await writtenPaths(directory)), ...read]) {
     const mode = constants.R_OK | (read.includes(file) ? 0 : constants.W_OK);
@@ -20,7 +20,7 @@ export async function findObstacles(
       (error: NodeJS.ErrnoException) => error.code,
     );
     if (errno !== "EACCES" && errno !== "EPERM" && errno !== "EROFS") continue;
-    const what = `this user cannot read and write it (${errno})`;
+    const what = `this user lacks read or write access (${errno})`;
     obstacles.push({ code: "STORAGE_PERMISSION_DENIED", file, what });
   }
   const pending = `${directory}/${PENDING_JOIN_NAME}`;
@@ -28,7 +28,7 @@ export async function findObstacles(
     obstacles.push({
       code: "INVALID_REQUEST",
       file: pending,
-      what: "it is a directory; remove it",
+      what: "expected a file but found a directory; remove it",
     });
   }
   if (newest?.state.isRemoved === true) {
@@ -39,10 +39,10 @@ export async function findObstacles(
   return obstacles;
 }
 
-/** The directories and files that a node changes in place, whether or not they exist. */
+/** Lists the directories and files that a node modifies in place, whether or not they exist. */
 async function writtenPaths(directory: string): Promise<readonly string[]> {
   const log = `${directory}/log`;
-  // A log directory that cannot be listed has been reported already.
+  // An unreadable log directory has already been reported.
   const names = await readdir(log).catch(() => []);
   const segments = names.filter((name) => /\.(?:log|spare)$/.test(name)).sort();
   return [directory, `${directory}/snapshots`, log, ...segments.map((name) => `${log}/${name}`)];

@@ -4,12 +4,12 @@ import type { DirectoryRepair, ReadableState } from "@d-engine/storage";
 import { hasCustomState, isUnreadable } from "./custom-state.js";
 import { type LoadedState, loadState } from "./load-state.js";
 
-/** The newest state of a directory that a node could start from. */
+/** The latest state in a directory that a node could start from. */
 export interface NewestState {
-  /** With every entry of a lone node, and with the committed entries of any other. */
+  /** Includes all entries for a single-node cluster, and only committed entries otherwise. */
   readonly state: LoadedState;
   readonly isAlone: boolean;
-  /** The directory belongs to a custom state machine, so `state` has only the members. */
+  /** True for a custom state machine, in which case `state` holds only the membership. */
   readonly isCustom: boolean;
 }
 
@@ -17,7 +17,7 @@ export interface NewestState {
  * Runs trial starts until one succeeds. Each entry or snapshot that fails a trial is added to the
  * findings of `repair`, and the next trial skips it. Returns `undefined` if no state is left.
  *
- * @throws EngineError `VERSION_MISMATCH` for what a newer version wrote
+ * @throws EngineError `VERSION_MISMATCH` for data written by a newer version
  */
 export async function loadNewest(repair: DirectoryRepair): Promise<NewestState | undefined> {
   let isCustom: boolean | undefined;
@@ -44,16 +44,16 @@ async function tryState(
   isCustom: boolean,
 ): Promise<NewestState> {
   const { identity } = repair.findings;
-  // The uncommitted entries of a member are tried too: it would stop when they are committed.
+  // Also try uncommitted entries, since a bad one would crash the member once it commits.
   let state: LoadedState | undefined = await loadState(repair, readable, {
     isCustom,
     withTail: true,
   });
   const isAlone =
     identity !== undefined && (await isOnlyMember(repair, state.committedConfiguration, identity));
-  // A lone node has committed whatever it has.
+  // On a single-node cluster, every stored entry is committed.
   if (isAlone || readable.last.index === readable.committed) return { state, isAlone, isCustom };
-  // Dropped first, because two copies of a large store may not fit into memory.
+  // Release the first copy, because two copies of a large store may not fit in memory.
   state = undefined;
   state = await loadState(repair, readable, { isCustom, withTail: false });
   return { state, isAlone, isCustom };

@@ -14,12 +14,15 @@ import {
   type ReadableState,
   type ReadOnlyLog,
 } from "@d-engine/storage";
-import type { StandingState } from "../snapshots/snapshot-pieces.js";
+import type { OfflineState } from "../snapshots/snapshot-pieces.js";
 import { ignoringMachine } from "./custom-state.js";
 
-/** A state in memory, as a node would have it that had applied so much. */
-export interface LoadedState extends StandingState {
-  /** Whether all changes of the members are known: the first members are in the identity alone. */
+/** The in-memory state that a node would have after applying the log up to a given entry. */
+export interface LoadedState extends OfflineState {
+  /**
+   * Whether the membership is known. Without a snapshot, only the identity lists the initial
+   * members.
+   */
   readonly knowsMembers: boolean;
   /** The members as of the last entry known to be committed. */
   readonly committedConfiguration: MembershipConfiguration;
@@ -28,10 +31,10 @@ export interface LoadedState extends StandingState {
 }
 
 /**
- * Builds a state by a trial start: up to the last committed entry, or `withTail` up to the last one.
+ * Builds the state with a trial start, up to the commit index or, with `withTail`, the last entry.
  *
- * @throws StoredDamage for an entry or a snapshot that cannot be used
- * @throws EngineError `VERSION_MISMATCH` for what a newer version wrote
+ * @throws StoredDamage if an entry or snapshot is unusable
+ * @throws EngineError `VERSION_MISMATCH` for data written by a newer version
  */
 export async function loadState(
   repair: DirectoryRepair,
@@ -43,7 +46,11 @@ export async function loadState(
   const stateMachine = new SystemStateMachine(inner, identity?.bootstrap);
   const knowsMembers = identity !== undefined || state.snapshot !== undefined;
   const log = knowsMembers ? repair.log(state) : withoutChanges(repair.log(state));
-  const storage = { identity: identity ?? nobody, snapshots: repair.snapshots(state), log };
+  const storage = {
+    identity: identity ?? placeholderIdentity,
+    snapshots: repair.snapshots(state),
+    log,
+  };
   const trial = await trialStart({ storage, stateMachine, clock: nodeClock });
   const configuration = withTail ? trial.applyTail() : trial.configuration;
   const index = stateMachine.lastApplied;
@@ -56,7 +63,7 @@ export async function loadState(
       lastIncluded: { term, index },
     },
     configuration,
-    stateMachine: stateMachine as StandingState["stateMachine"],
+    stateMachine: stateMachine as OfflineState["stateMachine"],
     knowsMembers,
     committedConfiguration: trial.configuration,
     isRemoved: identity !== undefined && trial.removal !== undefined,
@@ -67,13 +74,15 @@ function withoutChanges(log: ReadOnlyLog): ReadOnlyLog {
   return { ...log, read: async (...range) => (await log.read(...range)).map(withoutChange) };
 }
 
-/** A change of members that are not known changes nothing that could be told. */
+/** Turns a membership change into a no-op, since it cannot be applied to unknown members. */
 function withoutChange(entry: Entry): Entry {
   return entry.payload.kind === "config" ? { ...entry, payload: { kind: "noop" } } : entry;
 }
 
-/** Stands for the identity that is lost. No snapshot can be without members. */
-const nobody: NodeIdentity = {
+/**
+ * A placeholder for a lost identity. It has one member, because a snapshot requires at least one.
+ */
+const placeholderIdentity: NodeIdentity = {
   nodeId: 1 as NodeId,
   clusterId: "",
   instanceId: "",

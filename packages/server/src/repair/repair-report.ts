@@ -1,45 +1,48 @@
 import type { EngineErrorCode, LogId, LogIndex, Member, NodeId } from "@d-engine/core";
 
 /**
- * The way out that loses least.
+ * The recommended repair, chosen to lose the least data.
  *
- * - `none`: nothing is damaged; `obstacles` may still keep the node from starting;
- * - `mend`: what is damaged is not needed, and nothing is lost;
- * - `goBack`: a node that is alone goes back to the newest state that can be read;
- * - `rejoin`: a member of a cluster joins it again as a new one: with a shortened log it could elect
- *   a leader that lacks what it had acknowledged (I4). Also for a node that was removed;
- * - `salvage`: who else was a member cannot be told; a backup can be made of what is left;
- * - `nothingLeft`: no state can be read.
+ * - `none`: nothing is damaged, though `obstacles` may still prevent a start.
+ * - `mend`: the damaged data is not needed, so nothing is lost.
+ * - `goBack`: a single-node cluster rolls back to its latest readable state.
+ * - `rejoin`: the node must join its cluster again as a new member. With a truncated log it could
+ *   elect a leader that lacks entries it had acknowledged. Also used for a removed node.
+ * - `salvage`: the membership is unknown, but the remaining data can be saved as a backup.
+ * - `nothingLeft`: no state is readable.
  */
 export type Remedy = "none" | "mend" | "goBack" | "rejoin" | "salvage" | "nothingLeft";
 
-/** What a data directory holds, what of it is damaged, and what can be done. */
+/** Describes a data directory's contents, any damage, and the recommended repair. */
 export interface RepairReport {
-  /** Absolute. */
+  /** The absolute path of the data directory. */
   readonly dataDir: string;
-  /** Whether a repair that had been interrupted was finished by looking. */
+  /** Whether opening the directory completed an earlier, interrupted repair. */
   readonly hasFinished: boolean;
-  /** `undefined` when the directory's identity is lost. */
+  /** The node's id, or `undefined` if the directory's identity is lost. */
   readonly nodeId: NodeId | undefined;
-  /** As far as the changes of them can be read. */
+  /** The members, according to the readable membership changes. */
   readonly members: readonly Member[];
-  /** Files that are not what was written; the first is the one that a start names. */
+  /** The damage found. The first item is the one that a failed start reports. */
   readonly damages: readonly DamagedPlace[];
-  /** Snapshots, oldest first. */
+  /** The snapshots in the directory, oldest first. */
   readonly snapshots: readonly {
     readonly lastIncluded: LogId;
     readonly isDamaged: boolean;
   }[];
-  /** Entries that can be read without damage between them, in the order in which they were written. */
+  /** The ranges of undamaged log entries, in the order in which they were written. */
   readonly readable: readonly { readonly first: LogIndex; readonly last: LogId }[];
-  /** The newest entry that is known to have been committed, and so acknowledged. */
+  /** The index of the last entry known to be committed, and therefore acknowledged. */
   readonly commitIndex: LogIndex;
-  /** What `salvage` saves and `goBack` goes back to; `undefined` when sound, or nothing is left. */
+  /**
+   * The state that `salvage` saves and `goBack` restores. `undefined` if there is no damage or
+   * nothing is left.
+   */
   readonly state: ReadableContent | undefined;
-  /** Entries that are not in that state; `undefined` when none is lost. */
+  /** The entries missing from `state`, or `undefined` if none are lost. */
   readonly lost: LostEntries | undefined;
   readonly remedy: Remedy;
-  /** Problems other than damage that would stop a start. Absent if there are none. */
+  /** Problems other than damage that would prevent a start. Omitted if there are none. */
   readonly obstacles?: readonly StartObstacle[];
   /**
    * Present if intact data contradicts other intact data, as when two processes wrote to the
@@ -51,30 +54,30 @@ export interface RepairReport {
 }
 
 export interface StartObstacle {
-  /** Such as `NODE_REMOVED` or `STORAGE_PERMISSION_DENIED`. */
+  /** The error code, such as `NODE_REMOVED` or `STORAGE_PERMISSION_DENIED`. */
   readonly code: EngineErrorCode;
-  /** The file or directory concerned. */
+  /** The affected file or directory. */
   readonly file: string;
   readonly what: string;
 }
 
 export interface DamagedPlace {
   readonly file: string;
-  /** Where the damage begins; `undefined` when the file is wrong as a whole. */
+  /** The byte offset of the damage, or `undefined` if the whole file is affected. */
   readonly offset: number | undefined;
   readonly what: string;
 }
 
 export interface ReadableContent {
-  /** The last entry whose effect it has. */
+  /** The last log entry included in the state. */
   readonly last: LogId;
   readonly revision: number;
-  /** Those that end with a lease are not restored, and not counted. */
+  /** The number of keys. Keys attached to a lease are not restored and not counted. */
   readonly keys: number;
 }
 
 export interface LostEntries {
   readonly from: LogIndex;
-  /** The highest index that is known of; there may have been more. */
+  /** The highest known index. Later entries may have been lost too. */
   readonly to: LogIndex;
 }

@@ -34,7 +34,7 @@ function changeByte(random: Random, bytes: Uint8Array, at: number): void {
   bytes[at] = pick(random, [old + 1, old - 1, 0, 0xff, below(random, 256)]);
 }
 
-/** Each changes a directory, and leaves all checksums valid. */
+/** Mutations that corrupt a directory while keeping all checksums valid. */
 const mutations: Record<string, (dataDir: string, random: Random) => unknown> = {
   payload: (dataDir, random) => {
     const hasPayload = batchesIn(dataDir).filter(
@@ -75,7 +75,7 @@ const mutations: Record<string, (dataDir: string, random: Random) => unknown> = 
   },
 };
 
-/** The files after two processes took turns overwriting each other's batches. */
+/** Simulates the files left by two processes that overwrote each other's batches. */
 function interleaved(writers: readonly [Image, Image], random: Random): Image {
   const image = new Map([...writers[1], ...writers[0]]);
   const switchChance = pick(random, [0.05, 0.2, 0.5]);
@@ -93,7 +93,7 @@ function interleaved(writers: readonly [Image, Image], random: Random): Image {
   return image;
 }
 
-/** Compares the verdict of a repair with a real start. Returns the remedy and the keys after it. */
+/** Checks a repair's verdict against a real start. Returns the remedy and the keys that survive. */
 async function compare(dataDir: string, where: string) {
   const report = await examine(dataDir).catch((error: Error) => error);
   const started = await tryStart(dataDir);
@@ -118,8 +118,8 @@ async function compare(dataDir: string, where: string) {
   return { remedy, keys };
 }
 
-describe("a repair and a start agree", () => {
-  it("on data that was changed under valid checksums", async () => {
+describe("repair verdict versus a real start", () => {
+  it("agrees on corrupted data with valid checksums", async () => {
     const kinds = Object.entries(mutations);
     const remedies = new Set<string>();
     for (let seed = 1; seed <= repeats(125); seed++) {
@@ -138,7 +138,7 @@ describe("a repair and a start agree", () => {
     expect([...remedies]).toEqual(expect.arrayContaining(["none", "mend", "goBack", "salvage"]));
   });
 
-  it("on a log that two processes wrote at the same time", async () => {
+  it("agrees on a log that two processes wrote concurrently", async () => {
     const remedies = new Set<string>();
     for (let seed = 1; seed <= repeats(40); seed++) {
       await withDirectory(interleaved(samples.twoWriters, seededRandom(seed)), async (dataDir) => {

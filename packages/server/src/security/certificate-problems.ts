@@ -6,7 +6,7 @@ import type { TlsMaterial } from "./tls-files.js";
 /** A reason why other nodes would reject a well-formed certificate. */
 export interface CertificateProblem {
   readonly kind: Usage | "untrusted";
-  /** Names the file, and says what to do. */
+  /** A message that names the file and suggests a fix. */
   readonly message: string;
 }
 

@@ -3,12 +3,12 @@ import { CALL_STATUS, type CallEnd } from "@d-engine/rpc";
 import { connectFailure } from "@d-engine/rpc/http2";
 import type { Dial } from "../wire/dial.js";
 
-/** Errors from before the handshake: the member is down or unreachable. */
+/** Matches errors that occur before the handshake, when the member is down or unreachable. */
 const unreachable = /^(?:connect|getaddrinfo) |ECONNREFUSED|no answer in time/;
 /** With TLS 1.3, this is all that a client learns when the server rejects its certificate. */
 const closedByPeer = /closed|ECONNRESET|EPIPE|disconnected|hang up|Failed to connect/;
 
-/** Wraps the dial of a node that uses TLS, and logs why handshakes with other nodes fail. */
+/** Wraps a TLS dialer to log why handshakes with other nodes fail. */
 export function loggingHandshakes(dial: Dial, warnings: PeerWarnings): Dial {
   return (address, purpose) => {
     const channel = dial(address, purpose);

@@ -9,23 +9,25 @@ import type { SecuritySettings } from "./security-settings.js";
 import { ServerTls } from "./server-tls.js";
 import { readTlsFiles, type TlsMaterial } from "./tls-files.js";
 
-/** How often the files are looked at. */
-const lookEveryMs = 5_000;
-/** A certificate that is this near its end is told of once a day. */
+/** How often to check the certificate files for changes. */
+const pollEveryMs = 5_000;
+/** Warn daily once the certificate is this close to expiry. */
 const warnBeforeMs = 14 * 24 * 3_600_000;
 const warnEveryMs = 24 * 3_600_000;
 
-/** A reading of what an operator asks. */
+/** TLS certificate metrics. */
 export interface SecurityMetrics {
-  /** When the certificate ends, in milliseconds since 1970; infinite without one. */
+  /** The certificate's expiry time in Unix milliseconds, or `Infinity` without TLS. */
   readonly certificateEndsMs: number;
-  /** Looks at changed files that could not be used. */
+  /** Reload attempts that failed because the changed files were unusable. */
   readonly certificatesRefused: number;
 }
 
-/** How a node proves who it is and makes sure of others, on every connection it makes or takes. */
+/** Holds a node's TLS configuration and cluster secret, for inbound and outbound connections. */
 export class NodeSecurity {
-  /** `undefined`: whoever gives a member's identity is believed. */
+  /**
+   * The cluster secret. If `undefined`, any caller that presents a member's identity is trusted.
+   */
   readonly secret: PeerSecret | undefined;
   /** The rate-limited log of failed handshakes with other nodes. */
   readonly handshakeWarnings: PeerWarnings;
@@ -37,7 +39,7 @@ export class NodeSecurity {
   /** Known problems of the certificate in use. */
   #problems: readonly CertificateProblem[] = [];
   #seen: string;
-  #told: string | undefined;
+  #loggedProblem: string | undefined;
   #expiresMs = Number.POSITIVE_INFINITY;
   #warnedMs = Number.NEGATIVE_INFINITY;
   #timer: NodeJS.Timeout | undefined;
@@ -59,19 +61,20 @@ export class NodeSecurity {
       settings.clusterSecret === "" ? undefined : new PeerSecret(settings.clusterSecret);
     if (material === undefined) return;
     this.#server = new ServerTls(settings, material);
-    this.#take(material);
+    this.#use(material);
     this.clientTls = () => this.#tls;
-    this.#timer = setInterval(() => void this.#look(), lookEveryMs).unref();
+    this.#timer = setInterval(() => void this.#poll(), pollEveryMs).unref();
   }
 
-  /** @throws EngineError `INVALID_REQUEST` for files that cannot be used */
+  /** @throws EngineError `INVALID_REQUEST` if the TLS files are unusable */
   static async open(settings: SecuritySettings, logger: Logger): Promise<NodeSecurity> {
     if (settings.tlsCert === "") return new NodeSecurity(settings, logger, "", undefined);
     const seen = await stampOf(settings);
     const material = await readTlsFiles(settings, Date.now());
     const problems = await certificateProblems(settings, material);
     const security = new NodeSecurity(settings, logger, seen, material);
-    // There is no older certificate to keep, and this one may be enough, for example on a single node.
+    // Only warn: there is no older certificate to fall back on, and this one may suffice, as on a
+    // single node.
     security.#tolerate(problems);
     return security;
   }
@@ -85,21 +88,22 @@ export class NodeSecurity {
     return this.#server;
   }
 
-  /** For a connection to another node that begins now. */
+  /** Returns the TLS context for a new connection to another node. */
   tlsFor(): TlsContext | undefined {
     return this.#context;
   }
 
-  /** The same, for clients of ours in this process; `undefined`: plaintext. */
+  /** Returns the current TLS options for in-process clients. `undefined` for plaintext. */
   readonly clientTls: (() => ClientTls) | undefined;
 
   /**
-   * Takes the files again if one of them has changed: connections that begin from then on use what
-   * is in them. Files that cannot be used are told of once, and the former stay. Never rejects.
+   * Reloads the TLS files if any has changed; new connections then use them. If the new files are
+   * unusable, logs the problem once and keeps the old certificate. Never rejects.
    */
   reload(): Promise<void> {
     if (this.#server === undefined || this.#closed) return Promise.resolve();
-    // A slow disk must not pile them up, nor let an earlier one overtake.
+    // Run one reload at a time, so that on a slow disk they neither pile up nor finish out of
+    // order.
     this.#reloading ??= this.#reload(this.#server).finally(() => {
       this.#reloading = undefined;
     });
@@ -113,42 +117,43 @@ export class NodeSecurity {
       const material = await readTlsFiles(this.#settings, Date.now());
       const problems = await certificateProblems(this.#settings, material);
       if (this.#closed) return;
-      // A problem that the current certificate shares evidently does not matter here, and must not block renewals.
+      // A problem that the current certificate also has is evidently harmless and must not block
+      // renewal.
       const added = problems.find(({ kind }) => !this.#problems.some((old) => old.kind === kind));
       if (added !== undefined) throw new EngineError("INVALID_REQUEST", added.message);
       server.replace(material);
       this.#tolerate(problems);
-      this.#take(material);
+      this.#use(material);
       this.#seen = seen;
-      this.#told = undefined;
-      this.#logger.info("the certificate was replaced: connections from now on use the new one");
+      this.#loggedProblem = undefined;
+      this.#logger.info("reloaded the TLS certificate; new connections will use it");
     } catch (error) {
-      // Not taken as seen: files are written one after the other, and fit when all are there.
+      // Leave `#seen` unchanged and retry: the files may be only partly updated so far.
       this.#refused += 1;
       const problem = error instanceof Error ? error.message : String(error);
-      if (this.#told === problem) return;
-      this.#told = problem;
-      this.#logger.error(`the certificate stays as it was: ${problem}`);
+      if (this.#loggedProblem === problem) return;
+      this.#loggedProblem = problem;
+      this.#logger.error(`keeping the current TLS certificate: ${problem}`);
     }
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     await this.reload();
-    this.#warnOfEnd();
+    this.#warnOfExpiry();
   }
 
-  /** Looks at the files no more. Idempotent. */
+  /** Stops watching the files. Idempotent. */
   close(): void {
     this.#closed = true;
     clearInterval(this.#timer);
   }
 
-  #take({ cert, key, ca, expiresMs }: TlsMaterial): void {
+  #use({ cert, key, ca, expiresMs }: TlsMaterial): void {
     const { tlsMinVersion: minVersion } = this.#settings;
     this.#tls = { cert, key, minVersion, ...(ca === undefined ? {} : { ca }) };
     this.#context = tlsContextOf(this.#tls);
     this.#expiresMs = expiresMs;
-    this.#warnOfEnd();
+    this.#warnOfExpiry();
   }
 
   #tolerate(problems: readonly CertificateProblem[]): void {
@@ -156,17 +161,17 @@ export class NodeSecurity {
     for (const { message } of problems) this.#logger.warn(message);
   }
 
-  #warnOfEnd(): void {
+  #warnOfExpiry(): void {
     const expiresMs = this.#expiresMs;
     const nowMs = Date.now();
     if (expiresMs - nowMs > warnBeforeMs || nowMs - this.#warnedMs < warnEveryMs) return;
     this.#warnedMs = nowMs;
     const when = new Date(expiresMs).toISOString();
-    this.#logger.warn(`the certificate ends at ${when}: renew ${this.#settings.tlsCert}`);
+    this.#logger.warn(`the TLS certificate expires at ${when}; renew ${this.#settings.tlsCert}`);
   }
 }
 
-/** Differs when one of the files was written or replaced. */
+/** Returns a fingerprint that changes whenever a TLS file is modified or replaced. */
 async function stampOf({ tlsCert, tlsKey, tlsCa }: SecuritySettings): Promise<string> {
   const files = [tlsCert, tlsKey, tlsCa].filter((path) => path !== "");
   const stamps = await Promise.all(

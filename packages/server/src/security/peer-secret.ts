@@ -5,8 +5,8 @@ import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 const proofKey = "x-d-engine-proof";
 
 /**
- * Shows that a node knows what all members know. The secret itself is never sent: a proof is an
- * HMAC-SHA256 of who shows it. Who can read the wire can repeat it, which is what TLS is for.
+ * Proves that a node knows the cluster secret without sending it. The proof is an HMAC-SHA256 of
+ * the node's identity. An eavesdropper can replay it, so use TLS on untrusted networks.
  */
 export class PeerSecret implements PeerProof {
   readonly #secret: string;
@@ -22,12 +22,12 @@ export class PeerSecret implements PeerProof {
   refuse(headers: ReceivedHeaders, who: Proven): string | undefined {
     const shown = headers.get(proofKey)[0];
     if (shown === undefined) {
-      return `whoever calls itself node ${who.nodeId} shows no proof of the cluster's secret; set cluster_secret there as on the other members`;
+      return `a peer claiming to be node ${who.nodeId} sent no proof of the cluster secret; set the same cluster_secret on it as on the other members`;
     }
     const proof = Buffer.from(String(shown), "base64url");
     const expected = this.#proofOf(who);
     if (proof.length === expected.length && timingSafeEqual(proof, expected)) return undefined;
-    return `node ${who.nodeId} has another cluster_secret; set the same on all members`;
+    return `node ${who.nodeId} has a different cluster_secret; set the same value on all members`;
   }
 
   #proofOf({ nodeId, instanceId }: Proven): Buffer {

@@ -2,18 +2,25 @@ import type { TlsVersion } from "@d-engine/client";
 import type { SettingConflict } from "@d-engine/core";
 import { choice, type SettingRules } from "@d-engine/core";
 
-/** Who may reach a node, and whom it believes. Files are PEM; empty: none. */
+/** TLS and peer authentication settings. Files are in PEM format. An empty string means not set. */
 export interface SecuritySettings {
-  /** The node's certificate, with what leads to its authority; its port speaks TLS only then. */
+  /**
+   * Path to the node's certificate, followed by any intermediate certificates. Setting it enables
+   * TLS.
+   */
   readonly tlsCert: string;
+  /** Path to the unencrypted private key for `tlsCert`. */
   readonly tlsKey: string;
-  /** Authorities of peers, and of clients where those show a certificate. */
+  /** Path to the CA certificates used to verify peers and client certificates. */
   readonly tlsCa: string;
-  /** Whether whoever connects must show a certificate of `tlsCa`, peers and clients alike. */
+  /** Whether all peers and clients must present a certificate signed by `tlsCa`. */
   readonly tlsClientAuth: "none" | "require";
-  /** The oldest version of TLS that is spoken. */
+  /** The minimum TLS version to accept. */
   readonly tlsMinVersion: TlsVersion;
-  /** What all members know and nobody else: without it nobody speaks as a peer. */
+  /**
+   * A secret shared by all members, at least 16 characters long. If set, a node must prove that it
+   * knows the secret to act as a peer.
+   */
   readonly clusterSecret: string;
 }
 
@@ -35,39 +42,39 @@ export const SECURITY_RULES: SettingRules<SecuritySettings> = {
   clusterSecret: { kind: "text" },
 };
 
-/** A shorter one could be guessed. */
+/** A shorter secret could be guessed. */
 const secretLengthMin = 16;
 
-/** What does not go together. */
+/** Finds security settings that conflict with each other. */
 export function securityConflicts(settings: SecuritySettings): SettingConflict[] {
   const { tlsCert, tlsKey, tlsCa, tlsClientAuth, clusterSecret } = settings;
   const conflicts: SettingConflict[] = [];
   if ((tlsCert === "") !== (tlsKey === "")) {
     conflicts.push({
       settings: ["tlsCert", "tlsKey"],
-      problem: "tlsCert and tlsKey go together",
-      fix: "set both, or neither",
+      problem: "tlsCert and tlsKey must be set together",
+      fix: "set both or neither",
     });
   }
   if (tlsCert === "" && tlsCa !== "") {
     conflicts.push({
       settings: ["tlsCa", "tlsCert"],
-      problem: "tlsCa is for a node with a certificate, and tlsCert is not set",
+      problem: "tlsCa is set, but tlsCert is not",
       fix: "set tlsCert and tlsKey, or remove tlsCa",
     });
   }
   if (tlsClientAuth === "require" && (tlsCa === "" || tlsCert === "")) {
     conflicts.push({
       settings: ["tlsClientAuth", "tlsCa"],
-      problem: "tlsClientAuth require needs tlsCert, tlsKey, and tlsCa to judge certificates by",
-      fix: "set them, or tlsClientAuth none",
+      problem: "tlsClientAuth require needs tlsCert, tlsKey and tlsCa to verify certificates",
+      fix: "set all three, or set tlsClientAuth to none",
     });
   }
   if (clusterSecret !== "" && clusterSecret.length < secretLengthMin) {
     conflicts.push({
       settings: ["clusterSecret"],
       problem: `clusterSecret is shorter than ${secretLengthMin} characters`,
-      fix: 'draw a longer one, for example with "openssl rand -hex 32"',
+      fix: 'generate a longer one, for example with "openssl rand -hex 32"',
     });
   }
   return conflicts;

@@ -32,14 +32,16 @@ export class ServerTls implements ListenerTls {
     this.#listeners.push(listener);
   }
 
-  /** Presents this certificate to new connections. */
+  /** Switches new connections to this certificate. */
   replace(material: TlsMaterial): void {
     this.#context = contextOptions(this.#policy, material);
     for (const listener of this.#listeners) listener(this.#context);
   }
 }
 
-/** The shape of `ServerCredentials` in `@grpc/grpc-js`, which `startGrpcServer` accepts since 0.1.0. */
+/**
+ * The shape of `ServerCredentials` in `@grpc/grpc-js`, accepted by `startGrpcServer` since 0.1.0.
+ */
 export interface LibraryCredentials {
   _isSecure(): boolean;
   _getConstructorOptions(): TlsOptions | null;

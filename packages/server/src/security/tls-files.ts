@@ -5,21 +5,21 @@ import { userPem } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import type { SecuritySettings } from "./security-settings.js";
 
-/** What the files of a node hold, checked. */
+/** The validated contents of a node's TLS files. */
 export interface TlsMaterial {
   readonly cert: Buffer;
   readonly key: Buffer;
   readonly ca: Buffer | undefined;
-  /** The last moment at which the certificate is valid, in ms since 1970. */
+  /** The certificate's expiry time in Unix milliseconds. */
   readonly expiresMs: number;
 }
 
 type Files = Pick<SecuritySettings, "tlsCert" | "tlsKey" | "tlsCa" | "tlsMinVersion">;
 
 /**
- * Reads the files and checks what can be known of them before anybody connects.
+ * Reads the TLS files and validates them as far as is possible without a connection.
  *
- * @throws EngineError `INVALID_REQUEST` naming the setting, the file, and what to do
+ * @throws EngineError `INVALID_REQUEST` with the setting, the file and a suggested fix
  */
 export async function readTlsFiles(files: Files, wallMs: number): Promise<TlsMaterial> {
   const cert = await read("tls_cert", files.tlsCert);
@@ -31,7 +31,7 @@ export async function readTlsFiles(files: Files, wallMs: number): Promise<TlsMat
     throw bad(
       "tls_key",
       files.tlsKey,
-      `is not the key of ${files.tlsCert}; give the two that were made together`,
+      `does not match the certificate ${files.tlsCert}; use a matching certificate and key`,
     );
   }
   if (ca !== undefined) parseCertificate("tls_ca", files.tlsCa, ca);
@@ -48,11 +48,11 @@ async function read(setting: string, path: string): Promise<Buffer> {
   try {
     return Buffer.from(userPem(await readFile(path)));
   } catch (cause) {
-    const { code = "it cannot be read" } = cause as NodeJS.ErrnoException;
+    const { code = "unknown error" } = cause as NodeJS.ErrnoException;
     throw bad(
       setting,
       path,
-      `cannot be read (${code}); name a file in PEM that the node may read`,
+      `cannot be read (${code}); specify a PEM file that the node can read`,
       cause,
     );
   }
@@ -62,7 +62,7 @@ function parseCertificate(setting: string, path: string, bytes: Buffer): X509Cer
   try {
     return new X509Certificate(bytes);
   } catch (cause) {
-    throw bad(setting, path, `is no certificate in PEM: ${messageOf(cause)}`, cause);
+    throw bad(setting, path, `is not a PEM certificate: ${messageOf(cause)}`, cause);
   }
 }
 
@@ -70,7 +70,7 @@ function parseKey(path: string, bytes: Buffer): KeyObject {
   try {
     return createPrivateKey(bytes);
   } catch (cause) {
-    throw bad("tls_key", path, "is no private key in PEM without a pass phrase", cause);
+    throw bad("tls_key", path, "is not an unencrypted PEM private key", cause);
   }
 }
 
@@ -79,7 +79,7 @@ function checkDates(path: string, certificate: X509Certificate, wallMs: number):
   const expiresMs = Date.parse(validTo);
   if (wallMs > expiresMs) throw bad("tls_cert", path, `expired at ${validTo}; renew it`);
   if (wallMs < Date.parse(validFrom)) {
-    throw bad("tls_cert", path, `is valid only from ${validFrom}; check the clock of this machine`);
+    throw bad("tls_cert", path, `is not valid until ${validFrom}; check this machine's clock`);
   }
   return expiresMs;
 }

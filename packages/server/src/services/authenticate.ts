@@ -3,7 +3,7 @@ import { decodeRequest } from "@d-engine/node";
 import { create, auth as proto, toBinary } from "@d-engine/proto";
 import { type Authentication, logIn } from "../auth/log-in.js";
 
-/** Gives a token for a password. */
+/** Serves the Authenticate RPC, which exchanges a password for a token. */
 export function authenticate(node: LocalNode, authentication: Authentication): ServeUnary {
   return async (bytes, context) => {
     const given = decodeRequest(proto.AuthenticateRequestSchema, bytes);

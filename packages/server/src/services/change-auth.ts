@@ -4,7 +4,7 @@ import { create, auth as proto, toBinary } from "@d-engine/proto";
 import { changeUsers } from "../auth/change-users.js";
 import type { Authentication } from "../auth/log-in.js";
 
-/** Changes users and roles, on the leader. */
+/** Serves changes to users and roles. Only the leader accepts them. */
 export function changeAuth(node: LocalNode, { attempts }: Authentication): ServeUnary {
   return async (bytes, { caller, signal, timeoutMs }) => {
     const request = decodeRequest(proto.ChangeRequestSchema, bytes);

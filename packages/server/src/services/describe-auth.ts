@@ -3,7 +3,7 @@ import { decodeRequest } from "@d-engine/node";
 import { auth as proto, toBinary } from "@d-engine/proto";
 import { describeUsers } from "../auth/describe-users.js";
 
-/** Lists users and roles, on any node. */
+/** Serves the list of users and roles. Works on any node. */
 export function describeAuth(node: LocalNode): ServeUnary {
   return async (bytes, { caller, signal, timeoutMs }) => {
     decodeRequest(proto.DescribeRequestSchema, bytes);

@@ -5,14 +5,14 @@ import { create, admin as proto, toBinary } from "@d-engine/proto";
 import { wireInfo } from "./save-snapshot.js";
 
 const pieceBytes = 256 * 1024;
-/** Each holds a snapshot on the disk. */
+/** Maximum concurrent downloads, since each one pins a snapshot on disk. */
 const downloadsMax = 4;
 
-/** Makes a snapshot and sends the file, as fast as it is read at the other end. */
+/** Takes a snapshot and streams the file as fast as the client reads it. */
 export function downloadSnapshot(node: LocalNode, admin: AdminNode): ServeStream {
   let open = 0;
   return afterRequest((bytes, call) => {
-    node.auth.checkRoot(call.caller, "take backups, which hold every key");
+    node.auth.checkRoot(call.caller, "take backups, which contain every key");
     if (open >= downloadsMax) throw tooMany();
     const { eventual } = decodeRequest(proto.DownloadSnapshotRequestSchema, bytes);
     call.greet();
@@ -30,7 +30,7 @@ export function downloadSnapshot(node: LocalNode, admin: AdminNode): ServeStream
       .finally(() => {
         open--;
       });
-    return () => gone.abort(new EngineError("CLOSED", "the caller has gone"));
+    return () => gone.abort(new EngineError("CLOSED", "the client has disconnected"));
   });
 }
 
@@ -45,7 +45,7 @@ async function send(call: ServedCall, file: SnapshotFile, gone: AbortSignal): Pr
   }
 }
 
-/** Resolves when the piece is on its way; a reader that is stuck holds it up until it goes. */
+/** Resolves once the piece is flushed. A stalled client blocks it until the client disconnects. */
 function write(call: ServedCall, piece: proto.SnapshotPiece, gone: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     gone.throwIfAborted();
@@ -61,7 +61,7 @@ function write(call: ServedCall, piece: proto.SnapshotPiece, gone: AbortSignal):
 function tooMany(): EngineError {
   return new EngineError(
     "RATE_LIMITED",
-    `${downloadsMax} backups are being taken of this node; ask another, or again later`,
+    `this node is already serving ${downloadsMax} backups; try another node or retry later`,
     { retryAfterMs: 1_000 },
   );
 }

@@ -10,7 +10,7 @@ import { saveSnapshot } from "./save-snapshot.js";
 import { status } from "./status.js";
 import { transferLeadership } from "./transfer-leadership.js";
 
-/** What operators do beyond the contract, backups and handing over among it. */
+/** Admin RPCs that upstream's API lacks, such as backups and leadership transfer. */
 export function adminService(node: LocalNode, admin: AdminNode | undefined): ServedService {
   const service = { service: adminProto.AdminService, ownCodes: true };
   if (admin === undefined) {
@@ -29,7 +29,7 @@ export function adminService(node: LocalNode, admin: AdminNode | undefined): Ser
   return { ...service, unary, streams: { DownloadSnapshot: downloadSnapshot(node, admin) } };
 }
 
-/** Users, roles and tokens. */
+/** The RPCs that manage users, roles and tokens. */
 export function authService(node: LocalNode, authentication: Authentication): ServedService {
   const unary = {
     Authenticate: authenticate(node, authentication),

@@ -4,7 +4,7 @@ import { decodeRequest } from "@d-engine/node";
 import { common, create, admin as proto, toBinary } from "@d-engine/proto";
 import { VERSION } from "../version.js";
 
-/** Tells how the node stands. Like the members, it is no secret: no user is asked for. */
+/** Reports the node's status. Like the member list, it requires no authentication. */
 export function status(node: LocalNode): ServeUnary {
   return (bytes) => {
     decodeRequest(proto.StatusRequestSchema, bytes);

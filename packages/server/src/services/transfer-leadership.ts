@@ -3,10 +3,10 @@ import type { AdminNode, LocalNode, ServeUnary } from "@d-engine/node";
 import { decodeRequest } from "@d-engine/node";
 import { admin as proto } from "@d-engine/proto";
 
-/** Hands leadership on; answers when the target leads. */
+/** Transfers leadership and responds once the target is the leader. */
 export function transferLeadership(node: LocalNode, admin: AdminNode): ServeUnary {
   return async (bytes, { caller }) => {
-    node.auth.checkRoot(caller, "hand leadership over");
+    node.auth.checkRoot(caller, "transfer leadership");
     const { targetId } = decodeRequest(proto.TransferLeadershipRequestSchema, bytes);
     await admin.transferLeadership(checkedId(targetId));
     return { body: new Uint8Array(0) };

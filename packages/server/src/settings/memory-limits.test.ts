@@ -22,17 +22,20 @@ describe("memoryLimits", () => {
     // The program has changed NODE_OPTIONS, or started a worker without its flags.
     { node: 24, flags: "--max-old-space-size=8192", limit: 320, old: 128 },
     { node: 24, worker: [4_096, 192], limit: 320, old: 128 },
-  ])("finds the old generation: %j", ({ node, machine = 24_000, flags = "", ...heap }) => {
-    const [maxOldGenerationSizeMb, maxYoungGenerationSizeMb] = heap.worker ?? [];
-    const limits = memoryLimits({
-      heapLimitBytes: heap.limit * MIB,
-      machineBytes: machine * MIB,
-      nodeMajor: node,
-      flags,
-      worker: { maxOldGenerationSizeMb, maxYoungGenerationSizeMb },
-    });
-    expect(limits.oldBytes / MIB).toBe(heap.old);
-  });
+  ])(
+    "computes the old generation size for %j",
+    ({ node, machine = 24_000, flags = "", ...heap }) => {
+      const [maxOldGenerationSizeMb, maxYoungGenerationSizeMb] = heap.worker ?? [];
+      const limits = memoryLimits({
+        heapLimitBytes: heap.limit * MIB,
+        machineBytes: machine * MIB,
+        nodeMajor: node,
+        flags,
+        worker: { maxOldGenerationSizeMb, maxYoungGenerationSizeMb },
+      });
+      expect(limits.oldBytes / MIB).toBe(heap.old);
+    },
+  );
 
   it("reads plausible limits from this process", () => {
     const { oldBytes, machineBytes } = memoryLimits();

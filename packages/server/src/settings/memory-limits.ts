@@ -2,25 +2,27 @@ import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
 import { type ResourceLimits, resourceLimits } from "node:worker_threads";
 
-/** The memory that this thread may use. */
+/** The memory available to this thread. */
 export interface MemoryLimits {
-  /** V8's old generation, which holds everything that lives long. The process dies when it is full. */
+  /**
+   * Size of V8's old generation, which holds long-lived objects. The process dies when it is full.
+   */
   readonly oldBytes: number;
-  /** V8's young generation. It is part of the reported heap limit, but cannot hold the store. */
+  /** Size of V8's young generation. It counts toward the heap limit but cannot hold the store. */
   readonly youngBytes: number;
-  /** The memory of the machine, or of the container if that is less. */
+  /** The machine's memory, or the container's limit if that is lower. */
   readonly machineBytes: number;
 }
 
 /** The figures that Node.js reports. It has no API for the size of either generation. */
 export interface MemoryFacts {
-  /** Both generations together. */
+  /** The combined limit of the old and young generations. */
   readonly heapLimitBytes: number;
   readonly machineBytes: number;
   readonly nodeMajor: number;
   /** NODE_OPTIONS, then the command line, which overrides it. */
   readonly flags: string;
-  /** Empty on the main thread. Flags override these limits, but do not show in them. */
+  /** Empty on the main thread. Flags override these limits but are not reflected in them. */
   readonly worker: ResourceLimits;
 }
 
@@ -34,8 +36,8 @@ export function memoryLimits(facts = memoryFacts()): MemoryLimits {
 }
 
 /**
- * Limits that give a worker the same heap as this thread. A worker that is started without the flags
- * of the process learns the size of its heap from them.
+ * Returns limits that give a worker the same heap size as this thread. A worker started without the
+ * process's flags reads its heap size from these limits. @internal
  * @internal
  */
 export function sameHeapLimits(): ResourceLimits {
@@ -47,7 +49,7 @@ export function sameHeapLimits(): ResourceLimits {
 }
 
 function memoryFacts(): MemoryFacts {
-  // The limit of the cgroup; without one it is 0, undefined, or more than the machine has.
+  // The cgroup limit. Without one, this is 0, undefined or more than the machine's memory.
   const constrained = process.constrainedMemory?.() || Number.POSITIVE_INFINITY;
   return {
     heapLimitBytes: getHeapStatistics().heap_size_limit,
@@ -66,7 +68,7 @@ function oldGenerationBytes(facts: MemoryFacts): number {
   if (given > 0 && given < heapLimitBytes) return given;
   const semiSpaceBytes = flagValue(flags, "max-semi-space-size") * MIB;
   if (semiSpaceBytes > 0) return heapLimitBytes - youngGenerationBytes(semiSpaceBytes);
-  // V8 divides such a heap by itself, and gives the young generation less than a tenth.
+  // With this flag V8 splits the heap itself, giving the young generation less than a tenth.
   if (flagValue(flags, "max-heap-size") > 0) return heapLimitBytes * 0.9;
   const { maxOldGenerationSizeMb: oldMib, maxYoungGenerationSizeMb: youngMib } = worker;
   if (oldMib === undefined || youngMib === undefined) {
@@ -80,7 +82,9 @@ function youngGenerationBytes(semiSpaceBytes: number): number {
   return 3 * 2 ** Math.ceil(Math.log2(Math.max(MIB, semiSpaceBytes)));
 }
 
-/** Depends on the machine, not on the size of the old generation. Four times larger after Node.js 22. */
+/**
+ * Depends on machine memory, not on the old generation's size. Four times larger after Node.js 22.
+ */
 function defaultSemiSpaceBytes({ machineBytes, nodeMajor }: MemoryFacts): number {
   if (machineBytes <= 512 * MIB) return MIB;
   return Math.min(16 * MIB, machineBytes / 256) * (nodeMajor > 22 ? 4 : 1);

@@ -6,16 +6,17 @@ import {
   shownSetting,
 } from "@d-engine/core";
 
-/** Where a member stands, and when another machine may take its place. */
+/** Settings for a member's failure domain and for replacing lost members. */
 export interface PlaceSettings {
   /**
-   * What fails together with this node, such as `"eu-west-1a"`: free text of at most 64 printable ASCII
-   * characters, which the other members are told.
+   * This node's failure domain, such as `"eu-west-1a"`. Up to 64 printable ASCII characters; shared
+   * with the other members.
    */
   readonly zone: string;
   /**
-   * After this much silence of a member, an empty directory under its id may take its place, and a waiting
-   * learner its vote. 0: only by hand. Otherwise at least 1000, and twice `electionTimeoutMs`.
+   * How long a member must be unreachable, in milliseconds, before an empty directory with its id
+   * may replace it or a waiting learner may take over its vote. 0 disables automatic replacement.
+   * Otherwise it must be at least 1000 and at least twice `electionTimeoutMs`.
    */
   readonly replaceAfterMs: number;
 }
@@ -28,21 +29,21 @@ export const PLACE_RULES: SettingRules<Omit<PlaceSettings, "zone">> = {
   replaceAfterMs: integer(0, weekMs),
 };
 
-/** What a zone must be, to go behind "must be". */
+/** Describes a valid zone. Follows "must be" in error messages. */
 export const ZONE_DEMAND =
-  "a text of at most 64 printable ASCII characters, without spaces at its ends";
+  "a string of at most 64 printable ASCII characters with no leading or trailing spaces";
 
-/** Members tell each other their zones in headers of calls, which carry nothing else unchanged. */
+/** Zones are sent in gRPC headers, which only carry printable ASCII unchanged. */
 export function isZone(value: unknown): value is string {
   return typeof value === "string" && /^(?:[!-~](?:[ -~]{0,62}[!-~])?)?$/.test(value);
 }
 
-/** @returns what is wrong with the zone, if anything */
+/** @returns an error message if the zone is invalid */
 export function zoneProblem(value: unknown): string | undefined {
   return isZone(value) ? undefined : `zone must be ${ZONE_DEMAND}, got ${shownSetting(value)}`;
 }
 
-/** A member that merely restarts, or loses an election, must not be taken for a lost one. */
+/** Ensures that a restart or an election is too short for a member to be considered lost. */
 export function placeConflicts(
   { replaceAfterMs = 0 }: Partial<PlaceSettings>,
   { electionTimeoutMs }: Pick<RaftOptions, "electionTimeoutMs">,
@@ -53,9 +54,9 @@ export function placeConflicts(
     {
       settings: ["replaceAfterMs", "electionTimeoutMs"],
       problem:
-        `replaceAfterMs (${replaceAfterMs}) must be 0, or at least ${least}: a second, and twice ` +
-        `electionTimeoutMs (${electionTimeoutMs})`,
-      fix: "raise it, or set 0 to replace members only by hand",
+        `replaceAfterMs (${replaceAfterMs}) must be 0, or at least ${least}, the greater of ` +
+        `one second and twice electionTimeoutMs (${electionTimeoutMs})`,
+      fix: "raise it, or set it to 0 to replace members only manually",
     },
   ];
 }

@@ -6,10 +6,10 @@ import { type PortSettings, portConflicts } from "../wire/port-settings.js";
 import { type PlaceSettings, placeConflicts } from "./place-settings.js";
 import type { StorageSettings } from "./setting-rules.js";
 
-/** Frames of a command, an entry and a batch, and the head of a segment; generous. */
+/** A generous allowance for command, entry and batch framing and the segment header. */
 const commandOverheadBytes = 4096;
 
-/** All relations between settings that are each within their bounds. */
+/** Finds conflicts between settings that are each valid on their own. */
 export function settingConflicts(
   settings: RaftOptions &
     DriverOptions &
@@ -22,15 +22,18 @@ export function settingConflicts(
   return [
     ...raftConflicts(settings),
     ...logConflicts(settings, settings),
-    ...roomConflicts(settings, settings),
+    ...segmentConflicts(settings, settings),
     ...securityConflicts(settings),
     ...portConflicts(settings, settings),
     ...placeConflicts(settings, settings),
   ];
 }
 
-/** A command that fits into no segment of the log would stop the node instead of being refused. */
-export function roomConflicts(
+/**
+ * The largest command must fit in a log segment, or it would crash the node instead of being
+ * rejected.
+ */
+export function segmentConflicts(
   { keyBytesMax, valueBytesMax }: KvLimits,
   { segmentBytes }: StorageSettings,
 ): SettingConflict[] {
@@ -41,14 +44,14 @@ export function roomConflicts(
     {
       settings: ["segmentBytes", "keyBytesMax", "valueBytesMax"],
       problem:
-        `segmentBytes (${segmentBytes}) must hold the largest command, ${largest} bytes by ` +
-        "keyBytesMax and valueBytesMax",
-      fix: "raise it, or lower those",
+        `segmentBytes (${segmentBytes}) must hold the largest command, which is ${largest} ` +
+        "bytes given keyBytesMax and valueBytesMax",
+      fix: "raise the segment size, or lower the key and value limits",
     },
   ];
 }
 
-/** At its bound the log must be able to shrink: by what a snapshot covers, in whole segments. */
+/** A full log must be able to shrink, which takes a snapshot and frees only whole segments. */
 export function logConflicts(
   { logBytesMax, logTailBytes, snapshotLogBytes }: DriverOptions,
   { segmentBytes }: StorageSettings,
@@ -59,21 +62,22 @@ export function logConflicts(
     {
       settings: ["logBytesMax", "logTailBytes", "snapshotLogBytes", "segmentBytes"],
       problem:
-        `logBytesMax (${logBytesMax}) must be at least logTailBytes + snapshotLogBytes + ` +
-        `4 segments (segmentBytes), ${least}`,
-      fix: "raise it, or lower those",
+        `logBytesMax (${logBytesMax}) must be at least logTailBytes + snapshotLogBytes + 4 ` +
+        `segments (segmentBytes), which is ${least}`,
+      fix: "raise the log limit, or lower the other settings",
     },
   ];
 }
 
-/** What is allowed and does not help, for whoever starts the node. */
+/** Returns startup warnings for settings that are valid but probably a mistake. */
 export function settingAdvice(
   { keyBytesMax, valueBytesMax }: Pick<KvLimits, "keyBytesMax" | "valueBytesMax">,
   { answerBytesMax }: Pick<PortSettings, "answerBytesMax">,
 ): string[] {
   if (keyBytesMax + valueBytesMax <= answerBytesMax) return [];
   return [
-    `values of up to ${valueBytesMax} bytes (valueBytesMax) can be written, but no answer has more ` +
-      `than ${answerBytesMax} (answerBytesMax): raise that on all nodes and in clients`,
+    `values of up to ${valueBytesMax} bytes (valueBytesMax) can be written, but responses ` +
+      `are limited to ${answerBytesMax} bytes (answerBytesMax); raise that limit on all ` +
+      "nodes and clients",
   ];
 }

@@ -13,7 +13,7 @@ import { type FileStorageTuning, STORAGE_BOUNDS } from "@d-engine/storage";
 import { SECURITY_RULES } from "../security/security-settings.js";
 import { PORT_RULES } from "../wire/port-settings.js";
 import { PLACE_RULES } from "./place-settings.js";
-import { ROOM_RULES } from "./store-room.js";
+import { QUOTA_RULES } from "./store-room.js";
 
 export type StorageSettings = Required<FileStorageTuning>;
 
@@ -71,12 +71,14 @@ const limitRules = Object.fromEntries(
   Object.entries(KV_LIMIT_BOUNDS).map(([name, [min, max]]) => [name, integer(min, max)]),
 ) as SettingRules<KvBounds>;
 
-/** What every single setting may be; relations between them are checked by `resolveSettings`. */
+/**
+ * The valid values of each setting. `resolveSettings` also checks for conflicts between settings.
+ */
 export const ENGINE_RULES = {
   ...raftRules,
   ...DRIVER_RULES,
   ...limitRules,
-  ...ROOM_RULES,
+  ...QUOTA_RULES,
   ...STORAGE_BOUNDS,
   ...WATCH_RULES,
   ...JOIN_RULES,

@@ -1,18 +1,24 @@
 import { describe, expect, it } from "vitest";
 import { memoryLimits } from "./memory-limits.js";
-import { isHeapSpent, ownRoom, roomIn } from "./store-room.js";
+import { isHeapExhausted, ownQuota, quotaFor } from "./store-room.js";
 
 const MIB = 2 ** 20;
 
-describe("the room of a store", () => {
+describe("store memory quota", () => {
   it.each([
     { name: "a small heap", old: 200, young: 48, machine: 24_000, gives: [102, 16_620] },
-    { name: "a usual one", old: 4_096, young: 48, machine: 24_000, gives: [3_024, 16_620] },
+    { name: "a typical heap", old: 4_096, young: 48, machine: 24_000, gives: [3_024, 16_620] },
     { name: "a small container", old: 256, young: 3, machine: 512, gives: [144, 179] },
     { name: "a large young generation", old: 512, young: 384, machine: 1_024, gives: [336, 302] },
-    { name: "less than the reserves", old: 64, young: 3, machine: 160, gives: [16, 20] },
-  ])("leaves the rest of $name to everything else", ({ old, young, machine, gives }) => {
-    const room = roomIn({
+    {
+      name: "a process smaller than the reserves",
+      old: 64,
+      young: 3,
+      machine: 160,
+      gives: [16, 20],
+    },
+  ])("computes the quota for $name", ({ old, young, machine, gives }) => {
+    const room = quotaFor({
       oldBytes: old * MIB,
       youngBytes: young * MIB,
       machineBytes: machine * MIB,
@@ -21,10 +27,10 @@ describe("the room of a store", () => {
     expect([heapBytes, totalBytes].map((bytes) => Math.floor(bytes / MIB))).toEqual(gives);
   });
 
-  it("is what storeBytesMax says, if that is set", () => {
+  it("uses storeBytesMax if it is set", () => {
     const limits = memoryLimits();
-    expect(ownRoom({ storeBytesMax: 0 })).toEqual(roomIn(limits));
-    expect(ownRoom({ storeBytesMax: 5 })).toEqual({ heapBytes: 5, totalBytes: 5 });
+    expect(ownQuota({ storeBytesMax: 0 })).toEqual(quotaFor(limits));
+    expect(ownQuota({ storeBytesMax: 5 })).toEqual({ heapBytes: 5, totalBytes: 5 });
   });
 
   it.each([
@@ -33,9 +39,9 @@ describe("the room of a store", () => {
     { used: 3_600, limit: 4_096, spent: false },
     { used: 3_700, limit: 4_096, spent: true },
   ])(
-    "tells $used of $limit MiB of heap from what a start can do with",
+    "decides whether $used of $limit MiB means that the heap is nearly exhausted",
     ({ used, limit, spent }) => {
-      expect(isHeapSpent(used * MIB, limit * MIB)).toBe(spent);
+      expect(isHeapExhausted(used * MIB, limit * MIB)).toBe(spent);
     },
   );
 });

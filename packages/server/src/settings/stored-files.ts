@@ -9,8 +9,8 @@ import {
 import type { ResolvedSettings } from "../options.js";
 
 /**
- * Adjusts the settings of a command that opens another program's directory, so that it neither removes the
- * snapshots and spare segments that the owner keeps, nor creates segments of another size.
+ * Adjusts the settings of a command that opens another program's directory, so that it keeps the
+ * owner's snapshots, spare segments and segment size.
  */
 export async function keepingStoredFiles(
   settings: ResolvedSettings,
@@ -25,7 +25,7 @@ export async function keepingStoredFiles(
   return { ...settings, storage };
 }
 
-/** `undefined` for a log that is missing or damaged, which the start then reports. */
+/** Returns `undefined` if the log is missing or damaged, which startup then reports. */
 async function newestSegmentBytes({
   path,
   fileSystem,

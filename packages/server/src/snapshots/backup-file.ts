@@ -6,11 +6,11 @@ import { encodeSnapshotRecords } from "@d-engine/codec";
 import { EngineError, SNAPSHOT_NAMESPACE } from "@d-engine/core";
 import type { SnapshotPieces } from "./read-snapshot.js";
 
-/** A backup whose bytes are those that were saved. */
+/** A backup file that has passed checksum verification. */
 export interface BackupFile {
-  /** Of the snapshot in it, without the seal behind it. */
+  /** The size of the snapshot in bytes, excluding the trailing checksum. */
   readonly bytes: number;
-  /** SHA-256 of the snapshot, 64 hexadecimal digits. */
+  /** The SHA-256 of the snapshot, as 64 hex digits. */
   readonly checksum: string;
 }
 
@@ -23,10 +23,10 @@ const seal = encodeSnapshotRecords([
 const sealHead = seal.subarray(0, seal.length - digestBytes);
 
 /**
- * Reads a backup through and compares it with the checksum at its end.
+ * Reads a whole backup file and verifies it against its trailing checksum.
  *
- * @throws EngineError `DATA_CORRUPTION` for a file that was changed, cut short or is no backup,
- *   `INVALID_REQUEST` for one that cannot be read; both name it
+ * @throws EngineError `DATA_CORRUPTION` if the file was modified or truncated or is not a backup,
+ *   `INVALID_REQUEST` if it cannot be read. Both errors include the path.
  */
 export async function verifyBackup(path: string): Promise<BackupFile> {
   checkVerifyBackup({ path });
@@ -37,13 +37,13 @@ export async function verifyBackup(path: string): Promise<BackupFile> {
   if (Buffer.compare(found, digest) !== 0) {
     corrupt(
       path,
-      `has the checksum ${found.toString("hex")}, not ${Buffer.from(digest).toString("hex")}`,
+      `has the checksum ${found.toString("hex")}, expected ${Buffer.from(digest).toString("hex")}`,
     );
   }
   return { bytes, checksum: found.toString("hex") };
 }
 
-/** The snapshot in a backup that was verified. */
+/** Streams the snapshot in a verified backup. `bytes` comes from `verifyBackup`. */
 export function backupPieces(path: string, bytes: number): AsyncIterable<Uint8Array> {
   return createReadStream(path, { end: bytes - 1, highWaterMark: pieceBytes });
 }
@@ -51,8 +51,8 @@ export function backupPieces(path: string, bytes: number): AsyncIterable<Uint8Ar
 const pieceBytes = 256 * 1024;
 
 /**
- * The snapshot in the bytes of a backup, whose checksum is compared at its end; bytes without one are
- * passed on as they are.
+ * Strips a backup's trailing checksum and verifies it at the end of the stream. Input without a
+ * checksum passes through unchanged.
  *
  * @throws EngineError `DATA_CORRUPTION`
  */
@@ -72,7 +72,10 @@ export async function* withoutSeal(pieces: SnapshotPieces): AsyncGenerator<Uint8
   }
   const found = hash.digest();
   if (Buffer.compare(found, held.subarray(sealHead.length)) !== 0) {
-    corrupt("the backup", `has the checksum ${found.toString("hex")}, not that at its end`);
+    corrupt(
+      "the backup",
+      `has the checksum ${found.toString("hex")}, which does not match its stored checksum`,
+    );
   }
 }
 
@@ -84,11 +87,11 @@ async function readSeal(
     const stats = await file.stat();
     if (!stats.isFile()) unreadable(path, new Error("it is not a file"));
     const bytes = stats.size - seal.length;
-    if (bytes < 1) corrupt(path, `has ${stats.size} bytes, too few for a backup`);
+    if (bytes < 1) corrupt(path, `has only ${stats.size} bytes, too few for a backup`);
     const end = Buffer.alloc(seal.length);
     await file.read(end, 0, seal.length, bytes);
     if (Buffer.compare(end.subarray(0, sealHead.length), sealHead) !== 0) {
-      corrupt(path, "does not end with a checksum: it was cut short, or is no backup");
+      corrupt(path, "does not end with a checksum: it is truncated or not a backup");
     }
     return { bytes, digest: end.subarray(sealHead.length) };
   } finally {

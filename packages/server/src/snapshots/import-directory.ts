@@ -23,16 +23,16 @@ import {
 
 export interface ImportDirectoryOptions extends Omit<RestoreDirectoryOptions, "file"> {
   readonly state: ForeignState;
-  /** Of what the state was read from: the same for each member. */
+  /** A checksum of the import's source. Must be the same for every member. */
   readonly checksum: string;
 }
 
 /**
- * Makes the data directory of one member of a new cluster from the state of another store, whose revisions go
- * on: unlike a backup it is not restored beside a cluster that might give out the same. The directory is there
- * as a whole or not at all.
+ * Atomically creates the data directory for one member of a new cluster from another store's state.
+ * Revisions continue from the source. Unlike a restore, an import does not skip ahead, because no
+ * other cluster is expected to issue the same revisions.
  *
- * @throws EngineError as `restoreDirectory`
+ * @throws EngineError with the same codes as `restoreDirectory`
  */
 export async function importDirectory(options: ImportDirectoryOptions): Promise<RestoredDirectory> {
   const { state, checksum } = options;
@@ -44,7 +44,7 @@ export async function importDirectory(options: ImportDirectoryOptions): Promise<
   return { identity, checksum, dataDir };
 }
 
-/** Stands for all that happened elsewhere. */
+/** A synthetic log position that represents the source store's whole history. */
 const firstEntry: LogId = { index: 1 as LogIndex, term: 1 as Term };
 
 async function* snapshotOf(
@@ -59,7 +59,7 @@ async function* snapshotOf(
   let bytes = 0;
   const reader = new KvSnapshotReader();
   for (const record of foreignStateRecords(state)) {
-    // What no store can have is told now, and not when the node starts.
+    // Validate each record now, so that bad data fails the import and not the node's start.
     reader.read(record);
     batch.push(record);
     bytes += record.key.length + record.value.length;

@@ -13,44 +13,44 @@ import { readSystemRecord } from "@d-engine/node";
 import { withoutSeal } from "./backup-file.js";
 import { orCorrupt, readSnapshot, type SnapshotPieces } from "./read-snapshot.js";
 
-/** What `inspectSnapshot` finds in a snapshot. */
+/** The result of `inspectSnapshot`. */
 export interface SnapshotSummary {
   readonly format: number;
   readonly meta: SnapshotMeta;
-  /** Size of the snapshot; of a backup without the checksum at its end. */
+  /** The size of the snapshot in bytes. For a backup, this excludes the trailing checksum. */
   readonly bytes: number;
   readonly records: number;
-  /** Ascending by the first byte of the keys. */
+  /** Record counts and sizes per namespace, in ascending order. */
   readonly namespaces: readonly NamespaceSummary[];
-  /** The members; `undefined` when the snapshot names none. */
+  /** The cluster membership, or `undefined` if the snapshot has none. */
   readonly configuration: MembershipConfiguration | undefined;
-  /** The data directory of each member that has met a leader, by node id. */
+  /** The instance id of each member's data directory, by node id, once a leader has recorded it. */
   readonly instances: ReadonlyMap<NodeId, string>;
-  /** `undefined` for a state machine of another kind. */
+  /** A summary of the key-value store, or `undefined` for a custom state machine. */
   readonly store: StoreSummary | undefined;
 }
 
-/** The records whose keys begin with one byte. */
+/** A summary of one namespace: the records whose keys start with the same byte. */
 export interface NamespaceSummary {
   readonly namespace: number;
   readonly records: number;
-  /** Of their keys and values, without the frames around them. */
+  /** The total size of the keys and values, excluding framing. */
   readonly bytes: number;
 }
 
-/** The key-value store in a snapshot. */
+/** A summary of the key-value store in a snapshot. */
 export interface StoreSummary {
   readonly revision: number;
   /** The oldest revision that can be read. */
   readonly oldestRevision: number;
   readonly keys: number;
-  /** Of all keys and values. */
+  /** The total size of all keys and values. */
   readonly bytes: number;
-  /** Changes of the retained history. */
+  /** The number of events in the retained history. */
   readonly events: number;
-  /** Those of single puts among them. */
+  /** The number of leases, including those of single keys with a TTL. */
   readonly leases: number;
-  /** Client sessions, each of which is one of the leases. */
+  /** The number of client sessions. Each is also counted as a lease. */
   readonly sessions: number;
   readonly users: number;
   readonly roles: number;
@@ -58,7 +58,8 @@ export interface StoreSummary {
 
 export interface InspectSnapshotOptions {
   /**
-   * Whose records the snapshot holds: those of a `custom` state machine are counted, not read.
+   * The kind of state machine that wrote the snapshot. `custom` records are counted but not
+   * decoded.
    * @defaultValue "keyValue"
    */
   readonly stateMachine?: "keyValue" | "custom";
@@ -69,11 +70,11 @@ const checkInspectSnapshot = declareOptions<InspectSnapshotOptions>("inspectSnap
 });
 
 /**
- * Reads a whole snapshot or backup and says what it holds, checking all that can be checked without
- * restoring it. In memory there is one piece at a time.
+ * Summarizes a snapshot or backup, validating as much as is possible without restoring it. Holds
+ * only one piece in memory at a time.
  *
- * Rejects with `DATA_CORRUPTION` for bytes that are no snapshot, `VERSION_MISMATCH` for one that
- * only a newer version can read.
+ * Rejects with `DATA_CORRUPTION` if the input is not a valid snapshot, or `VERSION_MISMATCH` if it
+ * needs a newer version.
  *
  * @example
  * const { store } = await inspectSnapshot(createReadStream("backup.snapshot"));
@@ -90,7 +91,7 @@ export async function inspectSnapshot(
     head = part;
     for (const record of part.records) findings.take(record);
   }
-  // Without a head the stream has been refused already.
+  // `readSnapshot` has already thrown if the header was missing.
   const { meta, bytes } = head as NonNullable<typeof head>;
   return { format: SNAPSHOT_FORMAT, meta, bytes, ...findings.end() };
 }

@@ -3,7 +3,7 @@ import { KvStateMachine, type KvView } from "@d-engine/kv";
 import { readSnapshot, type SnapshotPieces } from "./read-snapshot.js";
 
 /**
- * The key-value store that a backup, or a snapshot, was made of. It takes as much memory as in a node.
+ * Loads the key-value store from a backup or snapshot. Uses as much memory as a node would.
  *
  * @throws EngineError `DATA_CORRUPTION`, `VERSION_MISMATCH`
  */

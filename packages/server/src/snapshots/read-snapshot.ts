@@ -1,23 +1,26 @@
 import { CodecError, SnapshotDecoder, type SnapshotMeta } from "@d-engine/codec";
 import { EngineError, type SnapshotRecord } from "@d-engine/core";
 
-/** The bytes of a snapshot file, cut anywhere: `SnapshotFile.pieces`, or a stream of a file. */
+/**
+ * The bytes of a snapshot file in pieces of any size, such as `SnapshotFile.pieces` or a file
+ * stream.
+ */
 export type SnapshotPieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
-/** Records that came together, and the head of their file. */
+/** A batch of decoded records, along with the file's header. */
 export interface SnapshotPart {
   readonly meta: SnapshotMeta;
   readonly records: readonly SnapshotRecord[];
-  /** Bytes of the file up to here. */
+  /** Bytes of the file read so far. */
   readonly bytes: number;
 }
 
 /**
- * Reads a snapshot file in parts, the first of them as soon as the head is known. What a part
- * holds is valid until the next one is asked for. Believe nothing before the end is reached.
+ * Decodes a snapshot file incrementally, starting as soon as the header is read. Each part is valid
+ * only until the next is requested. The file is not verified until the end is reached.
  *
- * Rejects with `DATA_CORRUPTION` for bytes that are no snapshot, `VERSION_MISMATCH` for one of a
- * newer version.
+ * Rejects with `DATA_CORRUPTION` if the input is not a valid snapshot, or `VERSION_MISMATCH` if it
+ * needs a newer version.
  */
 export async function* readSnapshot(pieces: SnapshotPieces): AsyncGenerator<SnapshotPart> {
   const decoder = new SnapshotDecoder();
@@ -29,7 +32,7 @@ export async function* readSnapshot(pieces: SnapshotPieces): AsyncGenerator<Snap
   orCorrupt(() => decoder.end());
 }
 
-/** Runs `read`; bytes that cannot be read are damage, as they were written by a node. */
+/** Runs `read` and reports decoding errors as corruption, since a node wrote the bytes. */
 export function orCorrupt<T>(read: () => T): T {
   try {
     return read();

@@ -15,34 +15,35 @@ import {
 import { KvBackupTransform } from "@d-engine/kv";
 import { readSnapshot, type SnapshotPieces } from "./read-snapshot.js";
 
-/** Makes of a state machine's records in a backup those of a new cluster. Reads one backup. */
+/**
+ * Rewrites a state machine's records from a backup for a new cluster. Use one instance per backup.
+ */
 export interface BackupTransform {
-  /** What to take instead of the next record; `undefined` for nothing. */
+  /** Returns the record to write in place of this one, or `undefined` to drop it. */
   next(record: SnapshotRecord): SnapshotRecord | undefined;
-  /** Called behind the last one. Throws when some are missing. */
+  /** Called after the last record. Throws if records are missing. */
   end(): void;
 }
 
 export interface RestoreBackupOptions {
-  /** With whom the new cluster starts, one voter at least. The same for every member. */
+  /** The new cluster's members, including at least one voter. Must be the same on every member. */
   readonly members: readonly Member[];
-  /** For a state machine of one's own. @defaultValue that of the key-value store */
+  /** The transform for a custom state machine. @defaultValue the key-value store's transform */
   readonly stateMachine?: BackupTransform;
 }
 
 /**
- * Makes of a backup the snapshot that a new cluster starts with (rule R19). The store's revision is
- * raised by 10^9 and everything older is compacted, so that no revision and no token is ever given
- * out twice; keys that end with a lease are gone, so that no lock returns. The old members and
- * their data directories are forgotten.
+ * Converts a backup into the initial snapshot of a new cluster. The revision is raised by 10^9 and
+ * older history is compacted, so that no revision or fencing token is issued twice. Keys attached
+ * to a lease are dropped, so that no lock comes back. The old membership is discarded.
  *
- * It keeps the position in the log that the backup was made at, and the new cluster's log begins
- * behind it. So *every* member must start from these bytes, which are the same wherever they are
- * made of the same backup and members: a majority that began empty could elect a leader without
- * the data. The new cluster needs an id of its own, so that it never meets the old one.
+ * The snapshot keeps the backup's log position, and the new log starts after it. *Every* member
+ * must therefore start from this snapshot, or a majority that started empty could elect a leader
+ * without the data. The same backup and members always yield the same bytes. Give the new cluster
+ * its own id, so that it never talks to the old one.
  *
- * Rejects with `INVALID_REQUEST` for members that no cluster can have, `DATA_CORRUPTION` and
- * `VERSION_MISMATCH` as reading a snapshot does. Use nothing of what came before a rejection.
+ * Rejects with `INVALID_REQUEST` for invalid members, and with `DATA_CORRUPTION` or
+ * `VERSION_MISMATCH` for an unreadable backup. After a rejection, discard all earlier output.
  *
  * @example
  * for await (const piece of restoreBackup(backup.pieces(256 * 1024), { members })) {
@@ -80,10 +81,10 @@ function restoredRecord(
   throw newerVersion(`the backup has a record of namespace 0x${namespace.toString(16)}`);
 }
 
-/** That of a cluster which has just begun: before the first entry of its log. */
+/** Builds the configuration record of a new cluster, positioned before its first log entry. */
 function configurationRecord(given: readonly Member[]): SnapshotRecord {
   if (!given.some(({ status }) => status === "active")) {
-    throw new EngineError("INVALID_REQUEST", "a cluster is restored with one voter at least");
+    throw new EngineError("INVALID_REQUEST", "a restored cluster needs at least one voter");
   }
   const members = [...given].sort((a, b) => a.id - b.id);
   try {

@@ -22,24 +22,26 @@ import { backupPieces, verifyBackup } from "./backup-file.js";
 import { readSnapshot } from "./read-snapshot.js";
 import { restoreBackup } from "./restore-backup.js";
 
-/** What a new data directory is made of. */
+/** Options for `restoreDirectory`. */
 export interface RestoreDirectoryOptions {
-  /** Path of a backup. */
+  /** The path of the backup file. */
   readonly file: string;
-  /** Is made; may exist, also as a mount, if it holds no data. */
+  /**
+   * The data directory to create. It may already exist, even as a mount point, if it holds no data.
+   */
   readonly dataDir: string;
   /**
-   * The member that the directory is for; `"auto"` is the one whose address begins with the host name of
-   * this machine, or with one of its IP addresses.
+   * The id of the member that will use the directory. `"auto"` selects the member whose address
+   * starts with this machine's host name or one of its IP addresses.
    * @defaultValue `"auto"` if `initialCluster` is a pattern, else 1
    */
   readonly nodeId?: number | "auto" | undefined;
   /**
-   * All members of the new cluster, as many as it shall have; the same for each of them. A list or a pattern
-   * as text will do, as for a node that starts.
+   * All members of the new cluster, in any form that the `initialCluster` setting accepts. Must be
+   * the same for every member.
    */
   readonly initialCluster: InitialCluster | string;
-  /** Tells two clusters apart that are restored of one backup; the same for each member. */
+  /** Distinguishes clusters restored from the same backup. Must be the same for every member. */
   readonly clusterToken?: string | undefined;
 }
 
@@ -55,24 +57,23 @@ const checkRestoreDirectory = declareCall("restoreDirectory", {
   }),
 });
 
-/** What was restored. */
+/** The result of `restoreDirectory`. */
 export interface RestoredDirectory {
   readonly identity: NodeIdentity;
-  /** SHA-256 of the snapshot in the backup, 64 hexadecimal digits. */
+  /** The SHA-256 of the snapshot in the backup, as 64 hex digits. */
   readonly checksum: string;
-  /** Absolute. */
+  /** The absolute path of the data directory. */
   readonly dataDir: string;
 }
 
 /**
- * Makes the data directory of one member of a new cluster from a backup (rule R19). The members
- * may be others, and more or fewer, than those of the cluster that was backed up. Each of them
- * restores the same backup with the same initial cluster and token, by which they come to the same
- * cluster id. The directory is there as a whole or not at all.
+ * Atomically creates the data directory for one member of a new cluster from a backup. The new
+ * cluster's members and size may differ from the original's. Restore every member with the same
+ * backup, `initialCluster` and token, so that they derive the same cluster id.
  *
- * @throws EngineError `DATA_CORRUPTION`, naming the file, when it is not what was saved,
- *   `INVALID_REQUEST` for a directory that is not empty or members that no cluster can have,
- *   `VERSION_MISMATCH`, `DISK_FULL`, `STORAGE_IO_ERROR`
+ * @throws EngineError `DATA_CORRUPTION` if the backup is damaged, `INVALID_REQUEST` if the
+ *   directory is not empty or the members are invalid, `VERSION_MISMATCH`, `DISK_FULL`,
+ *   `STORAGE_IO_ERROR`
  * @example
  * await restoreDirectory({ file: "backup", dataDir: "./data", initialCluster: { 1: "host:9081" } });
  */
@@ -90,7 +91,7 @@ export async function restoreDirectory(
   return { identity, checksum, dataDir };
 }
 
-/** Makes the data directory of a member from the bytes of a backup, which are read twice. */
+/** Creates a member's data directory from a backup. Calls `pieces` twice. */
 export async function makeRestored(
   dataDir: string,
   identity: NodeIdentity,
@@ -102,7 +103,7 @@ export async function makeRestored(
   await makeFilled(dataDir, identity, lastIncluded, restoreBackup(pieces(), { members }), tuning);
 }
 
-/** The same from a snapshot that is of the new cluster already. */
+/** Creates a member's data directory from a snapshot already converted for the new cluster. */
 export async function makeFilled(
   dataDir: string,
   identity: NodeIdentity,
@@ -118,7 +119,7 @@ export async function makeFilled(
   }
 }
 
-/** The checksum in the token makes the id another than that of the cluster that was backed up. */
+/** Mixes the checksum into the token, so that the cluster id differs from the original's. */
 export function identityOf(
   options: Omit<RestoreDirectoryOptions, "file" | "dataDir">,
   checksum: string,
@@ -154,7 +155,7 @@ async function fill(
     await writer.abort();
     throw error;
   }
-  // No member may take part in an election of a term that the snapshot is already ahead of.
+  // Persist the snapshot's term, so that no member votes or campaigns in an earlier one.
   await persistTerm(storage, lastIncluded.term);
 }
 

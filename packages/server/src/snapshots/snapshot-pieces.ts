@@ -10,15 +10,15 @@ import {
   type StateMachine,
 } from "@d-engine/core";
 
-/** A state of which a snapshot can be written where no node runs. */
-export interface StandingState {
+/** A state that can be written as a snapshot without a running node. */
+export interface OfflineState {
   readonly meta: SnapshotMeta;
   readonly configuration: MembershipConfiguration;
   readonly stateMachine: Required<Pick<StateMachine, "snapshot">>;
 }
 
-/** The bytes of a snapshot file, piece by piece; the same each time. */
-export async function* snapshotPieces(state: StandingState): AsyncGenerator<Uint8Array> {
+/** Encodes the state as a snapshot file, piece by piece. The output is deterministic. */
+export async function* snapshotPieces(state: OfflineState): AsyncGenerator<Uint8Array> {
   const { meta, configuration, stateMachine } = state;
   const key = Uint8Array.of(SNAPSHOT_NAMESPACE.configuration);
   yield encodeSnapshotMeta(meta);

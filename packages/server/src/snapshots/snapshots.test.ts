@@ -41,7 +41,7 @@ const meta = {
 };
 const text = (value: string) => new TextEncoder().encode(value);
 
-/** A file as a node writes it: configuration, instances, and a store of 40 keys. */
+/** Builds a snapshot as a node would write it: configuration, instances and a store of 40 keys. */
 function snapshotFile(): Uint8Array {
   const store = new KvStateMachine();
   const machine = new SystemStateMachine(store);
@@ -93,7 +93,7 @@ async function refusalOf(call: Promise<unknown>): Promise<string | undefined> {
 }
 
 describe("inspectSnapshot", () => {
-  it.each([1, 7, 1_000_000])("sums up what a file in pieces of %i bytes holds", async (size) => {
+  it.each([1, 7, 1_000_000])("summarizes a file read in pieces of %i bytes", async (size) => {
     const found = await inspectSnapshot(cut(file, size));
     expect(found).toMatchObject({
       format: 1,
@@ -124,7 +124,7 @@ describe("inspectSnapshot", () => {
     });
   });
 
-  it("counts the records of another state machine without reading them", async () => {
+  it("counts a custom state machine's records without decoding them", async () => {
     const own = encodeSnapshotRecords([{ key: Uint8Array.of(0x20, 9), value: text("mine") }]);
     const bytes = joined([encodeSnapshotMeta(meta), own]);
     const found = await inspectSnapshot([bytes], { stateMachine: "custom" });
@@ -133,32 +133,32 @@ describe("inspectSnapshot", () => {
     expect(await refusalOf(inspectSnapshot([bytes]))).toBe("DATA_CORRUPTION");
   });
 
-  it("refuses a file that was cut anywhere, also between two records", async () => {
+  it("rejects a file truncated anywhere, including between records", async () => {
     for (let length = 0; length < file.length; length += 3) {
       const refusal = await refusalOf(inspectSnapshot([file.slice(0, length)]));
       expect(refusal, `${length} bytes`).toBe("DATA_CORRUPTION");
     }
   });
 
-  it("refuses two configurations", async () => {
+  it("rejects a snapshot with two configurations", async () => {
     const record = { key: Uint8Array.of(1), value: encodeConfigurationRecord(configuration) };
     const bytes = joined([encodeSnapshotMeta(meta), encodeSnapshotRecords([record, record])]);
     expect(await refusalOf(inspectSnapshot([bytes]))).toBe("DATA_CORRUPTION");
   });
 });
 
-describe("restoreBackup (rule R19)", () => {
+describe("restoreBackup", () => {
   const newMembers = [5, 4].map((id) => ({
     id: nodeId(id),
     address: `new:${id}`,
     status: "active" as const,
   }));
 
-  it("keeps the data and its position, and begins with the members given", async () => {
+  it("keeps the data and log position, and installs the given members", async () => {
     const restored = await collected(restoreBackup(cut(file, 50), { members: newMembers }));
     const found = await inspectSnapshot([restored]);
     expect(found.meta).toEqual(meta);
-    // What watchers and readers knew of the old cluster is compacted (R19).
+    // The old cluster's history is compacted, so watchers and readers cannot resume from it.
     expect(found.store).toMatchObject({
       revision: 1_000_000_040,
       oldestRevision: 1_000_000_040,
@@ -181,13 +181,13 @@ describe("restoreBackup (rule R19)", () => {
     expect((machine.inner as KvStateMachine).get(text("k7"))).toEqual(text("value"));
   });
 
-  it("makes the same bytes for every member", async () => {
+  it("produces the same bytes for every member", async () => {
     const one = await collected(restoreBackup(cut(file, 50), { members: newMembers }));
     const reversed = { members: [...newMembers].reverse() };
     expect(await collected(restoreBackup([file], reversed))).toEqual(one);
   });
 
-  it("leaves the records of another state machine to its transform", async () => {
+  it("passes a custom state machine's records to its transform", async () => {
     const own = { key: Uint8Array.of(0x50), value: text("mine") };
     const bytes = joined([encodeSnapshotMeta(meta), encodeSnapshotRecords([own])]);
     let ended = false;
@@ -208,13 +208,13 @@ describe("restoreBackup (rule R19)", () => {
   it.each([
     { name: "no members", bad: [] },
     { name: "no voter", bad: [{ ...members[0]!, status: "readOnly" as const }] },
-    { name: "a member twice", bad: [members[0]!, members[0]!] },
-  ])("refuses $name", async ({ bad }) => {
+    { name: "a duplicate member", bad: [members[0]!, members[0]!] },
+  ])("rejects $name", async ({ bad }) => {
     const refusal = await refusalOf(collected(restoreBackup([file], { members: bad })));
     expect(refusal).toBe("INVALID_REQUEST");
   });
 
-  it("refuses a namespace of a newer version, and a backup that was cut short", async () => {
+  it("rejects an unknown namespace and a truncated backup", async () => {
     const unknown = encodeSnapshotRecords([{ key: Uint8Array.of(3), value: text("") }]);
     const bytes = joined([encodeSnapshotMeta(meta), unknown]);
     expect(await refusalOf(collected(restoreBackup([bytes], { members })))).toBe(
@@ -226,7 +226,7 @@ describe("restoreBackup (rule R19)", () => {
 });
 
 describe("damaged snapshots", () => {
-  it("are summed up, restored or refused, and nothing else", async () => {
+  it("either succeeds or fails with a known error on any input", async () => {
     const damages = fc.array(fc.tuple(fc.nat(file.length - 1), fc.nat(255)), { maxLength: 3 });
     const bytes = fc.oneof(
       fc.tuple(damages, fc.nat(file.length)).map(([changes, length]) => {

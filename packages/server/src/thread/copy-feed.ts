@@ -1,11 +1,13 @@
 import { type KvRecord, type KvStateMachine, type KvView, recordValue } from "@d-engine/kv";
 import type { CopyMessage } from "./thread-messages.js";
 
-/** Of one message; a revision that has more goes whole. */
+/** Target size of one message. A larger revision is still sent whole. */
 const copiedBytesMax = 256 * 1024;
-/** That the other thread has not taken yet. Beyond that it is told how far behind it is, and no more. */
-const untakenBytesMax = 8 * 1024 * 1024;
-/** What a change costs beside its key and value. */
+/**
+ * Maximum unacknowledged bytes. Beyond this, the other thread only receives the applied revision.
+ */
+const unackedBytesMax = 8 * 1024 * 1024;
+/** The overhead of one change, on top of its key and value. */
 const changeBytes = 64;
 
 interface Filling {
@@ -22,51 +24,53 @@ interface Following {
 type Position = Filling | Following;
 
 /**
- * Feeds a copy of a store in another thread: first what a view of it holds, then each revision out of
- * the history. So nothing is kept for a thread that does not read: it goes on from there later,
- * or is filled anew when the history does not reach back so far.
+ * Replicates a store to another thread: first the contents of a view, then each revision from the
+ * history. Nothing is buffered for a thread that is not reading. It resumes later, or starts over
+ * if the history has been compacted past its position.
  */
 export class CopyFeed {
   readonly #store: KvStateMachine;
   #position: Position;
   #isNew = true;
-  #untakenBytes = 0;
-  /** The revision that the other thread knows to be applied. */
-  #told = -1;
+  #unackedBytes = 0;
+  /** The applied revision last reported to the other thread. */
+  #reportedRevision = -1;
 
   constructor(store: KvStateMachine) {
     this.#store = store;
     this.#position = { kind: "filling", view: store.view(), after: undefined };
   }
 
-  /** Whether `take` has something that the other thread has room for. */
+  /** Whether there are changes to send and the other thread has capacity for them. */
   get hasMore(): boolean {
-    if (this.#untakenBytes >= untakenBytesMax) return false;
+    if (this.#unackedBytes >= unackedBytesMax) return false;
     const position = this.#position;
     return position.kind === "filling" || position.revision !== this.#store.revision;
   }
 
-  /** The other thread has room again. */
+  /** Records that the other thread has consumed `bytes`. */
   taken(bytes: number): void {
-    this.#untakenBytes -= bytes;
+    this.#unackedBytes -= bytes;
   }
 
-  /** What goes before everything that is told now: nobody there may know more than the copy says. */
+  /**
+   * Returns the copy update. Send it before any response, so that no caller gets ahead of the copy.
+   */
   take(): CopyMessage | undefined {
     const applied = this.#store.revision;
-    if (!this.hasMore && applied === this.#told) return undefined;
+    if (!this.hasMore && applied === this.#reportedRevision) return undefined;
     const changes = new Changes();
-    if (this.hasMore) this.#gather(changes);
+    if (this.hasMore) this.#collect(changes);
     const position = this.#position;
     const revision = position.kind === "filling" ? undefined : position.revision;
     const message = changes.message({ isNew: this.#isNew, revision, applied });
     if (changes.bytes > 0) this.#isNew = false;
-    this.#told = applied;
-    this.#untakenBytes += changes.bytes;
+    this.#reportedRevision = applied;
+    this.#unackedBytes += changes.bytes;
     return message;
   }
 
-  #gather(changes: Changes): void {
+  #collect(changes: Changes): void {
     const store = this.#store;
     let position = this.#position;
     if (position.kind === "following" && position.revision + 1 < store.oldestEventRevision) {
@@ -74,7 +78,7 @@ export class CopyFeed {
       position = { kind: "filling", view: store.view(), after: undefined };
     }
     if (position.kind === "filling") position = filled(changes, position);
-    // A view may have become old while it was sent; then the next message begins anew.
+    // If the history was compacted while the view was being sent, the next message starts over.
     if (position.kind === "following" && position.revision + 1 >= store.oldestEventRevision) {
       position = followed(changes, position, store);
     }
@@ -110,7 +114,7 @@ function followed(changes: Changes, from: Following, store: KvStateMachine): Pos
   return { kind: "following", revision: isWhole ? store.revision : revision };
 }
 
-/** Changes of keys on their way: all values in one array, which is far cheaper to send. */
+/** A batch of key changes. All values share one array, which is much cheaper to send. */
 class Changes {
   readonly #keys: string[] = [];
   readonly #lengths: number[] = [];

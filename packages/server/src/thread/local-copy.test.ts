@@ -9,7 +9,7 @@ import { LeasePublisher, LeaseReader, newLeaseMemory } from "./shared-lease.js";
 const slab = new Slab();
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-/** A store, and a copy of it that gets what the test lets through. */
+/** Builds a store and a local copy that is updated only when the test calls `send`. */
 function pair(options = {}) {
   const store = new KvStateMachine();
   const lease = newLeaseMemory();
@@ -31,7 +31,9 @@ function pair(options = {}) {
     put: (key: string, value: string) => apply(encodePut(slab, bytes(key), bytes(value))),
     delete: (key: string) => apply(encodeDelete(slab, bytes(key))),
     compact: () => apply(encodeKvWrite(slab, { kind: "compact", revision: store.revision })),
-    /** What one turn sends; `taken` as long as the other thread is not busy. */
+    /**
+     * Delivers one message. `taken: false` simulates a busy thread that does not acknowledge it.
+     */
     send: ({ taken = true } = {}): void => {
       const message = feed.take();
       if (message === undefined) return;
@@ -41,8 +43,8 @@ function pair(options = {}) {
   };
 }
 
-describe("a copy of the applied keys", () => {
-  it("answers when it has all that was told, and only the levels that it can", () => {
+describe("LocalCopy", () => {
+  it("serves reads only when current, and only at levels it supports", () => {
     const { copy, put, send } = pair();
     expect(copy.read("k", "eventual")).toBe(ELSEWHERE);
     put("k", "1");
@@ -54,14 +56,14 @@ describe("a copy of the applied keys", () => {
     expect(copy.read("none", "eventual")).toBeUndefined();
     expect(copy.read("k", undefined)).toBe(ELSEWHERE);
     expect(copy.read("k", "linearizable")).toBe(ELSEWHERE);
-    // Whether such a key can be is for the engine to say.
+    // Only the engine can decide whether these keys are valid.
     expect(copy.read("", "eventual")).toBe(ELSEWHERE);
     expect(copy.read("k".repeat(300), "eventual")).toBe(ELSEWHERE);
     copy.end();
     expect(copy.read("k", "eventual")).toBe(ELSEWHERE);
   });
 
-  it("has all keys of a revision that takes several messages", () => {
+  it("receives every key of a revision larger than the message limit", () => {
     const { copy, store, send } = pair();
     const success = Array.from({ length: 6 }, (_, at) => ({
       ...{ kind: "leasePut", lease: 0, ttlMs: 0 },
@@ -74,13 +76,13 @@ describe("a copy of the applied keys", () => {
     for (const { key, value } of success) expect(copy.read(key, "eventual")).toEqual(value);
   });
 
-  it("leaves a level that may not be asked for to the engine, which refuses it", () => {
+  it("defers a disallowed consistency level to the engine", () => {
     const { copy, send } = pair({ defaultConsistency: "lease", allowClientOverride: false });
     send();
     expect(copy.read("k", "eventual")).toBe(ELSEWHERE);
   });
 
-  it("is filled and follows in parts, and is not read from in between", () => {
+  it("syncs over several messages and serves no reads until it is current", () => {
     const { store, copy, feed, put, send, ...more } = pair();
     const value = "v".repeat(50_000);
     for (let at = 0; at < 20; at += 1) put(`k${at}`, value);
@@ -97,7 +99,7 @@ describe("a copy of the applied keys", () => {
     expect(store.keys).toBe(19);
   });
 
-  it("sends a thread that is busy no more than a bound, and goes on from there later", () => {
+  it("limits what is sent to a busy thread and resumes later", () => {
     const { copy, feed, put, send } = pair();
     const value = "v".repeat(1_000_000);
     let untaken = 0;
@@ -110,14 +112,14 @@ describe("a copy of the applied keys", () => {
     }
     expect(untaken).toBeLessThan(10_000_000);
     expect(feed.hasMore).toBe(false);
-    // It was told that there is more, so that it does not read what is old.
+    // The copy knows that it is behind, so it does not serve stale reads.
     expect(copy.read("k", "eventual")).toBe(ELSEWHERE);
     feed.taken(untaken);
     while (feed.hasMore) send();
     expect(Buffer.from(copy.read("k", "eventual") as Uint8Array).toString()).toBe(`${value}29`);
   });
 
-  it("is made anew when the history does not reach back", () => {
+  it("starts over when the history has been compacted", () => {
     const { copy, feed, put, send, compact, ...more } = pair();
     put("gone", "1");
     put("k", "1");
@@ -130,7 +132,7 @@ describe("a copy of the applied keys", () => {
     expect(copy.read("k", "eventual")).toEqual(bytes("4"));
   });
 
-  it("holds what the store holds, whatever is written and however it is sent", () => {
+  it("matches the store after random writes and deliveries", () => {
     const { store, copy, feed, put, send, compact, ...more } = pair();
     let seed = 7;
     const random = (below: number): number => {
@@ -154,17 +156,17 @@ describe("a copy of the applied keys", () => {
   });
 });
 
-describe("lease reads of a copy (R1, R3)", () => {
+describe("lease reads from a local copy", () => {
   const leaseMs = 60_000;
 
-  it("are answered while the lease holds, and the copy has all that anybody was told", () => {
+  it("serves reads only while the lease is valid and the copy has every visible write", () => {
     const { store, copy, publisher, put, send } = pair();
     put("k", "1");
     send();
     expect(copy.read("k", "lease")).toBe(ELSEWHERE);
     publisher.publish(performance.now() + leaseMs, store.revision);
     expect(copy.read("k", "lease")).toEqual(bytes("1"));
-    // Committed, and not applied yet: a follower may have answered it.
+    // Committed but not yet applied here: a follower may already have served the write.
     publisher.publish(Number.NEGATIVE_INFINITY, store.revision);
     expect(copy.read("k", "lease")).toBe(ELSEWHERE);
     put("k", "2");
@@ -175,7 +177,7 @@ describe("lease reads of a copy (R1, R3)", () => {
     expect(copy.read("k", "lease")).toEqual(bytes("2"));
   });
 
-  it("never see a lease beside an older revision than it speaks of (rule R1)", () => {
+  it("publishes the revision before the lease expiry", () => {
     const publisher = new LeasePublisher(newLeaseMemory());
     const store = vi.spyOn(Atomics, "store");
     publisher.publish(1_000, 7);
@@ -185,7 +187,7 @@ describe("lease reads of a copy (R1, R3)", () => {
     expect(values[0]).toBe(7n);
   });
 
-  it("end with the lease, to the microsecond, and there are none of a lone voter", () => {
+  it("stops at the exact lease expiry, and is disabled for a single voter", () => {
     const memory = newLeaseMemory();
     const publisher = new LeasePublisher(memory);
     const reader = new LeaseReader(memory);

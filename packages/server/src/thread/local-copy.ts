@@ -4,25 +4,25 @@ import { keyToString } from "@d-engine/codec";
 import { LeaseReader } from "./shared-lease.js";
 import type { CopyMessage, LocalReads } from "./thread-messages.js";
 
-/** A read that the engine has to answer, or to refuse. */
+/** Marks a read that the local copy cannot serve, so it must go to the engine. */
 export const ELSEWHERE = Symbol("elsewhere");
 
-/** Keys of this length every store takes. */
-const sureKeyBytes = 255;
+/** Every store accepts keys up to this length, whatever its settings. */
+const safeKeyBytes = 255;
 
 /**
- * The applied keys of an engine in another thread, as of one revision, for reads that need no more.
+ * A thread-local copy of the engine's applied keys at one revision, for eventual and lease reads.
  *
- * Invariant: while it is current it holds everything that this thread was told of before, so that
- * reads see the writes of their callers and never go back, whichever thread answers them.
+ * Invariant: while the copy is current, it includes every write that this thread has observed.
+ * Callers therefore read their own writes and never go back in time, whichever thread serves them.
  *
- * It is a copy and no map that both threads share, which would need the store's records in shared memory.
+ * Sharing one map between the threads would require the store's records to be in shared memory.
  */
 export class LocalCopy {
   readonly #options: LocalReads;
   readonly #lease: LeaseReader;
   readonly #values = new Map<string, Uint8Array>();
-  /** Of the copy, while that is current. */
+  /** The copy's revision, or `undefined` while it is not current. */
   #revision: number | undefined;
 
   constructor(options: LocalReads) {
@@ -39,22 +39,22 @@ export class LocalCopy {
         this.#values.delete(key);
         continue;
       }
-      // An array of its own: a part would keep the whole message in memory.
+      // Copy the value, because a subarray would keep the whole message in memory.
       this.#values.set(key, values.slice(from, from + length));
       from += length;
     }
     this.#revision = revision === applied ? revision : undefined;
   }
 
-  /** The engine has ended: nothing is read from it any more. */
+  /** Clears the copy and stops serving reads. Called when the engine has stopped. */
   end(): void {
     this.#revision = undefined;
     this.#values.clear();
   }
 
   /**
-   * The value of `key`, which belongs to the copy; `ELSEWHERE` when it cannot be answered here. Throws
-   * `INVALID_REQUEST` for what is no key.
+   * Returns the value of `key` without copying it, or `ELSEWHERE` if the engine must serve the
+   * read. Throws `INVALID_REQUEST` for an invalid key.
    */
   read(key: Bytes, asked: Consistency | undefined): Uint8Array | undefined | typeof ELSEWHERE {
     const revision = this.#revision;
@@ -64,13 +64,13 @@ export class LocalCopy {
     if (level !== defaultConsistency && !allowClientOverride) return ELSEWHERE;
     const name = isOneByteKey(key) ? key : keyToString(keyArgument.of(key, "key"));
     const value = this.#values.get(name);
-    if (value === undefined && (name.length === 0 || name.length > sureKeyBytes)) return ELSEWHERE;
-    // Behind the read of the value (rule R1).
+    if (value === undefined && (name.length === 0 || name.length > safeKeyBytes)) return ELSEWHERE;
+    // Check the lease after reading the value (rule: monotonic-time).
     return level === "eventual" || this.#lease.holds(revision) ? value : ELSEWHERE;
   }
 }
 
-/** Whether `key` is the very string that it is kept under: only ASCII has one byte a character. */
+/** Whether `key` is an ASCII string, and so already in the one-byte form that the map uses. */
 function isOneByteKey(key: Bytes): key is string {
   if (typeof key !== "string") return false;
   for (let at = 0; at < key.length; at++) if (key.charCodeAt(at) > 0x7f) return false;

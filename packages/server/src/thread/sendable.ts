@@ -2,17 +2,17 @@ import { EngineError, isEngineError } from "@d-engine/core";
 import type { SentError } from "./thread-messages.js";
 
 /**
- * A copy to be sent to another thread. Bytes are often views of large slabs, all of which would go
- * with them; and what cannot be sent, as only a wrong argument can be, must not fail the messages
- * of others: it arrives as text, to be refused.
+ * Deep-copies a value for `postMessage`. Byte arrays are often views of large slabs, which would
+ * otherwise be sent whole. Uncloneable values only come from bad arguments; they become strings,
+ * which the engine rejects without failing the rest of the batch.
  */
 export function sendable<Value>(value: Value): Value {
   return copied(value) as Value;
 }
 
 /**
- * An encoded command on its way. Small ones lie in slabs that nobody writes to again: those of one
- * turn share them, and a slab is sent once, which costs less than an array for each.
+ * Prepares an encoded command for `postMessage`. Small commands share write-once slabs, and sending
+ * a slab once per batch is cheaper than sending one array per command.
  */
 export function sendableCommand(command: Uint8Array): Uint8Array {
   return command.buffer.byteLength <= sharedBytesMax ? command : new Uint8Array(command);
@@ -50,7 +50,7 @@ export function receivedError({ message, engine, stack, cause }: SentError): Err
   const options = cause === undefined ? {} : { cause: receivedError(cause) };
   if (engine !== undefined) return new EngineError(engine.code, message, { ...engine, ...options });
   const error = new Error(message, options);
-  // Of a bug: the place that matters is in the other thread.
+  // For a bug, the useful stack trace is the one from the other thread.
   if (stack !== undefined) error.stack = stack;
   return error;
 }

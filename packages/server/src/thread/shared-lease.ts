@@ -1,6 +1,6 @@
-/** What the two threads share. */
+/** The leader lease state that the engine's thread shares with the caller's thread. */
 export interface LeaseMemory {
-  /** [0]: until when the lease holds, in microseconds of `commonUs`; [1]: the revision applied. */
+  /** [0] is the lease expiry, in microseconds of `process.hrtime`; [1] is the applied revision. */
   readonly words: BigInt64Array;
 }
 
@@ -9,17 +9,16 @@ export function newLeaseMemory(): LeaseMemory {
 }
 
 /*
- * Each thread counts `performance.now` from its own start, on one monotonic clock, which
- * `process.hrtime` shows to both. The distance is measured once, by two looks: the thread that
- * says how long the lease holds takes the first for the earlier, the one that reads by it the other
- * way round. So what lies between the two looks can only make a lease shorter.
+ * Each thread's `performance.now` has its own origin, but `process.hrtime` is common to both. Each
+ * side measures the offset once, by reading the two clocks. The publisher reads `hrtime` first and
+ * the reader reads it last, so that any delay between the readings can only shorten the lease.
  */
 
 function hrtimeUs(): number {
   return Number(process.hrtime.bigint()) / 1_000;
 }
 
-/** The thread of the node: tells how long its lease holds, and of which revision. */
+/** Runs in the node's thread and publishes the lease expiry and the applied revision. */
 export class LeasePublisher {
   readonly #words: BigInt64Array;
   readonly #offsetUs: number;
@@ -31,25 +30,25 @@ export class LeasePublisher {
   }
 
   /**
-   * To be called before anybody can hear of a write that `revision` does not hold, and with minus
-   * infinity from then on until there is a revision that does.
+   * Call this before any client can observe a write newer than `revision`. From then on, pass
+   * `-Infinity` until the applied revision includes that write.
    *
-   * The lease of a lone voter has no end and is not told: should this thread die, another process
-   * might have its directory before the other thread hears of that. Every other lease is over by
-   * the time at which a new node on the same directory votes or leads (rule R3).
+   * A single voter's unlimited lease is not published: if this thread died, another process could
+   * take the directory before the reader noticed. Any finite lease expires before a new node on the
+   * same directory votes or leads (rule: lease-timeouts).
    */
   publish(untilMs: number, revision: number): void {
     if (!Number.isFinite(untilMs)) {
       Atomics.store(this.#words, 0, 0n);
       return;
     }
-    // The revision first: who sees this lease sees this revision or a later one.
+    // Store the revision first, so that a reader of this lease sees this revision or a later one.
     Atomics.store(this.#words, 1, BigInt(revision));
     Atomics.store(this.#words, 0, BigInt(Math.floor(untilMs * 1_000 + this.#offsetUs)));
   }
 }
 
-/** The thread that reads: whether what it knows may be answered as a lease read. */
+/** Runs in the caller's thread and decides whether the local copy may serve a lease read. */
 export class LeaseReader {
   readonly #words: BigInt64Array;
   readonly #offsetUs: number;
@@ -61,10 +60,10 @@ export class LeaseReader {
   }
 
   /**
-   * Whether a value of `revision`, read just before, is one of a lease read (rule R1). The lease is
-   * looked at first, then the clock, then the revision: at the first look the lease held, and all that
-   * anybody had been told of was in the revision of the third look or in an earlier one. That the
-   * machine slept is noticed at the node's next tick, a hundredth of a second later.
+   * Whether a value just read at `revision` is valid as a lease read (rule: monotonic-time). Reads
+   * the lease, the clock and the revision, in that order: the lease was then valid at the first
+   * read, and the revision from the third covers every write visible by then. A machine suspend is
+   * detected at the node's next tick, 10 ms later.
    */
   holds(revision: number): boolean {
     const untilUs = Number(Atomics.load(this.#words, 0));

@@ -25,18 +25,18 @@ import { type Clock, EngineError, type NodeId } from "@d-engine/core";
 import { nodeClock } from "@d-engine/storage";
 import { ProcessRef } from "../process-ref.js";
 import type { ThreadLink } from "./thread-link.js";
-import type { ThreadCallBounds, ThreadRequest, ThreadResults } from "./thread-messages.js";
+import type { ThreadRequest, ThreadRequestOptions, ThreadResults } from "./thread-messages.js";
 import { ThreadWatch } from "./thread-watch.js";
 
 /**
- * The client of an engine in another thread of this process. It does what one of an engine in this
- * thread does; the engine's own client carries it out there.
+ * The client of an engine that runs in another thread of this process. It behaves like a
+ * same-thread client, forwarding calls to the engine's own client.
  */
 export class ThreadClient extends EncodingClient {
   protected readonly clock: Clock = nodeClock;
   readonly #link: ThreadLink;
   readonly #watches = new Set<ThreadWatch>();
-  readonly #keepAlive = new ProcessRef();
+  readonly #processRef = new ProcessRef();
   readonly #closing = new AbortController();
   #calls = 0;
   #idle: (() => void) | undefined;
@@ -56,9 +56,9 @@ export class ThreadClient extends EncodingClient {
     return finish(await this.#call({ kind: "write", command }, options));
   }
 
-  /** `eventual` and `lease` from the memory of this thread, in this turn, wherever that is right. */
+  /** Serves `eventual` and `lease` reads from this thread's copy when that is safe. */
   override get(key: Bytes, options?: ReadOptions): Promise<Uint8Array | undefined> {
-    if (this.#closed === undefined && canStillBeMet(options)) {
+    if (this.#closed === undefined && hasTimeLeft(options)) {
       try {
         CLIENT_CALLS.get(options);
         const answer = this.#link.readLocally(key, options?.consistency);
@@ -93,7 +93,9 @@ export class ThreadClient extends EncodingClient {
     return openSession({ client: this, clock: this.clock, sessions: this.sessions }, options);
   }
 
-  /** What the engine's node applies, whatever its role. Each batch is fetched when it is asked for. */
+  /**
+   * Watches the changes that the local node applies, in any role. Batches are fetched on demand.
+   */
   watch(selection: KeySelection, options: WatchOptions = {}): Watch {
     if (this.#closed !== undefined) throw closedError();
     CLIENT_CALLS.watch(options);
@@ -123,7 +125,7 @@ export class ThreadClient extends EncodingClient {
       {
         signal: options.signal,
         closing: this.#closing.signal,
-        keepAlive: this.#keepAlive,
+        keepAlive: this.#processRef,
       },
     );
   }
@@ -146,7 +148,7 @@ export class ThreadClient extends EncodingClient {
     if (this.#closed !== undefined) throw closedError();
     this.#calls += 1;
     try {
-      return await this.#link.call(request, { ...boundsOf(options), signal: options.signal });
+      return await this.#link.call(request, { ...callOptionsOf(options), signal: options.signal });
     } finally {
       this.#calls -= 1;
       if (this.#calls === 0) this.#idle?.();
@@ -154,13 +156,13 @@ export class ThreadClient extends EncodingClient {
   }
 }
 
-/** Whether there is time for an answer at once; who gave no sound bound is told so by the engine. */
-function canStillBeMet({ signal, timeoutMs = 1 }: ReadOptions = {}): boolean {
+/** Whether the call is neither aborted nor out of time. The engine rejects invalid timeouts. */
+function hasTimeLeft({ signal, timeoutMs = 1 }: ReadOptions = {}): boolean {
   return signal?.aborted !== true && timeoutMs > 0;
 }
 
-/** Only these: of a put there are others, which are no bounds. */
-function boundsOf({ timeoutMs, consistency }: ReadOptions): ThreadCallBounds {
+/** Copies only timeout and consistency, not the options of a put. */
+function callOptionsOf({ timeoutMs, consistency }: ReadOptions): ThreadRequestOptions {
   return {
     ...(timeoutMs === undefined ? {} : { timeoutMs }),
     ...(consistency === undefined ? {} : { consistency }),

@@ -11,22 +11,25 @@ import type {
   CallerMessage,
   CopyMessage,
   EngineMessage,
-  ThreadCallBounds,
   ThreadRequest,
+  ThreadRequestOptions,
   ThreadResults,
   ThreadStatus,
   ThreadWelcome,
 } from "./thread-messages.js";
-import { TurnOutbox } from "./turn-outbox.js";
+import { BatchingOutbox } from "./turn-outbox.js";
 
-/** Calls that may be under way, and the bytes of their writes: what may wait for a busy engine. */
+/** Limits on the calls and write bytes that may wait for a busy engine. */
 const callsMax = 100_000;
 const callBytesMax = 64 * 1024 * 1024;
 const retryAfterMs = 100;
-/** Far less than what the engine lets wait for this thread. */
-const takenBytesTold = 512 * 1024;
+/**
+ * Acknowledge copy data after this many bytes, well below the engine's limit for unacknowledged
+ * data.
+ */
+const ackEveryBytes = 512 * 1024;
 
-export interface ThreadCallOptions extends ThreadCallBounds {
+export interface ThreadCallOptions extends ThreadRequestOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -40,40 +43,40 @@ interface PendingCall {
 }
 
 /**
- * The way from this thread to an engine in another, for all clients here. Every call ends exactly
- * once: by its answer, its signal or the end of the engine.
+ * The link to an engine in another thread, shared by all clients in this thread. Every call settles
+ * exactly once: with its response, its abort signal or the engine's shutdown.
  */
 export class ThreadLink {
   readonly #port: MessagePort;
-  readonly #outbox: TurnOutbox<CallerMessage>;
+  readonly #outbox: BatchingOutbox<CallerMessage>;
   readonly #calls = new Map<number, PendingCall>();
-  /** Called with the revisions that watches have come to, by their numbers. */
+  /** Progress callbacks by watch id. Each receives the revision that its watch has reached. */
   readonly #watches = new Map<number, (revision: number) => void>();
   readonly #statusListeners = new Set<() => void>();
   #status: ThreadStatus;
   readonly #copy: LocalCopy | undefined;
   readonly #values = new Slab();
-  readonly #pace = new ReadYielder(nodeClock);
-  /** Taken into the copy, and not told yet. */
+  readonly #yielder = new ReadYielder(nodeClock);
+  /** Bytes applied to the copy but not yet acknowledged to the engine. */
   #takenBytes = 0;
   #lastId = 0;
   #bytes = 0;
   #ended: { readonly cause: Error | undefined } | undefined;
 
-  /** `welcome` as it was when the engine began to serve `port`. */
+  /** `welcome` is the engine's state at the time it began to serve `port`. */
   constructor(port: MessagePort, { status, localReads }: ThreadWelcome) {
     this.#port = port;
     this.#status = status;
     this.#copy = localReads && new LocalCopy(localReads);
-    this.#outbox = new TurnOutbox(port);
+    this.#outbox = new BatchingOutbox(port);
     port.on("message", (messages: readonly EngineMessage[]) => this.#receive(messages));
-    // What keeps the process is a call under way, as with an engine in this thread.
+    // Only pending calls keep the process alive, as with a same-thread engine.
     port.unref();
   }
 
   /**
-   * A read that the copy of the applied keys can answer at this moment, if it can. Throws
-   * `INVALID_REQUEST` for what is no key.
+   * Serves a read from the local copy, or returns `undefined` if it cannot. Throws
+   * `INVALID_REQUEST` for an invalid key.
    */
   readLocally(
     key: Bytes,
@@ -81,10 +84,10 @@ export class ThreadLink {
   ): Promise<Uint8Array | undefined> | undefined {
     const value = this.#copy === undefined ? ELSEWHERE : this.#copy.read(key, consistency);
     if (value === ELSEWHERE) return undefined;
-    return this.#pace.answer(value && this.#values.copy(value));
+    return this.#yielder.answer(value && this.#values.copy(value));
   }
 
-  /** Rejects with what the engine rejects with, and with `signal.reason`. */
+  /** Sends a request to the engine. Rejects with the engine's error or with `signal.reason`. */
   call<Request extends ThreadRequest>(
     request: Request,
     { signal, ...bounds }: ThreadCallOptions = {},
@@ -117,7 +120,7 @@ export class ThreadLink {
     });
   }
 
-  /** A number for a watch that is about to begin; `onProgress` is told how far it has come. */
+  /** Allocates an id for a new watch. `onProgress` receives the revisions that it reaches. */
   addWatch(onProgress: (revision: number) => void): number {
     this.#lastId += 1;
     this.#watches.set(this.#lastId, onProgress);
@@ -130,7 +133,7 @@ export class ThreadLink {
     }
   }
 
-  /** What the node knows of its surroundings, as far as it was heard here. */
+  /** Exposes part of the node's last reported status as a subscribable source. */
   statusSource<Value>(read: (status: ThreadStatus) => Value): ChangeSource<Value> {
     const link = this;
     return {
@@ -147,14 +150,14 @@ export class ThreadLink {
     };
   }
 
-  /** Closes the engine, which then says so by its end. */
+  /** Asks the engine to close. `end` is called once it has. */
   close(): void {
     if (this.#ended === undefined) this.#outbox.add({ kind: "close" });
   }
 
   /**
-   * The engine has ended, with `cause` when it was not closed. Its last answers are taken first; of
-   * a write without one nobody knows what became of it.
+   * Handles the engine's exit; `cause` is set if it failed. Processes any final responses first.
+   * Writes still pending then fail with `OUTCOME_UNKNOWN`.
    */
   end(cause: Error | undefined): void {
     if (this.#ended !== undefined) return;
@@ -169,14 +172,14 @@ export class ThreadLink {
     for (const [id, { isWrite }] of [...this.#calls]) {
       this.#take(id)?.reject(isWrite ? this.#unknown() : this.#notServing());
     }
-    this.#tellStatus();
+    this.#notifyStatus();
   }
 
   #receive(messages: readonly EngineMessage[]): void {
     for (const message of messages) {
       switch (message.kind) {
         case "copy":
-          this.#takeIn(message);
+          this.#applyCopy(message);
           break;
         case "answer":
           this.#take(message.id)?.resolve(message.result as never);
@@ -190,7 +193,7 @@ export class ThreadLink {
           break;
         case "status":
           this.#status = message.status;
-          this.#tellStatus();
+          this.#notifyStatus();
           break;
         default:
           assertNever(message);
@@ -198,15 +201,15 @@ export class ThreadLink {
     }
   }
 
-  #takeIn(message: CopyMessage): void {
+  #applyCopy(message: CopyMessage): void {
     this.#copy?.take(message);
     this.#takenBytes += message.bytes;
-    if (this.#takenBytes < takenBytesTold || this.#ended !== undefined) return;
+    if (this.#takenBytes < ackEveryBytes || this.#ended !== undefined) return;
     this.#outbox.add({ kind: "taken", bytes: this.#takenBytes });
     this.#takenBytes = 0;
   }
 
-  /** The call, which has ended by this; `undefined` for one that was aborted before. */
+  /** Removes and returns a pending call, or `undefined` if it was already aborted. */
   #take(id: number): PendingCall | undefined {
     const call = this.#calls.get(id);
     if (call === undefined) return undefined;
@@ -224,14 +227,14 @@ export class ThreadLink {
     call.reject(call.signal?.reason);
   }
 
-  #tellStatus(): void {
+  #notifyStatus(): void {
     for (const listener of [...this.#statusListeners]) listener();
   }
 
   #tooMany(): EngineError {
     const { size } = this.#calls;
-    const what = `${size} calls with ${this.#bytes} bytes of writes wait for the engine's thread`;
-    const bound = `the bounds are ${callsMax} and ${callBytesMax}`;
+    const what = `${size} calls with ${this.#bytes} bytes of writes are waiting for the engine's thread`;
+    const bound = `the limits are ${callsMax} calls and ${callBytesMax} bytes`;
     const message = `${what}; ${bound}; retry in ${retryAfterMs} ms`;
     return new EngineError("RATE_LIMITED", message, { retryAfterMs });
   }

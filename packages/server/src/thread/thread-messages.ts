@@ -14,11 +14,11 @@ import type { EngineError, NodeId } from "@d-engine/core";
 import type { LeaseMemory } from "./shared-lease.js";
 
 /*
- * What an engine and its callers in another thread tell each other: arrays of these messages, as
- * many as one turn has brought. Both ends are of one version, so that nothing has to be encoded.
+ * Messages between an engine and its callers in another thread. They are sent in arrays, one per
+ * event-loop iteration. Both ends run the same version, so no encoding is needed.
  */
 
-/** What a caller asks, beside the bounds of the call. */
+/** A caller's request, without its call options. */
 export type ThreadRequest =
   | { readonly kind: "write"; readonly command: Uint8Array }
   | { readonly kind: "read"; readonly keys: readonly Uint8Array[] }
@@ -26,7 +26,7 @@ export type ThreadRequest =
   | { readonly kind: "query"; readonly query: KvQuery }
   | { readonly kind: "members" }
   | { readonly kind: "leaderId" }
-  /** Begins a watch, under a number that the caller has chosen. */
+  /** Starts a watch with an id chosen by the caller. */
   | {
       readonly kind: "watch";
       readonly watch: number;
@@ -37,7 +37,7 @@ export type ThreadRequest =
 
 export type ThreadRequestKind = ThreadRequest["kind"];
 
-/** What each kind of request is answered with. */
+/** The result type of each kind of request. */
 export interface ThreadResults {
   readonly write: KvWriteOutcome;
   readonly read: (Uint8Array | undefined)[];
@@ -45,12 +45,12 @@ export interface ThreadResults {
   readonly query: KvQueryResult;
   readonly members: readonly MemberInfo[];
   readonly leaderId: NodeId | undefined;
-  /** The revision that it begins behind. */
+  /** The revision after which the watch starts. */
   readonly watch: number;
   readonly next: { readonly batch: WatchBatch | undefined; readonly revision: number };
 }
 
-export interface ThreadCallBounds {
+export interface ThreadRequestOptions {
   readonly timeoutMs?: number;
   readonly consistency?: Consistency;
 }
@@ -60,54 +60,54 @@ export type CallerMessage =
       readonly kind: "call";
       readonly id: number;
       readonly request: ThreadRequest;
-      readonly bounds: ThreadCallBounds;
+      readonly bounds: ThreadRequestOptions;
       /** Whether a `cancel` may follow. */
       readonly cancelable: boolean;
     }
   | { readonly kind: "cancel"; readonly id: number }
   | { readonly kind: "unwatch"; readonly watch: number }
-  /** So much of what `CopyMessage`s brought has been taken in. */
+  /** Acknowledges this many bytes of `CopyMessage` data. */
   | { readonly kind: "taken"; readonly bytes: number }
-  /** Behind every call that was made before, so that those still finish. */
+  /** Ordered after all earlier calls, so that they still finish. */
   | { readonly kind: "close" };
 
-/** What the node knows of its surroundings. */
+/** The node's view of the leader and the membership. */
 export interface ThreadStatus {
   readonly leader: LeaderInfo | undefined;
-  /** Whether the node is about to get a vote that the cluster needs, and not ready before. */
+  /** Whether the node is a learner awaiting a promotion that the cluster needs, and so not ready. */
   readonly awaitsVote?: boolean;
   readonly membership: MembershipSnapshot;
 }
 
-/** What a thread begins with that calls the engine. */
+/** The initial state sent to a thread that connects to the engine. */
 export interface ThreadWelcome {
   readonly status: ThreadStatus;
-  /** `undefined`: all reads go to the engine. */
+  /** If `undefined`, all reads go to the engine. */
   readonly localReads: LocalReads | undefined;
 }
 
-/** By what the reads of a copy are answered. */
+/** The settings and lease state needed to serve reads from a local copy. */
 export interface LocalReads {
   readonly defaultConsistency: Consistency;
   readonly allowClientOverride: boolean;
   readonly lease: LeaseMemory;
 }
 
-/** Changes of the copy of the applied keys; it comes before what is told of a state that has them. */
+/** An update to the local copy. It precedes any message that reflects its changes. */
 export interface CopyMessage {
   readonly kind: "copy";
-  /** What the copy held before is void. */
+  /** If true, the copy must be cleared first. */
   readonly isNew: boolean;
-  /** One-byte strings. */
+  /** The changed keys, as strings with one character per byte. */
   readonly keys: readonly string[];
-  /** Of their values, which lie in `values` one behind the other; -1: the key is gone. */
+  /** The length of each value; the values are concatenated in `values`. -1 marks a deleted key. */
   readonly lengths: readonly number[];
   readonly values: Uint8Array;
-  /** What counts as taken. */
+  /** The size to acknowledge for flow control. */
   readonly bytes: number;
-  /** That the copy has come to; `undefined` while it is being filled. */
+  /** The copy's revision after this update; `undefined` during the initial fill. */
   readonly revision: number | undefined;
-  /** That the engine has come to. */
+  /** The engine's applied revision. */
   readonly applied: number;
 }
 
@@ -115,14 +115,14 @@ export type EngineMessage =
   | CopyMessage
   | { readonly kind: "answer"; readonly id: number; readonly result: unknown }
   | { readonly kind: "failure"; readonly id: number; readonly error: SentError }
-  /** A watch that has nothing to hand out has come this far. */
+  /** Reports the revision that a watch without pending events has reached. */
   | { readonly kind: "progress"; readonly watch: number; readonly revision: number }
   | { readonly kind: "status"; readonly status: ThreadStatus };
 
-/** An error on its way: classes and fields of one's own do not survive it. */
+/** An error serialized for `postMessage`, which drops custom classes and fields. */
 export interface SentError {
   readonly message: string;
-  /** Of an `EngineError`. */
+  /** The extra fields of an `EngineError`. */
   readonly engine:
     | Pick<EngineError, "code" | "outcome" | "leader" | "retryAfterMs" | "oldestRevision">
     | undefined;

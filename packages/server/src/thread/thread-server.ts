@@ -17,60 +17,62 @@ import type {
   ThreadStatus,
   ThreadWelcome,
 } from "./thread-messages.js";
-import { TurnOutbox } from "./turn-outbox.js";
+import { BatchingOutbox } from "./turn-outbox.js";
 
 export interface ThreadServerSetup {
   readonly node: KvNode;
-  /** Carries out what is asked; owned by the server. */
+  /** The client that executes the requests. The server owns it. */
   readonly client: ForwardingClient;
   readonly port: MessagePort;
-  /** Whether callers get a copy of the applied keys, to read from without a message. */
+  /**
+   * Whether callers get a local copy of the applied keys, so that they can read without messaging.
+   */
   readonly localReads: boolean;
   readonly lease: LeaseFeed;
   /** Closes the engine. */
   readonly close: () => void;
-  /** Milliseconds after which a watch without events says how far it is. */
+  /** Interval between progress reports for a watch without events, in milliseconds. */
   readonly progressMs: number;
 }
 
 type Call = Extract<CallerMessage, { readonly kind: "call" }>;
 
 /**
- * Answers the callers of a node who live in another thread, by a client like that of callers in its
- * own. A watch hands out one batch for each that is asked for, so that nothing queues up for a
- * thread that is busy; the calls of that thread are bounded where they are made.
+ * Serves callers in another thread, using the same kind of client as same-thread callers. Watches
+ * send one batch per request, so nothing queues up for a busy thread. The calling thread limits its
+ * own pending calls.
  */
 export class ThreadServer {
   readonly #setup: ThreadServerSetup;
-  readonly #outbox: TurnOutbox<EngineMessage>;
+  readonly #outbox: BatchingOutbox<EngineMessage>;
   readonly #cancelable = new Map<number, AbortController>();
   readonly #watches = new Map<number, ServedWatch>();
   readonly #commands = new Slab();
   readonly #progress: NodeJS.Timeout;
   readonly #copy: CopyFeed | undefined;
   readonly #leaseMemory = newLeaseMemory();
-  /** Whether the other thread has said anything since it was told of progress. */
-  #isHeard = true;
+  /** Whether the other thread has sent anything since the last progress report. */
+  #isResponsive = true;
 
   constructor(setup: ThreadServerSetup) {
     const { node, port, progressMs } = setup;
     this.#setup = setup;
     this.#copy = setup.localReads ? new CopyFeed(node.store) : undefined;
-    this.#outbox = new TurnOutbox(port, () => this.#changesOfCopy());
+    this.#outbox = new BatchingOutbox(port, () => this.#changesOfCopy());
     const { leader } = node.driver;
-    const tell = (): void => this.#outbox.add({ kind: "status", status: this.#status });
-    leader.subscribe(tell);
-    node.membership.subscribe(tell);
-    this.#progress = setInterval(() => this.#tellProgress(), progressMs).unref();
+    const sendStatus = (): void => this.#outbox.add({ kind: "status", status: this.#status });
+    leader.subscribe(sendStatus);
+    node.membership.subscribe(sendStatus);
+    this.#progress = setInterval(() => this.#reportProgress(), progressMs).unref();
     void node.driver.closed.then(() => clearInterval(this.#progress));
     if (setup.localReads) this.#publishLease();
     port.on("message", (messages: readonly CallerMessage[]) => {
-      this.#isHeard = true;
+      this.#isResponsive = true;
       for (const message of messages) this.#receive(message);
     });
   }
 
-  /** What the other thread has to know first; each change of it is told from now on. */
+  /** The initial state for the other thread. Later changes are sent as messages. */
   get welcome(): ThreadWelcome {
     const { node, localReads } = this.#setup;
     const { defaultConsistency, allowClientOverride } = node.driver.options;
@@ -101,7 +103,7 @@ export class ThreadServer {
 
   #changesOfCopy(): CopyMessage | undefined {
     const message = this.#copy?.take();
-    // The rest in turns of its own: the node has other things to do.
+    // Send the rest in later iterations, so that the node can do other work.
     if (this.#copy?.hasMore) setImmediate(() => this.#wakeCopy());
     return message;
   }
@@ -133,7 +135,7 @@ export class ThreadServer {
   async #answer(call: Call): Promise<void> {
     const { id } = call;
     try {
-      const result = await this.#carryOut(call);
+      const result = await this.#execute(call);
       this.#outbox.add({
         kind: "answer",
         id,
@@ -145,13 +147,13 @@ export class ThreadServer {
     this.#cancelable.delete(id);
   }
 
-  #carryOut(call: Call): Promise<ThreadResults[ThreadRequestKind]> {
+  #execute(call: Call): Promise<ThreadResults[ThreadRequestKind]> {
     const { client } = this.#setup;
     const { request } = call;
     const options = { ...call.bounds, ...this.#signalOf(call) };
     switch (request.kind) {
       case "write":
-        // The log and the store keep it, and would keep the whole slab that it came in.
+        // Copy the command, or the log and store would keep its whole slab alive.
         return client.carry(this.#commands.copy(request.command), options);
       case "read":
         return client.getMulti(request.keys, options);
@@ -196,20 +198,24 @@ export class ThreadServer {
 
   async #next(id: number): Promise<ThreadResults["next"]> {
     const served = this.#watches.get(id);
-    if (served === undefined) return { batch: undefined, revision: 0 }; // it was ended meanwhile
+    // the watch has already ended
+    if (served === undefined) return { batch: undefined, revision: 0 };
     const { value: batch } = await served.watch.next();
     served.told = served.watch.revision;
     return { batch, revision: served.told };
   }
 
-  /** Only to who has taken the last: nothing may pile up for a thread that is busy. */
-  #tellProgress(): void {
-    if (!this.#isHeard) return;
+  /**
+   * Reports watch progress, unless the thread has been silent since the last report and may be
+   * busy.
+   */
+  #reportProgress(): void {
+    if (!this.#isResponsive) return;
     for (const [watch, served] of this.#watches) {
       const { revision } = served.watch;
       if (revision === served.told) continue;
       served.told = revision;
-      this.#isHeard = false;
+      this.#isResponsive = false;
       this.#outbox.add({ kind: "progress", watch, revision });
     }
   }
@@ -217,11 +223,11 @@ export class ThreadServer {
 
 interface ServedWatch {
   readonly watch: Watch;
-  /** The revision that the caller knows. */
+  /** The revision last reported to the caller. */
   told: number;
 }
 
-/** What nearly all writes are answered with. */
+/** Whether the result is a plain write outcome with no byte arrays, as most are. */
 function hasNoBytes(result: ThreadResults[ThreadRequestKind]): boolean {
   return typeof result === "object" && "succeeded" in result && result.detail === undefined;
 }

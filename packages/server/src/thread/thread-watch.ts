@@ -18,8 +18,8 @@ interface Waiting {
 const over: Result = { done: true, value: undefined };
 
 /**
- * A watch that an engine in another thread holds. One batch is fetched for each `next`, so that a
- * slow reader costs what it costs there: nothing.
+ * A watch on an engine in another thread. Each `next` fetches one batch, so nothing is buffered for
+ * a slow reader.
  */
 export class ThreadWatch implements Watch {
   readonly #setup: ThreadWatchSetup;
@@ -30,15 +30,15 @@ export class ThreadWatch implements Watch {
   #revision: number;
   #waiting: Waiting | undefined;
   #isOver = false;
-  /** To be told by the next `next`. */
+  /** The error for the next call of `next` to throw. */
   #failure: { readonly error: unknown } | undefined;
   #iterated = false;
 
-  /** @throws EngineError `INVALID_REQUEST`, and the signal's reason */
+  /** @throws EngineError `INVALID_REQUEST`, or the signal's reason if it is already aborted */
   constructor(setup: ThreadWatchSetup, selection: KeySelection, options: WatchOptions) {
     const { signal, ...rest } = options;
     signal?.throwIfAborted();
-    spanOf(selection); // throws for what is none
+    spanOf(selection); // throws if the selection is invalid
     const { fromRevision = 1 } = rest;
     if (!Number.isSafeInteger(fromRevision) || fromRevision < 1) {
       const message = `fromRevision must be an integer, 1 or more, got ${fromRevision}`;
@@ -89,7 +89,7 @@ export class ThreadWatch implements Watch {
     return over;
   }
 
-  /** Ends it without an error. Idempotent. */
+  /** Ends the watch without an error. Idempotent. */
   close(): void {
     this.#failure = undefined;
     this.#end(undefined);
@@ -116,7 +116,7 @@ export class ThreadWatch implements Watch {
   #end(failure: { readonly error: unknown } | undefined): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    // Whoever closes an engine needs no error.
+    // Closing the engine ends the watch without an error.
     if (failure !== undefined && !isCloseOf(failure.error)) this.#failure = failure;
     this.#signal?.removeEventListener("abort", this.#onAbort);
     this.#setup.link.removeWatch(this.#id);
@@ -135,7 +135,7 @@ export class ThreadWatch implements Watch {
   }
 }
 
-/** A close, and not a failure that ends every call from then on. */
+/** Whether the error comes from a normal close and not from an engine failure. */
 function isCloseOf(error: unknown): boolean {
   return isEngineError(error, "CLOSED") && error.cause === undefined;
 }

@@ -1,10 +1,10 @@
-/** What of a `MessagePort` is needed to send. */
+/** The sending half of a `MessagePort`. */
 export interface SendingPort {
   postMessage(message: unknown): void;
 }
 
-/** Sends together what one turn of the event loop brings: a message costs far more than its parts. */
-export class TurnOutbox<Message> {
+/** Batches the messages of one event-loop iteration, because each `postMessage` is expensive. */
+export class BatchingOutbox<Message> {
   readonly #port: SendingPort;
   readonly #first: () => Message | undefined;
   #messages: Message[] = [];
@@ -17,7 +17,7 @@ export class TurnOutbox<Message> {
     if (messages.length > 0) this.#port.postMessage(messages);
   };
 
-  /** `first` is asked at the last moment for what has to go before everything else. */
+  /** `first` is called at flush time and may return a message to put at the front of the batch. */
   constructor(port: SendingPort, first: () => Message | undefined = () => undefined) {
     this.#port = port;
     this.#first = first;
@@ -28,11 +28,11 @@ export class TurnOutbox<Message> {
     this.wake();
   }
 
-  /** Sends at the end of this turn, also if there is only what goes first. */
+  /** Schedules a flush, even if the only message is the one from `first`. */
   wake(): void {
     if (this.#isDue) return;
     this.#isDue = true;
-    // Comes behind all promises that are settled now, and before anything else happens.
+    // Runs after the promises that are settled now, and before any I/O or timers.
     process.nextTick(this.#flush);
   }
 }

@@ -5,8 +5,8 @@ import type { Http2Port } from "./http2/http2-port.js";
 import { usableListenAddress } from "./listen-address.js";
 
 /**
- * Binds the server to `listen`, port 0 meaning any free one, and resolves to where it listens.
- * Rejects with `INVALID_ADDRESS`, naming the address, what is wrong with it and the way out.
+ * Binds the server to `listen` (port 0 picks a free port) and resolves to the bound address.
+ * Rejects with `INVALID_ADDRESS`, giving the address, the problem and a suggested fix.
  */
 export async function bind(
   server: Http2Port,
@@ -26,9 +26,12 @@ export async function bind(
 }
 
 const REASONS: ReadonlyMap<string, string> = new Map([
-  ["EADDRINUSE", "another process uses this port; stop it, or choose another port"],
-  ["EACCES", "this user may not use this port; choose one from 1024 up"],
-  ["EADDRNOTAVAIL", "this machine does not have this address; use one of its own, or 127.0.0.1"],
+  ["EADDRINUSE", "another process is using this port; stop it or choose another port"],
+  ["EACCES", "this user may not bind this port; choose port 1024 or higher"],
+  [
+    "EADDRNOTAVAIL",
+    "this address does not belong to this machine; use one that does, or 127.0.0.1",
+  ],
   ["ENOTFOUND", "the host name cannot be resolved"],
   ["EAI_AGAIN", "the host name cannot be resolved at the moment"],
 ]);

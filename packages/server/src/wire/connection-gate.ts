@@ -1,26 +1,26 @@
 import type { Socket } from "node:net";
 import { throttledLog } from "./throttled-log.js";
 
-export interface GateBounds {
+export interface GateLimits {
   readonly max: number;
   readonly perAddressMax: number;
-  /** The settings' names, for whoever reads the log. */
+  /** The names of the settings behind the limits, for log messages. */
   readonly names: { readonly max: string; readonly perAddressMax: string };
 }
 
-export interface GateSetup extends GateBounds {
+export interface GateSetup extends GateLimits {
   readonly nowMs: () => number;
-  /** Told of refusals, at most once in ten seconds. */
+  /** Logs rejected connections, at most once every ten seconds. */
   readonly onNotice: (line: string) => void;
-  /** Told of each refusal: from where, and the name of the bound. */
+  /** Called for each rejected connection, with its address and the limit it exceeded. */
   readonly onRefused?: ((refused: RefusedConnection) => void) | undefined;
 }
 
-/** A connection that was closed because there were too many. */
+/** A connection that was rejected because a connection limit was reached. */
 export interface RefusedConnection {
-  /** Whom it came from. */
+  /** The remote address. */
   readonly address: string;
-  /** The setting that it exceeded. */
+  /** The name of the setting that was exceeded. */
   readonly limit: string;
 }
 
@@ -31,10 +31,10 @@ export interface GateMetrics {
 }
 
 /**
- * Counts the connections of one port, in total and by address. One beyond a bound is closed as soon
- * as it is there: whoever has too many must not cost others theirs. It is told nothing: HTTP/2 has reasons
- * only for who was greeted, and a client counts a greeted connection as one that takes calls, so that a
- * write which surely had no effect would end as unknown. Clients know this end by its speed.
+ * Limits a port's connections, in total and per address, so that one client cannot crowd out
+ * others. Excess connections are closed immediately and silently. HTTP/2 can only give a reason
+ * after the handshake, but then the client would treat the connection as usable, and writes that
+ * had no effect would end with an unknown outcome. Clients recognize a rejection by its speed.
  */
 export class ConnectionGate {
   readonly #setup: GateSetup;
@@ -49,7 +49,10 @@ export class ConnectionGate {
     this.#warn = throttledLog(setup.nowMs, setup.onNotice);
   }
 
-  /** Counts the socket until it is closed. False: it is one too many, and the caller's to close. */
+  /**
+   * Counts the socket until it closes. Returns false if it exceeds a limit; the caller must close
+   * it.
+   */
   admit(socket: Socket): boolean {
     const address = socket.remoteAddress ?? "";
     const ofAddress = this.#byAddress.get(address) ?? 0;
@@ -57,14 +60,16 @@ export class ConnectionGate {
     if (this.#open >= max) {
       this.#refused += 1;
       this.#setup.onRefused?.({ address, limit: names.max });
-      this.#warn(`${max} connections are open (${names.max}); that of ${address} was closed`);
+      this.#warn(
+        `rejected a connection from ${address}: ${max} connections are open (${names.max})`,
+      );
       return false;
     }
     if (ofAddress >= perAddressMax) {
       this.#refusedOfAddress += 1;
       this.#setup.onRefused?.({ address, limit: names.perAddressMax });
       this.#warn(
-        `${address} has ${perAddressMax} connections open (${names.perAddressMax}); one more was closed`,
+        `rejected a connection: ${address} has ${perAddressMax} connections open (${names.perAddressMax})`,
       );
       return false;
     }

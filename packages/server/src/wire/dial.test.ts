@@ -7,7 +7,7 @@ describe("dialer", () => {
     { kind: "sendSnapshots" },
     { kind: "pullSnapshot" },
     { kind: "join" },
-  ])("secures every connection as it is asked for when it begins: $kind", (purpose) => {
+  ])("gets the current TLS context for each new $kind connection", (purpose) => {
     let secured = 0;
     const tlsFor = (): undefined => {
       secured += 1;

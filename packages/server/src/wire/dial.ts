@@ -3,25 +3,25 @@ import type { CallChannel } from "@d-engine/rpc";
 import { Http2Calls, type Http2CallsOptions, type TlsContext } from "@d-engine/rpc/http2";
 import { PEER_ANSWER_BYTES_MAX } from "./message-sizes.js";
 
-/** What a node connects to another for. */
+/** The purpose of a connection to another node, which determines its limits. */
 export type DialPurpose =
-  /** Appends, votes and questions. `silenceMs`: how soon a silent peer is asked for a sign of life. */
+  /** Appends, votes and ReadIndex requests. A silent peer is pinged after `silenceMs`. */
   | { readonly kind: "consensus"; readonly silenceMs: number }
-  /** Heartbeats that overtake what the connection for consensus is busy with. */
+  /** Heartbeats that bypass a busy consensus connection. */
   | { readonly kind: "pulse" }
-  /** Sends snapshots to a member that lacks what is in them. */
+  /** Sends snapshots to a lagging member. */
   | { readonly kind: "sendSnapshots" }
-  /** Asks the leader for its newest snapshot. */
+  /** Downloads the leader's latest snapshot. */
   | { readonly kind: "pullSnapshot" }
-  /** Asks to be taken in. */
+  /** Requests to join a cluster. */
   | { readonly kind: "join" };
 
-/** Opens a connection to the node at `host:port`, at its first call. */
+/** Creates a channel to the node at `host:port`. It connects on its first call. */
 export type Dial = (address: string, purpose: DialPurpose) => CallChannel;
 
-/** For connections that begin now. */
+/** Supplies the TLS configuration for new connections. */
 export interface DialSecurity {
-  /** `undefined`: plaintext. */
+  /** Returns `undefined` for plaintext. */
   tlsFor(): TlsContext | undefined;
 }
 
@@ -29,11 +29,11 @@ export interface DialSecurity {
 export function dialer(security?: DialSecurity): Dial {
   return (address, purpose) => {
     const place = { address, tls: security?.tlsFor() };
-    return new Http2Calls({ authority: address, place: () => place, ...boundsFor(purpose) });
+    return new Http2Calls({ authority: address, place: () => place, ...limitsFor(purpose) });
   };
 }
 
-/** A dial whose channels are closed from the start, for a node that must not contact its peers. */
+/** Returns a dialer whose channels start out closed, for a node that must not contact its peers. */
 export function dialNowhere(dial: Dial): Dial {
   return (address, purpose) => {
     const channel = dial(address, purpose);
@@ -42,12 +42,12 @@ export function dialNowhere(dial: Dial): Dial {
   };
 }
 
-/** Whoever waits gives up long before. */
+/** Connect timeout. Callers normally give up long before this. */
 const attemptMs = 20_000;
-/** As the library has it for answers that are small. */
+/** The gRPC library's default message limit, used for calls with small responses. */
 const smallAnswerBytesMax = 4 * 1024 * 1024;
 
-function boundsFor(purpose: DialPurpose): Omit<Http2CallsOptions, "authority" | "place"> {
+function limitsFor(purpose: DialPurpose): Omit<Http2CallsOptions, "authority" | "place"> {
   const attempts = { attemptMs, attemptMaxMs: attemptMs };
   const transfer = {
     keepaliveMs: transferKeepaliveMs,
@@ -58,13 +58,18 @@ function boundsFor(purpose: DialPurpose): Omit<Http2CallsOptions, "authority" | 
       return {
         ...attempts,
         answerBytesMax: PEER_ANSWER_BYTES_MAX,
-        // Nobody misses an answer on a connection that is kept for later: it is asked for a sign. That
-        // waits behind what is being sent, so whoever has the connection judges how long it may take.
+        // Ping idle connections, since no missing response would reveal their failure. A ping can
+        // queue behind other data, so the connection's owner applies the real timeout.
         keepaliveMs: purpose.silenceMs,
-        keepaliveTimeoutMs: signTimeoutMs,
+        keepaliveTimeoutMs: pingTimeoutMs,
       };
     case "pulse":
-      return { ...attempts, ...transfer, answerBytesMax: smallAnswerBytesMax, idleMs: pulseIdleMs };
+      return {
+        ...attempts,
+        ...transfer,
+        answerBytesMax: smallAnswerBytesMax,
+        idleMs: heartbeatIdleMs,
+      };
     case "sendSnapshots":
       return {
         ...attempts,
@@ -82,8 +87,8 @@ function boundsFor(purpose: DialPurpose): Omit<Http2CallsOptions, "authority" | 
 }
 
 const transferKeepaliveMs = 10_000;
-/** An open connection that nobody uses would be asked for signs of life for ever. */
+/** Close unused connections, which would otherwise be pinged forever. */
 const snapshotIdleMs = 30_000;
-const pulseIdleMs = 30_000;
-/** For a sign of life that stands behind a large entry. */
-const signTimeoutMs = 60_000;
+const heartbeatIdleMs = 30_000;
+/** Generous, because a keepalive ping may be queued behind a large entry. */
+const pingTimeoutMs = 60_000;

@@ -37,71 +37,79 @@ import { RequestTurns } from "./request-turns.js";
 import { ResponseBudget } from "./response-budget.js";
 
 export interface ServingOptions {
-  /** The node that answers. It must outlive the server. */
+  /** The node to serve. It must outlive the server. */
   readonly node: LocalNode;
-  /** The node's peer transport, when it has peers or may get some: they call at the same port. */
+  /** The node's peer transport, if it has or may get peers. Peers use the same port as clients. */
   readonly peers?: PeerTransport;
-  /** Who has which node id, asked and told when a node joins. @defaultValue nobody is recorded */
+  /**
+   * The instance id of each member, checked and updated when a node joins. @defaultValue no records
+   */
   readonly instances?: InstanceRecords;
-  /** Answers nodes that have yet to take part; without it those calls are UNIMPLEMENTED. */
+  /**
+   * Responds to nodes that are still bootstrapping. Without it, those calls return UNIMPLEMENTED.
+   */
   readonly founding?: ClusterBootstrap | undefined;
-  /** What the node does for operators and learners; without it those calls are UNIMPLEMENTED. */
+  /**
+   * Serves admin calls and snapshots for learners. Without it, those calls return UNIMPLEMENTED.
+   */
   readonly admin?: AdminNode;
   /**
-   * Bytes a second that learners are sent of a snapshot.
-   * @defaultValue as fast as they take it
+   * Rate limit for sending a snapshot to a learner, in bytes per second.
+   * @defaultValue unlimited
    */
   readonly snapshotBytesPerSecond?: number;
-  /** @defaultValue plaintext, and whoever joins has nothing to prove */
+  /** @defaultValue plaintext, with no cluster secret required to join */
   readonly security?: Pick<NodeSecurity, "secret"> &
     Partial<Pick<NodeSecurity, "clientTls">> & {
       readonly server: ListenerTls | LibraryCredentials | undefined;
     };
   readonly limits?: Partial<GrpcLimits>;
   /**
-   * Bounds and counts of the node's ports.
-   * @defaultValue those of `limits`, counted for nobody
+   * The limits and counters shared by the node's ports.
+   * @defaultValue built from `limits`, with counters that are not exported
    */
   readonly ports?: NodePorts | LegacyPorts;
   /**
-   * Finds out who makes a call.
-   * @defaultValue by the token that comes with it
+   * Identifies the caller of each request.
+   * @defaultValue identifies callers by their token
    */
   readonly callers?: Pick<Callers, "of">;
-  /** Counts passwords, for the node's metrics. */
+  /** Rate-limits password checks and counts them for the node's metrics. */
   readonly attempts?: Attempts;
   /**
-   * Milliseconds that a token is good for which a user gets for its password.
+   * Lifetime of a login token, in milliseconds.
    * @defaultValue 3600000
    */
   readonly tokenLifetimeMs?: number;
   /**
-   * Another language that the port speaks beside the node's own.
+   * An additional API to serve on the same port, such as etcd's.
    * @defaultValue none
    */
   readonly other?: ((member: MemberParts) => OtherApi) | undefined;
   /**
-   * Milliseconds that `close` gives calls under way.
+   * How long `close` waits for calls in flight, in milliseconds.
    * @defaultValue 5000
    */
   readonly drainTimeoutMs?: number;
   /**
-   * Told of errors that are bugs of ours; the caller of the method gets INTERNAL.
+   * Called for an internal error. The client receives status INTERNAL.
    * @defaultValue `process.emitWarning`
    */
   readonly onBug?: BugListener;
 }
 
-/** What services over a node need to know of it. */
+/** The parts of a node that an additional API builds on. */
 export interface MemberParts {
-  /** Where clients reach this node, by what the asking one dialed. */
+  /**
+   * Returns the address at which clients reach this node, given the address that the client dialed.
+   */
   readonly ownAddress: OwnAddress;
   readonly streams: SharedStreams;
   readonly members: CallPassing;
   readonly users: UserAccounts;
 }
 
-/** What clients of another system find at a node's port. */
+/** Another system's API, served on the node's port. */
 export interface OtherApi {
   readonly services: readonly ServedService[];
   /** Serves plain HTTP/1.1 and HTTP/2 requests. */
@@ -109,22 +117,22 @@ export interface OtherApi {
 }
 
 export interface GrpcServerOptions extends ServingOptions {
-  /** `host:port`; port 0 lets the system choose. */
+  /** `host:port` to listen on. Port 0 picks a free port. */
   readonly listen: string;
   /**
-   * `host:port` that clients are told for this node.
-   * @defaultValue where it listens; behind a wildcard address, what the asking client dialed
+   * The `host:port` advertised to clients for this node.
+   * @defaultValue the listen address or, if that is a wildcard, the address that the client dialed
    */
   readonly advertise?: string;
 }
 
-/** A node's one port: every service of the contract, our own beside them, `grpc.health.v1`. */
+/** A node's gRPC server: upstream's services, our own and `grpc.health.v1`, all on one port. */
 export interface GrpcServer extends AsyncDisposable {
-  /** `host:port` as bound. */
+  /** The bound `host:port`. */
   readonly address: string;
   /**
-   * Stops taking calls, ends streams with UNAVAILABLE, lets calls and the operations of sessions
-   * finish, and after `drainTimeoutMs` breaks what is left. Idempotent; never rejects.
+   * Stops accepting calls, ends streams with UNAVAILABLE, and lets pending calls and session
+   * operations finish. Aborts whatever remains after `drainTimeoutMs`. Idempotent; never rejects.
    */
   close(): Promise<void>;
 }
@@ -143,7 +151,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   return { address: bound.text, close, [Symbol.asyncDispose]: close };
 }
 
-/** Every service of a node on a server that has yet to be given its connections. */
+/** Sets up all of a node's services on a server that is not listening yet. */
 export function serveNode(
   options: ServingOptions,
   ownAddress: OwnAddress,
@@ -214,7 +222,7 @@ export function serveNode(
   return { server, close };
 }
 
-/** The server of a port, and what tells it which services there are. */
+/** Creates a port's server, and a function that registers its services. */
 function portServer(
   limits: GrpcLimits,
   { clients: gate, metrics, events, requests }: NodePorts,
@@ -238,7 +246,7 @@ function portServer(
 
 const WILDCARDS: ReadonlySet<string> = new Set(["0.0.0.0", "::"]);
 
-/** Learners pull from the node behind the port, when it leads and has snapshots. */
+/** Lets learners pull snapshots from the node while it is the leader. */
 function snapshotSource(options: ServingOptions): SnapshotSource | undefined {
   const { node, admin, snapshotBytesPerSecond } = options;
   if (admin === undefined) return undefined;
@@ -253,7 +261,10 @@ function snapshotSource(options: ServingOptions): SnapshotSource | undefined {
   };
 }
 
-/** Of requests that go on, and not of methods that are not known, which are answered at once. */
+/**
+ * Returns a check for client-streaming methods. Unknown methods do not count; they fail
+ * immediately.
+ */
 function openEnded(services: readonly ServedService[]): (path: string) => boolean {
   const methods = services
     .flatMap(({ service }) => service.methods)
@@ -267,6 +278,6 @@ function openEnded(services: readonly ServedService[]): (path: string) => boolea
 function warnOfBug(error: unknown, method: string): void {
   process.emitWarning(error instanceof Error ? error : String(error), {
     code: "D_ENGINE_BUG",
-    detail: `while answering ${method}`,
+    detail: `while serving ${method}`,
   });
 }

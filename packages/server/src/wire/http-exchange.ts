@@ -13,12 +13,12 @@ export interface HttpSetup {
   readonly requestBytesMax: number;
 }
 
-/** A connection, as its calls see it. */
+/** The per-connection state that its calls share. */
 export interface CallConnection {
   /** Unique among open connections. */
   readonly name: string;
   readonly requests: RequestAccount;
-  /** Calls that are still running although their callers have gone. */
+  /** Calls that are still running after their client has gone away. */
   lingering: number;
   /** Bytes of responses that are still being built. */
   reservedBytes: number;
@@ -36,7 +36,7 @@ export interface RequestHead {
 export interface HttpResponder {
   /** `contentLength` is `undefined` for a streamed body. */
   head(status: number, contentType: string, contentLength?: number): void;
-  /** `taken` is called when the connection has accepted `part`. */
+  /** Sends part of the body. `taken` is called once the connection has accepted `part`. */
   body(part: Uint8Array, taken: (() => void) | undefined, isLast: boolean): void;
   /** Aborts the response. */
   drop(): void;
@@ -45,7 +45,10 @@ export interface HttpResponder {
 export const PLAIN_TEXT = "text/plain; charset=utf-8";
 const empty = new Uint8Array(0);
 
-/** One plain HTTP request and its response. HTTP/1.1 and HTTP/2 share it, and so its limits. */
+/**
+ * One plain HTTP request and its response. Used for HTTP/1.1 and HTTP/2, so both get the same
+ * limits.
+ */
 export class HttpExchange implements HeldRequest {
   readonly #setup: HttpSetup;
   readonly #connection: CallConnection;
@@ -68,7 +71,7 @@ export class HttpExchange implements HeldRequest {
     this.#responder = responder;
   }
 
-  /** Takes the next part of the body, and serves the request after the last. */
+  /** Buffers the next part of the body, and serves the request after the last part. */
   received(part: Buffer, isLast: boolean): void {
     if (this.#state !== "receiving") return;
     const { requestBytesMax, serve } = this.#setup;
@@ -92,7 +95,7 @@ export class HttpExchange implements HeldRequest {
     else this.#responder.drop();
   }
 
-  /** The response has left, or the caller has gone. */
+  /** Called when the response has been sent or the client has gone away. */
   closed(): void {
     this.#finish();
     this.#gone.abort();
@@ -162,5 +165,5 @@ export class HttpExchange implements HeldRequest {
 }
 
 export function tooLarge(requestBytesMax: number): string {
-  return `the request is larger than ${requestBytesMax} bytes (request_bytes_max); send less at once`;
+  return `the request is larger than ${requestBytesMax} bytes (request_bytes_max); split it into smaller requests`;
 }

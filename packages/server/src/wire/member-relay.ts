@@ -33,18 +33,18 @@ import {
 import { tlsSourceOf } from "@d-engine/rpc/http2";
 
 export interface MemberRelaySetup {
-  /** Addresses of the other members, as they are told to clients. */
+  /** Returns the other members' addresses, as advertised to clients. */
   readonly others: () => readonly string[];
   /** Whether an address is this node's, for a caller that dialed `authority`. */
   readonly isOwn: (address: string, authority: string) => boolean;
-  /** A way to one of them. */
+  /** Opens a channel to another member. */
   readonly open: (address: string) => NodeChannel;
 }
 
-/** No bound of its own: members answer within theirs, and what may not go in does not come out. */
+/** No response size limit: the target member already enforces its own. */
 const answerBytesMax = -1;
 
-/** Of a node, to the other members of its cluster as it knows them. */
+/** Creates a relay from a node to the other members in its current configuration. */
 export function memberRelay(
   node: Pick<LocalNode, "status">,
   ownAddress: OwnAddress,
@@ -65,15 +65,14 @@ export function memberRelay(
   });
 }
 
-/** Bytes that one call may have on the way through, in each direction, before its sender is not read. */
-const passingBytesMax = 1024 * 1024;
+/** Bytes that a relayed call may buffer in each direction before its sender is paused. */
+const bufferedBytesMax = 1024 * 1024;
 const connectTimeoutMs = 500;
 
 /**
- * Passes calls on to the member that they are meant for, for clients that can reach this node and not that
- * one: behind a tunnel, or outside of the network in which the members have their addresses. Only members
- * are called, with nothing but what the client sent, so nobody gets further than the members would let him.
- * A call that is passed on is not passed on again.
+ * Relays calls for clients that can reach this node but not the member they want, such as through a
+ * tunnel or from outside the members' network. It only calls members and only with what the client
+ * sent, so it grants no extra access. A relayed call is never relayed again.
  */
 export class MemberRelay implements CallPassing {
   readonly #setup: MemberRelaySetup;
@@ -83,20 +82,20 @@ export class MemberRelay implements CallPassing {
     this.#setup = setup;
   }
 
-  /** The same service, for calls that are meant for other members too. */
+  /** Wraps a service so that calls addressed to other members are relayed. */
   serving(served: ServedService): ServedService {
     const { unary = {}, streams = {} } = served;
     const answers = Object.entries(unary).map(([name, answer]): [string, ServeUnary] => [
       name,
       (request, call) => {
-        const address = this.#meant(call);
+        const address = this.#targetOf(call);
         return address === undefined ? answer(request, call) : this.ask(address, request, call);
       },
     ]);
     const serves = Object.entries(streams).map(([name, serve]): [string, typeof serve] => [
       name,
       (call) => {
-        const address = this.#meant(call);
+        const address = this.#targetOf(call);
         return address === undefined ? serve(call) : this.serve(address, call);
       },
     ]);
@@ -109,11 +108,11 @@ export class MemberRelay implements CallPassing {
   }
 
   /**
-   * Of the other member that the call is for; `undefined` where it is this node, or anyone.
+   * Returns the address to relay the call to, or `undefined` to serve it on this node.
    *
-   * @throws EngineError `INVALID_REQUEST` for an address that no member has
+   * @throws EngineError `INVALID_REQUEST` if the address does not belong to a member
    */
-  #meant({ headers, authority }: ServedRequest): string | undefined {
+  #targetOf({ headers, authority }: ServedRequest): string | undefined {
     const address = headers.get(FOR_MEMBER_HEADER)[0];
     if (address === undefined) return undefined;
     const { others, isOwn } = this.#setup;
@@ -121,7 +120,7 @@ export class MemberRelay implements CallPassing {
     if (other !== undefined || isOwn(String(address), authority)) return other;
     throw new EngineError(
       "INVALID_REQUEST",
-      "no member has the address that the call is meant for",
+      "cannot relay the call: no member has its target address",
     );
   }
 
@@ -144,7 +143,7 @@ export class MemberRelay implements CallPassing {
     return new RelayedCall(call, this.reach(address));
   }
 
-  /** @throws EngineError `CLUSTER_UNAVAILABLE`, so that the caller knows that nothing was done */
+  /** @throws EngineError `CLUSTER_UNAVAILABLE`, which signals that the call had no effect */
   async reach(address: string): Promise<NodeChannel> {
     const others = this.#setup.others();
     for (const [former, left] of this.#channels) {
@@ -156,21 +155,21 @@ export class MemberRelay implements CallPassing {
     this.#channels.set(address, channel);
     if (channel.isUp || (await channel.becomesUp(connectTimeoutMs))) return channel;
     const why = await channel.noConnection();
-    throw new EngineError("CLUSTER_UNAVAILABLE", `passing the call on failed: ${why}`);
+    throw new EngineError("CLUSTER_UNAVAILABLE", `cannot relay the call: ${why}`);
   }
 }
 
-/** One call with messages that go on, between a client and the member that it means. */
+/** A streaming call relayed between a client and its target member. */
 class RelayedCall implements ServedStream {
   readonly #call: ServedCall;
-  #way: OpenCall | undefined;
+  #upstream: OpenCall | undefined;
   #isOver = false;
   #toMember = 0;
   #toClient = 0;
 
   constructor(call: ServedCall, connected: Promise<NodeChannel>) {
     this.#call = call;
-    // Nothing is received before there is somebody to pass it on to.
+    // Do not read from the client until the member is connected.
     call.setPaused(true);
     connected.then(
       (channel) => this.#open(channel),
@@ -180,20 +179,20 @@ class RelayedCall implements ServedStream {
 
   received(message: Uint8Array): void {
     this.#toMember += message.length;
-    if (this.#toMember > passingBytesMax) this.#call.setPaused(true);
-    this.#way?.send(message, () => {
+    if (this.#toMember > bufferedBytesMax) this.#call.setPaused(true);
+    this.#upstream?.send(message, () => {
       this.#toMember -= message.length;
-      if (!this.#isOver && this.#toMember <= passingBytesMax) this.#call.setPaused(false);
+      if (!this.#isOver && this.#toMember <= bufferedBytesMax) this.#call.setPaused(false);
     });
   }
 
   inputEnded(): void {
-    this.#way?.end();
+    this.#upstream?.end();
   }
 
   closed(): void {
     this.#isOver = true;
-    this.#way?.cancel();
+    this.#upstream?.cancel();
   }
 
   #open(channel: NodeChannel): void {
@@ -202,20 +201,20 @@ class RelayedCall implements ServedStream {
     const way = channel.open(startOf(call), {
       received: (message) => {
         this.#toClient += message.length;
-        if (this.#toClient > passingBytesMax) way.pause();
+        if (this.#toClient > bufferedBytesMax) way.pause();
         call.send(message, () => {
           this.#toClient -= message.length;
-          if (this.#toClient <= passingBytesMax) way.resume();
+          if (this.#toClient <= bufferedBytesMax) way.resume();
         });
       },
       ended: (end) => call.end(end.code === CALL_STATUS.OK ? undefined : errorOf(end)),
     });
-    this.#way = way;
+    this.#upstream = way;
     call.setPaused(false);
   }
 }
 
-/** As the client began it. */
+/** Builds the outbound call from the client's path and headers. */
 function startOf(call: ServedRequest) {
   return {
     path: call.path,
@@ -227,7 +226,7 @@ function startOf(call: ServedRequest) {
   };
 }
 
-/** As the member ended it. */
+/** Converts the member's final status into the error for the client. */
 function errorOf({ code, details, metadata }: CallEnd): StatusError {
   const trailers = [CODE_TRAILER, LEADER_TRAILER, RETRY_AFTER_TRAILER, CLUSTER_HEADER];
   const name = callStatusName(code);

@@ -20,7 +20,7 @@ const between = ({ min, max }: { readonly min: number; readonly max: number }) =
   fc.integer({ min, max });
 const ofRaft = ([min, max]: readonly [number, number, boolean]) => fc.integer({ min, max });
 
-/** Settings that a node starts with: a request holds at least a key, and its frames. */
+/** Generates valid settings, in which a request can hold at least a key and its framing. */
 const settings = fc
   .record({
     requestBytesMax: between(PORT_RULES.requestBytesMax as never),
@@ -31,7 +31,7 @@ const settings = fc
   })
   .filter(({ requestBytesMax }) => requestBytesMax > REQUEST_OVERHEAD_BYTES);
 
-/** Nobody reads the bytes: only their number counts. */
+/** Builds an entry with a fake command, since only its length matters. */
 function entryOf(bytes: number): Entry {
   const command = { length: bytes } as Uint8Array;
   const index = Number.MAX_SAFE_INTEGER as LogIndex;
@@ -53,8 +53,8 @@ function appendOf(entries: readonly Entry[]): AppendEntries {
   };
 }
 
-describe("what one hop accepts every later hop carries, whatever the settings of a cluster are", () => {
-  it("holds for the largest write: a follower reads it, and it may be queued behind a full window", () => {
+describe("message size limits under any valid settings", () => {
+  it("fits the largest write in a request, and in the queue after a full window", () => {
     fc.assert(
       fc.property(settings, (given) => {
         const { commandBytesMax, peerQueueBytesMax } = messageSizes(given);
@@ -65,7 +65,7 @@ describe("what one hop accepts every later hop carries, whatever the settings of
     );
   });
 
-  it("holds for many small entries in one append", () => {
+  it("fits a full append of small entries in a request", () => {
     fc.assert(
       fc.property(settings, fc.integer({ min: 0, max: 300 }), (given, bytes) => {
         const { appendBytesMax } = messageSizes(given);
@@ -78,7 +78,7 @@ describe("what one hop accepts every later hop carries, whatever the settings of
     );
   });
 
-  it("holds for the chunks of a snapshot", () => {
+  it("fits a snapshot chunk in a request", () => {
     fc.assert(
       fc.property(settings, (given) => {
         const { snapshotChunkBytes: bytes } = messageSizes(given);
@@ -92,7 +92,7 @@ describe("what one hop accepts every later hop carries, whatever the settings of
     );
   });
 
-  it("changes nothing for who sets nothing", () => {
+  it("leaves the default sizes unchanged", () => {
     const mebibyte = 1024 * 1024;
     const defaults = { appendBytesMax: mebibyte, snapshotChunkBytes: mebibyte / 4 };
     const others = { segmentBytes: 64 * mebibyte, inflightBytesMax: 16 * mebibyte };

@@ -1,28 +1,28 @@
 /**
- * How large messages between nodes, and at their ports, may be. What one hop accepts every later one
- * carries: a write that is in the log and can be sent to no follower would stop the cluster for good.
- * `requestBytesMax`, the same on all members, is what a port reads; from it follows what is taken into
- * the log and how much is sent at once. Whoever sends has no bound of its own: what is in the log has to
- * go out, also when it was written under other settings.
+ * Size limits for messages between nodes. Anything that one hop accepts must fit through every
+ * later hop, because a log entry that cannot be replicated would block the cluster permanently.
+ * Limits on commands and batches derive from `requestBytesMax`, which is the same on all members.
+ * Senders enforce no limit: a logged entry must be sent even if it was written under other
+ * settings.
  */
 
-/** Frames of a command, an entry, an append and a request; generous. */
+/** A generous allowance for command, entry, append and request framing. */
 export const REQUEST_OVERHEAD_BYTES = 64 * 1024;
-/** Frames of a command, an entry and a batch, and the head of a segment. */
+/** An allowance for command, entry and batch framing and the segment header. */
 const segmentOverheadBytes = 4096;
 
-/** Largest answer that a node reads from another: their chunks of snapshots are far smaller. */
+/** Maximum size of a response from another node. Snapshot chunks are far smaller. */
 export const PEER_ANSWER_BYTES_MAX = 16 * 1024 * 1024;
 
-/** Bytes of a snapshot that a node takes from one peer at a time, before it writes them. */
+/** Maximum snapshot bytes buffered per peer before they are written. */
 export const INSTALL_BYTES_MAX = 16 * 1024 * 1024;
 
-/** The least bound of what is queued for a peer: twice what the defaults let be under way. */
+/** Minimum limit of a peer's send queue: twice the default in-flight window. */
 const peerQueueBytesMin = 32 * 1024 * 1024;
-/** No setting of a part of a message is smaller. */
+/** The smallest size that appends and snapshot chunks can be configured to. */
 const partBytesMin = 1024;
 
-/** The settings that sizes follow from. */
+/** The settings from which message sizes are derived. */
 export interface SizeSettings {
   readonly requestBytesMax: number;
   readonly segmentBytes: number;
@@ -32,14 +32,14 @@ export interface SizeSettings {
 }
 
 export interface MessageSizes {
-  /** The largest command that fits into a segment of the log, and into a request to a follower. */
+  /** The largest command that fits in both a log segment and a request to a follower. */
   readonly commandBytesMax: number;
-  /** Most bytes of entries that are gathered for one append; a larger entry travels alone. */
+  /** Maximum bytes of entries batched into one append. A larger entry is sent alone. */
   readonly appendBytesMax: number;
   readonly snapshotChunkBytes: number;
   /**
-   * Most bytes queued for one peer. Above the core's window, which the last request may overshoot, so
-   * that only a broken connection ever meets it.
+   * Maximum bytes queued per peer. It exceeds the core's window plus one request of overshoot, so
+   * only a broken connection reaches it.
    */
   readonly peerQueueBytesMax: number;
 }

@@ -11,7 +11,7 @@ export interface NodePorts {
   readonly settings: PortSettings;
   readonly clients: ConnectionGate;
   readonly operators: ConnectionGate;
-  /** For the socket in the data directory, whose connections all have the same address. */
+  /** The gate for the data directory's Unix socket, whose connections all share one address. */
   readonly guests: ConnectionGate;
   readonly metrics: PortMetrics;
   readonly events: PortEvents;
@@ -19,14 +19,14 @@ export interface NodePorts {
   readonly requests: RequestMemory;
 }
 
-/** Ports in the form of version 0.2.0, which a program may have built itself. */
+/** The shape of `NodePorts` in version 0.2.0, which a program may have built itself. */
 export interface LegacyPorts extends Pick<NodePorts, "settings" | "clients" | "operators"> {
   readonly metrics: Partial<PortMetrics>;
-  /** Reports calls that were ended because their callers had read nothing for `stillMs`. */
+  /** Reports calls that were aborted because their clients had read nothing for `stillMs`. */
   readonly onStillReaders?: (calls: number, stillMs: number) => void;
 }
 
-/** Adds what `given` lacks. The counters stay in its own `metrics`. */
+/** Fills in what `given` lacks, and keeps counting in its `metrics` object. */
 export function completePorts(
   given: NodePorts | LegacyPorts | undefined,
   settings: PortSettings,
@@ -42,11 +42,11 @@ export interface NodePortsOptions {
   readonly metrics?: PortMetrics;
   readonly onStillReaders?: LegacyPorts["onStillReaders"];
   readonly onRefused?: GateSetup["onRefused"];
-  /** Memory for unfinished requests. @defaultValue `requestMemoryBytes` */
+  /** Memory limit for unfinished requests. @defaultValue `requestMemoryBytes` */
   readonly requestMemoryBytesMax?: number;
 }
 
-/** Twice what the node accepts as waiting writes, so that this limit is not the first that writers reach. */
+/** At least twice the limit on pending writes, so that writers reach that limit first. */
 export function requestMemoryBytes(requestBytesMax: number, pendingProposalBytesMax = 0): number {
   return Math.max(128 * 1024 * 1024, 2 * pendingProposalBytesMax, 8 * requestBytesMax);
 }
@@ -73,7 +73,7 @@ export function nodePorts(
       onRefused,
     });
   const { metrics = newPortMetrics(), onStillReaders } = options;
-  // Two stalled connections together may hold twice what one may.
+  // All connections together may hold twice the per-connection limit.
   const unsentOfAllBytesMax = 2 * settings.unsentBytesMax;
   const answers = new UnreadAnswers({
     clock: { nowMs },
@@ -82,8 +82,9 @@ export function nodePorts(
       metrics.stillReaders = (metrics.stillReaders ?? 0) + calls;
       onStillReaders?.(calls, stillMs);
       onNotice(
-        `more than ${unsentOfAllBytesMax} bytes of answers were unread (twice unsentBytesMax): ` +
-          `${calls} calls ended whose callers had read nothing for ${Math.round(stillMs)} ms or longer`,
+        `more than ${unsentOfAllBytesMax} bytes of responses were unread (twice ` +
+          `unsentBytesMax); aborted ${calls} calls whose clients had read nothing for at least ` +
+          `${Math.round(stillMs)} ms`,
       );
     },
   });

@@ -6,7 +6,7 @@ import { throttledLog } from "./throttled-log.js";
 export interface PortEvents {
   /** An unexpected exception closed a connection. */
   bug(peer: string, error: unknown): void;
-  /** A connection was closed for sending more than any client needs to. */
+  /** A connection was closed for flooding the node with frames. */
   flood(peer: string, reason: string): void;
   tlsFailure(peer: string, reason: string): void;
   /** The listening socket could not accept a connection. */

@@ -1,33 +1,35 @@
-/** What was ended for taking too much, and is counted. */
+/** Counters of the calls and connections that ran into a port's limits. */
 export interface PortMetrics {
-  /** Connections that did not get to speak HTTP/2 in time. */
+  /** Connections that did not complete their handshake in time. */
   handshakes: number;
-  /** Connections that asked too often whether the node is there. */
+  /** Connections closed for sending too many pings. */
   pingFloods: number;
-  /** Calls whose request did not come to its end in time. */
+  /** Calls whose request did not fully arrive in time. */
   slowRequests: number;
-  /** Connections that sent more behind their requests than was to be read. */
+  /** Connections closed for sending more than the node was ready to read. */
   unreadRequests?: number;
-  /** Calls whose answer was not taken. */
+  /** Calls whose client did not read the response in time. */
   slowReaders: number;
-  /** Answers dropped because too many were unread on their connection. */
+  /** Responses dropped because their connection had too much unread data. */
   unreadAnswers: number;
-  /** Calls ended because their callers read nothing while too much waited for all of them. */
+  /**
+   * Calls of stalled clients that were aborted because too much was unread across all connections.
+   */
   stillReaders?: number;
-  /** Bytes of answers that wait for their readers now. */
+  /** Returns the bytes of responses that clients have not read yet. */
   unreadBytes?: () => number;
-  /** How often a connection waited for another turn of the event loop before more of its requests were read. */
+  /** Times that a connection's requests were deferred to a later event-loop iteration. */
   requestWaits?: number;
-  /** Watches turned away at `watchesPerConnectionMax`. */
+  /** Watches rejected by the `watchesPerConnectionMax` limit. */
   watchesRefused: number;
   /** Connections closed by an unexpected exception. */
   connectionErrors: number;
   /** Connections closed for a flood of resets, pings, streams or other frames. */
   floods: number;
   tlsFailures: number;
-  /** Calls ended because unfinished requests took too much memory. */
+  /** Calls aborted because unfinished requests used too much memory. */
   requestsEvicted: number;
-  /** Bytes of requests that are arriving or being served. */
+  /** Returns the bytes of requests being received or served. */
   requestBytes: () => number;
 }
 

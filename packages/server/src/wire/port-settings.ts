@@ -4,41 +4,47 @@ import type { KvLimits } from "@d-engine/kv";
 import { STREAM_DEFAULTS } from "@d-engine/node";
 import { REQUEST_OVERHEAD_BYTES } from "./message-sizes.js";
 
-/** What whoever connects may take of a node before it has shown that it may do anything. */
+/** Limits on the resources that a connection can use, whether or not it is authenticated. */
 export interface PortSettings {
-  /** Connections of clients and peers that are open at once; more are closed at once. */
+  /**
+   * Maximum concurrent connections from clients and peers. Further connections are closed
+   * immediately.
+   */
   readonly connectionsMax: number;
-  /** Of these, from one address. */
+  /** Maximum concurrent client and peer connections from one IP address. */
   readonly connectionsPerAddressMax: number;
-  /** Connections to the operators' port. */
+  /** Maximum concurrent connections to the admin port. */
   readonly adminConnectionsMax: number;
-  /** Of these, from one address. */
+  /** Maximum concurrent connections to the admin port from one IP address. */
   readonly adminConnectionsPerAddressMax: number;
-  /** Calls under way on one connection; more wait at the client. */
+  /** Maximum concurrent calls per connection. Further calls queue in the client. */
   readonly callsPerConnectionMax: number;
-  /** Watches open on one connection; more are refused as `RATE_LIMITED`. */
+  /** Maximum open watches per connection. Further watches fail with `RATE_LIMITED`. */
   readonly watchesPerConnectionMax: number;
-  /** Bytes of the largest request that is read; larger ones are refused. */
+  /** Maximum size of a request in bytes. Larger requests are rejected. */
   readonly requestBytesMax: number;
-  /** Bytes of keys and values in one answer; larger ones are refused as `INVALID_REQUEST`. */
+  /** Maximum bytes of keys and values in one response. Larger reads fail with `INVALID_REQUEST`. */
   readonly answerBytesMax: number;
-  /** Bytes of answers that one connection may have unread. */
+  /** Maximum bytes of unread responses per connection. */
   readonly unsentBytesMax: number;
-  /** Bytes of the headers of one call, tokens among them, as HTTP/2 counts them. */
+  /** Maximum size of a call's headers in bytes, including tokens, as counted by HTTP/2. */
   readonly headerBytesMax: number;
-  /** From connecting until TLS and HTTP/2 are agreed upon. */
+  /** Time allowed for the TLS and HTTP/2 handshakes, in milliseconds. */
   readonly handshakeTimeoutMs: number;
-  /** Without any call a connection is closed after this; clients make a new one by themselves. */
+  /**
+   * A connection with no calls is closed after this many milliseconds. Clients reconnect
+   * automatically.
+   */
   readonly connectionIdleMs: number;
-  /** How often a connection is asked whether its other end is still there. */
+  /** Interval between keepalive pings on a connection, in milliseconds. */
   readonly keepaliveIntervalMs: number;
-  /** Without an answer to that it is closed. */
+  /** A connection is closed if a keepalive ping gets no response within this many milliseconds. */
   readonly keepaliveTimeoutMs: number;
-  /** Questions of that kind that a connection may ask in a minute in which it is told nothing. */
+  /** Maximum pings per minute that a client may send while the node is sending it no data. */
   readonly idlePingsMax: number;
-  /** From the first byte of a request until the last. */
+  /** Time allowed between a request's first and last byte, in milliseconds. */
   readonly slowRequestMs: number;
-  /** A reader that takes nothing of an answer for this long loses it. */
+  /** A response is dropped if the client reads none of it for this many milliseconds. */
   readonly slowReaderMs: number;
   /** @deprecated Has no effect; `library` logs a warning. */
   readonly grpcFraming?: "own" | "library";
@@ -65,10 +71,10 @@ export const PORT_DEFAULTS: Required<PortSettings> = Object.freeze({
   grpcFraming: "own",
 });
 
-/** More milliseconds than this a timer cannot wait. */
+/** The longest delay that a timer supports. */
 const timerMsMax = 2 ** 31 - 2;
 
-/** The largest request that any setting allows. */
+/** The upper limit of `requestBytesMax`. */
 const requestBytesBound = 1024 * 1024 * 1024;
 
 export const PORT_RULES: SettingRules<Required<PortSettings>> = {
@@ -92,25 +98,25 @@ export const PORT_RULES: SettingRules<Required<PortSettings>> = {
   grpcFraming: choice("own", "library"),
 };
 
-/** What does not go together. */
+/** Finds port settings that conflict with each other or with the key and value limits. */
 export function portConflicts(
   ports: PortSettings,
   { keyBytesMax, valueBytesMax }: Pick<KvLimits, "keyBytesMax" | "valueBytesMax">,
 ): SettingConflict[] {
   const conflicts: SettingConflict[] = [];
   const { requestBytesMax } = ports;
-  // A compare-and-swap carries two values. A follower takes entries by requests, too.
+  // A compare-and-swap carries two values, and followers receive entries as requests too.
   const largest = keyBytesMax + 2 * valueBytesMax + REQUEST_OVERHEAD_BYTES;
   if (largest > requestBytesMax) {
     conflicts.push({
       settings: ["requestBytesMax", "keyBytesMax", "valueBytesMax"],
       problem:
-        `requestBytesMax (${requestBytesMax}) must hold the largest command, ${largest} bytes by ` +
-        "keyBytesMax and valueBytesMax",
+        `requestBytesMax (${requestBytesMax}) must hold the largest command, which is ` +
+        `${largest} bytes given keyBytesMax and valueBytesMax`,
       fix:
         largest > requestBytesBound
-          ? `lower those, as it is ${requestBytesBound} at most: a compare-and-swap carries two values`
-          : "raise it on all members, or lower those",
+          ? `lower the key and value limits, since a request is at most ${requestBytesBound} bytes and a compare-and-swap carries two values`
+          : "raise the request limit on all members, or lower the key and value limits",
     });
   }
   for (const [name, of] of [
@@ -120,8 +126,8 @@ export function portConflicts(
     if (!(ports[name] > ports[of])) continue;
     conflicts.push({
       settings: [name, of],
-      problem: `${name} (${ports[name]}) is more than ${of} (${ports[of]})`,
-      fix: "lower the one, or raise the other",
+      problem: `${name} (${ports[name]}) exceeds ${of} (${ports[of]})`,
+      fix: "lower the per-address limit or raise the total",
     });
   }
   return conflicts;

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { RequestMemory } from "./request-memory.js";
 
-it("evicts the newest calls of the connection that holds the most", () => {
+it("evicts the newest calls of the connection that uses the most memory", () => {
   const evicted: string[] = [];
   const call = (name: string) => ({ evict: () => void evicted.push(name) });
   const memory = new RequestMemory(100, () => undefined);

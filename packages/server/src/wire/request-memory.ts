@@ -2,14 +2,14 @@ import { EngineError } from "@d-engine/core";
 
 /** A call whose request occupies memory. */
 export interface HeldRequest {
-  /** Ends the call. One that has not started yet fails with `refusal`. */
+  /** Ends the call. If it has not started yet, it fails with `refusal`. */
   evict(refusal: EngineError): void;
 }
 
 /**
- * Bounds the memory of requests that are still arriving or being served, over all connections of a node.
- * At the limit, the connection that holds the most loses its newest calls, so others are not affected and
- * its older calls can finish.
+ * Limits the memory of requests being received or served, across all of a node's connections. At
+ * the limit, the connection using the most memory loses its newest calls, so that its older calls
+ * can finish and other connections are unaffected.
  */
 export class RequestMemory {
   readonly #bytesMax: number;
@@ -26,7 +26,7 @@ export class RequestMemory {
     return this.#bytes;
   }
 
-  /** The account of one connection. It needs no closing. */
+  /** Creates the account for one connection. It does not need to be closed. */
   account(): RequestAccount {
     return new RequestAccount((account, change) => this.#changed(account, change));
   }
@@ -41,14 +41,14 @@ export class RequestMemory {
   #evictOne(): void {
     const largest = [...this.#accounts].reduce((a, b) => (b.bytes > a.bytes ? b : a));
     const message =
-      `unfinished requests take more than ${this.#bytesMax} bytes on this node; ` +
-      "send fewer large requests at once";
+      `unfinished requests use more than ${this.#bytesMax} bytes on this node; send fewer ` +
+      "large requests concurrently";
     this.#onEvicted();
     largest.evictNewest(new EngineError("RATE_LIMITED", message, { retryAfterMs: 100 }));
   }
 }
 
-/** The request bytes that the calls of one connection hold. */
+/** Tracks the request memory held by one connection's calls. */
 export class RequestAccount {
   readonly #held = new Map<HeldRequest, number>();
   readonly #onChange: (account: RequestAccount, change: number) => void;
@@ -62,7 +62,7 @@ export class RequestAccount {
     return this.#bytes;
   }
 
-  /** Sets what `call` holds now; 0 releases it. May evict any call, including this one. */
+  /** Sets the bytes that `call` holds; 0 releases it. May evict any call, including this one. */
   set(call: HeldRequest, bytes: number): void {
     const change = bytes - (this.#held.get(call) ?? 0);
     if (change === 0) return;

@@ -2,15 +2,15 @@ import type { Clock } from "@d-engine/core";
 import { Fifo, TurnBudget } from "@d-engine/node";
 import type { PortMetrics } from "./port-metrics.js";
 
-/** What the requests of clients may take of one turn of the event loop. */
+/** Time that client requests may use in one event-loop iteration. */
 const sliceMs = 10;
 
 /**
- * Shares the time for taking up requests among the connections of a port. Node.js reads from all sockets that
- * have something before it does anything else, so a burst from many clients would hold up heartbeats and votes.
+ * Time-slices request handling among a port's connections. Node.js reads every ready socket before
+ * doing anything else, so a burst from many clients would delay heartbeats and votes.
  *
- * A connection waits here at most once, and nothing more is read from its socket meanwhile. The line is
- * therefore bounded by the number of connections.
+ * A connection is queued at most once and is not read while it waits, so the queue is bounded by
+ * the number of connections.
  */
 export class RequestTurns {
   readonly #clock: Clock;
@@ -25,18 +25,18 @@ export class RequestTurns {
     this.#budget = new TurnBudget(clock, sliceMs);
   }
 
-  /** Whether the time for requests is used up in this turn. */
+  /** Whether this iteration's time slice is used up. */
   readonly isSpent = (): boolean => this.#budget.isSpent();
 
-  /** Whether what arrives now has to wait: it must not overtake those that do. */
+  /** Whether a new request must wait, because the slice is used up or others are already queued. */
   get isBusy(): boolean {
     return this.#waiting.length > 0 || this.isSpent();
   }
 
-  /** Calls `goOn` in a later turn, after those that wait already. */
-  wait(goOn: () => void): void {
+  /** Calls `resume` in a later iteration, after the connections that are already queued. */
+  wait(resume: () => void): void {
     this.#metrics.requestWaits = (this.#metrics.requestWaits ?? 0) + 1;
-    this.#waiting.push(goOn);
+    this.#waiting.push(resume);
     this.#schedule();
   }
 

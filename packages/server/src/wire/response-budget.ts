@@ -2,39 +2,42 @@ import { EngineError } from "@d-engine/core";
 import type { UnreadAnswers } from "@d-engine/node";
 import type { PortMetrics } from "./port-metrics.js";
 
-/** Below this an answer is not worth counting. */
+/** Responses below this size are not counted. */
 const smallBytes = 16 * 1024;
 
-export interface AnswerRoomSetup {
-  /** Those of all connections. @defaultValue each connection is bounded by itself */
+export interface ResponseBudgetSetup {
+  /**
+   * Tracks unread responses across all connections. @defaultValue only the per-connection limit
+   * applies
+   */
   readonly answers?: UnreadAnswers;
   readonly unsentBytesMax: number;
   readonly unsentBytes: (peer: string) => number;
   readonly metrics: Pick<PortMetrics, "unreadAnswers">;
 }
 
-/** A call with one answer. */
+/** A call with a single response. */
 export interface AnsweredCall {
-  /** Tells connections apart. */
+  /** The unique name of the call's connection. */
   readonly connection: string;
-  /** Calls back when the answer has been taken, or the call has ended in another way. */
+  /** Registers a callback for when the response has been sent or the call has otherwise ended. */
   onOver(over: () => void): void;
-  /** Ends the call at once, with all that is unread. */
+  /** Aborts the call immediately, dropping any unread data. */
   cutOff(): void;
 }
 
-/** Bounds the answers that have been asked for and are not read: of one connection, and of all. */
+/** Limits the memory held by unread responses, per connection and in total. */
 export class ResponseBudget {
-  readonly #setup: AnswerRoomSetup;
+  readonly #setup: ResponseBudgetSetup;
 
-  constructor(setup: AnswerRoomSetup) {
+  constructor(setup: ResponseBudgetSetup) {
     this.#setup = setup;
   }
 
   /**
-   * Counts an answer until its call is over.
+   * Counts a response against the budget until its call ends.
    *
-   * @throws EngineError `OUTCOME_UNKNOWN`: what was asked for may have been done
+   * @throws EngineError `OUTCOME_UNKNOWN` if over budget, since the request may have taken effect
    */
   take(call: AnsweredCall, answerBytes: number): void {
     if (answerBytes < smallBytes) return;
@@ -45,7 +48,7 @@ export class ResponseBudget {
       throw refused(unread, `${answerBytes} more would exceed ${unsentBytesMax} (unsentBytesMax)`);
     }
     if (answers === undefined) return;
-    // Who has read everything gets an answer, however little the others read.
+    // A client with nothing unread always gets its response, however slow other clients are.
     if (unread > 0 && !answers.hasRoom) {
       metrics.unreadAnswers += 1;
       throw refused(unread, `${answers.bytes} on all connections together`);
@@ -57,11 +60,16 @@ export class ResponseBudget {
 }
 
 function refused(unread: number, why: string): EngineError {
-  const message = `${unread} bytes of answers are unread on this connection, and ${why}`;
-  return new EngineError("OUTCOME_UNKNOWN", `${message}; read them, or ask for less at once`);
+  const message = `${unread} bytes of responses are unread on this connection, and ${why}`;
+  return new EngineError(
+    "OUTCOME_UNKNOWN",
+    `${message}; read them, or send fewer requests concurrently`,
+  );
 }
 
-/** The caller no longer waits, so it cannot learn whether its call took effect. */
+/**
+ * The error for a caller that stopped waiting, and so cannot learn whether its call took effect.
+ */
 export function callerGone(): EngineError {
   return new EngineError("OUTCOME_UNKNOWN", "the caller canceled, or its deadline passed");
 }

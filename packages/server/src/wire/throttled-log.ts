@@ -1,6 +1,9 @@
 const intervalMs = 10_000;
 
-/** Writes at most one line in ten seconds, and says how many it skipped. For events that a peer can repeat. */
+/**
+ * Logs at most one line every ten seconds, noting how many were skipped. For events that a peer can
+ * trigger repeatedly.
+ */
 export function throttledLog<Rest extends readonly unknown[]>(
   nowMs: () => number,
   write: (line: string, ...rest: Rest) => void,
@@ -13,7 +16,7 @@ export function throttledLog<Rest extends readonly unknown[]>(
       return;
     }
     writtenMs = nowMs();
-    const more = skipped === 0 ? "" : `, and ${skipped} others since the last line`;
+    const more = skipped === 0 ? "" : `, and ${skipped} more since the last report`;
     skipped = 0;
     write(line + more, ...rest);
   };

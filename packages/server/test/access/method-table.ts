@@ -3,10 +3,10 @@ import { create, type DescMethod, type MessageInitShape, toBinary } from "@d-eng
 import * as etcd from "@d-engine/proto/etcd";
 
 /**
- * Who may call a method while authentication is enabled.
- * - `keys`: a user with rights for the keys in the request.
- * - `member`: another member; no token is enough.
- * - `public`: everybody, for the given reason.
+ * The access that a method requires while authentication is enabled.
+ * - `keys`: a user with permission for the keys in the request.
+ * - `member`: another cluster member; no token is sufficient.
+ * - `public`: anyone, for the given reason.
  */
 export type Right = "user" | "keys" | "root" | "member" | { readonly public: string };
 
@@ -15,7 +15,7 @@ export interface MethodRow {
   /** `package.Service/Method`. */
   readonly name: string;
   readonly right: Right;
-  /** Would read or change something if it were served. */
+  /** A request that would read or change something if it were served. */
   readonly request: Uint8Array;
 }
 
@@ -30,7 +30,7 @@ export interface Targets {
 }
 
 const utf8 = new TextEncoder();
-/** Is attached to `LEASE`, and leads the election `k`. */
+/** A key that is attached to `LEASE` and leads the election `k`. */
 export const KEY: Uint8Array = utf8.encode("k/hidden-key");
 export const VALUE: Uint8Array = utf8.encode("hidden-value");
 export const LEASE = 77n;
@@ -116,11 +116,11 @@ function operatorRows({ address }: Targets): readonly MethodRow[] {
     row(management.updateClusterConf, "root", {
       change: { change: { case: "addNode", value: { nodeId: 8, address, status: 2 } } },
     }),
-    row(operator.status, { public: "it has counts only, like the metrics" }),
+    row(operator.status, { public: "exposes only counts, like the metrics" }),
     row(operator.transferLeadership, "root", { targetId: 1 }),
     row(operator.saveSnapshot, "root"),
     row(operator.downloadSnapshot, "root"),
-    row(users.authenticate, { public: "it is the login" }, { user: "root", password: "guess" }),
+    row(users.authenticate, { public: "needed to log in" }, { user: "root", password: "guess" }),
     row(users.change, "root", { change: deletion }),
     row(users.describe, "user"),
     row(health.Health.method.check, probes),
@@ -128,7 +128,7 @@ function operatorRows({ address }: Targets): readonly MethodRow[] {
   ];
 }
 
-/** The requests of a caller that claims to be a member, and to lead a higher term. */
+/** The requests of a caller that claims to be a member and the leader of a higher term. */
 export function memberRows({
   clusterId,
   nodeId,
@@ -218,7 +218,7 @@ function etcdOperatorRows({ address }: Targets): readonly MethodRow[] {
     row(maintenance.hashKV, "root"),
     row(maintenance.snapshot, "root"),
     row(maintenance.moveLeader, "root", { targetID: 1n }),
-    row(users.authenticate, { public: "it is the login" }, { name: "root", password: "guess" }),
+    row(users.authenticate, { public: "needed to log in" }, { name: "root", password: "guess" }),
     row(users.authStatus, "root"),
     row(users.userList, "root"),
     row(users.userGet, "root", { name: "root" }),

@@ -20,7 +20,7 @@ export interface FullNode extends AsyncDisposable {
   readonly warnings: readonly string[];
   /** Stops the node, and keeps its directory. */
   stop(): Promise<void>;
-  /** Starts it again after `stop`. */
+  /** Restarts the node after `stop`. */
   restart(changes?: NodeOptions): Promise<FullNode>;
 }
 
@@ -60,7 +60,7 @@ export async function startFullNode(
   };
 }
 
-/** Resolves once one of the nodes leads and all of them know it. */
+/** Resolves to the leader once all nodes agree on it. */
 export function leaderOf(nodes: readonly FullNode[]): Promise<FullNode> {
   return vi.waitUntil(
     () => {
@@ -89,7 +89,7 @@ export function tokenOf(
   return signToken(state, { user, epoch, local: false }, lifetimeMs, ports);
 }
 
-/** Everything that a refused call must leave as it is. */
+/** Captures all state that a rejected call must leave unchanged. */
 export function stateOf({ node, started }: FullNode): object {
   const { term, role, revision, keys, leases, configuration } = node.status();
   return {

@@ -14,9 +14,9 @@ export interface RawCallOptions {
   readonly headers?: Readonly<Record<string, string>>;
   /** Does not half-close after the request. */
   readonly keepOpen?: boolean;
-  /** Cancels the call after a message for which this holds. */
+  /** Cancels the call after the first message that matches. */
   readonly until?: (message: Buffer) => boolean;
-  /** The server has accepted the call. */
+  /** Called when the server has accepted the call. */
   readonly onAccepted?: () => void;
 }
 
@@ -63,7 +63,7 @@ export function rawCall(
   });
 }
 
-/** Everything in the outcome as one text, to search for what must not be disclosed. */
+/** Joins the whole outcome into one string, so that tests can search it for leaked data. */
 export function disclosedBy({ details, headers, messages }: Outcome): string {
   return [
     details,

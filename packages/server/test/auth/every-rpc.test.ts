@@ -54,7 +54,7 @@ const callers: readonly Caller[] = [
     token: (at) => tokenOf(at, "root", { lifetimeMs: -1 }),
   },
   {
-    name: "a token of another cluster",
+    name: "a token from another cluster",
     level: "anonymous",
     token: (at) => tokenOf(at, "root", { clusterId: "other" }),
   },
@@ -64,8 +64,16 @@ const callers: readonly Caller[] = [
     token: (at) => tokenOf(at, "root").replace(/.{43}$/, "A".repeat(43)),
   },
   { name: "a token of a deleted user", level: "anonymous", token: (at) => tokenOf(at, "carol") },
-  { name: "a user with rights for other keys", level: "user", token: (at) => tokenOf(at, "bob") },
-  { name: "a user with rights for the keys", level: "keys", token: (at) => tokenOf(at, "alice") },
+  {
+    name: "a user with permission for other keys",
+    level: "user",
+    token: (at) => tokenOf(at, "bob"),
+  },
+  {
+    name: "a user with permission for the keys",
+    level: "keys",
+    token: (at) => tokenOf(at, "alice"),
+  },
   { name: "root", level: "root", token: (at) => tokenOf(at, "root") },
 ];
 
@@ -124,7 +132,7 @@ function callGrpc(
   });
 }
 
-/** Streams that carry many requests refuse each of them in a message. */
+/** Returns the auth error in a message. Multi-request streams reject each request in-band. */
 function refusalIn(name: string, message: Buffer): string | undefined {
   const nameOf = (code: number): string | undefined =>
     (["UNAUTHENTICATED", "PERMISSION_DENIED"] as const).find(
@@ -168,11 +176,11 @@ function expectNothingDisclosed(node: FullNode, text: string): void {
 const base64Key = Buffer.from(KEY).toString("base64");
 const change = { key: base64Key, value: "eA==", modRevision: 2 };
 
-/** The console's API. A list that is `filtered` shows a user only what it may read. */
+/** The console's API. A `filtered` list shows users only what they may read. */
 const consoleRows: Readonly<Record<string, { right: Right; fields?: object; filtered?: true }>> = {
-  session: { right: { public: "the page must learn whether to ask for a user" } },
-  overview: { right: { public: "it has counts only, like the metrics" } },
-  login: { right: { public: "it is the login" }, fields: { user: "root", password: "guess" } },
+  session: { right: { public: "the page must know whether to show the login form" } },
+  overview: { right: { public: "exposes only counts, like the metrics" } },
+  login: { right: { public: "needed to log in" }, fields: { user: "root", password: "guess" } },
   keys: { right: "keys", fields: { prefix: "aw==", after: "" } },
   key: { right: "keys", fields: { key: base64Key } },
   watch: { right: "keys", fields: { prefix: "aw==", revision: 1 } },
@@ -196,21 +204,21 @@ beforeAll(async () => {
 
 afterAll(() => void strangerPort.close());
 
-describe("the table of methods", () => {
-  it("has every method of every service", () => {
+describe("the access table", () => {
+  it("covers every method of every service", () => {
     expect([...new Set(rows.map(({ name }) => name))].sort()).toEqual(
       [...declaredMethods()].sort(),
     );
   });
 
-  it("has every kind of session operation", () => {
+  it("covers every kind of session operation", () => {
     const kinds = session.OperationSchema.oneofs[0]?.fields.map(({ localName }) => localName);
     expect([...SESSION_OPERATIONS.map((kind) => kind.case), "cancel"].sort()).toEqual(
       kinds?.sort(),
     );
   });
 
-  it("has every call of the console", () => {
+  it("covers every console call", () => {
     const paths = [...callsOf({} as Overview).keys()];
     expect(
       Object.keys(consoleRows)
@@ -220,7 +228,7 @@ describe("the table of methods", () => {
   });
 });
 
-it("does not start the revisions of an empty store for a caller without a user", async () => {
+it("leaves an empty store's revision unchanged for an anonymous caller", async () => {
   await using node = await leaderOf([await startFullNode()]);
   await enableAuth(node);
   const before = stateOf(node);
@@ -228,83 +236,87 @@ it("does not start the revisions of an empty store for a caller without a user",
   expect(stateOf(node)).toEqual(before);
 });
 
-describe.each(callers)("a node with users, called with $name", ({ level, token }) => {
-  const indexed = rows.map((row, at) => ({ ...row, at }));
-  const refused = indexed.filter(({ right }) => !allows(right, level));
-  const isPublic = ({ right }: { readonly right: Right }): boolean => typeof right === "object";
-  let node: FullNode;
-  beforeAll(async () => {
-    node = await startWithData();
-  });
-  afterAll(() => node[Symbol.asyncDispose]());
+describe.each(callers)(
+  "a node with authentication enabled, called with $name",
+  ({ level, token }) => {
+    const indexed = rows.map((row, at) => ({ ...row, at }));
+    const refused = indexed.filter(({ right }) => !allows(right, level));
+    const isPublic = ({ right }: { readonly right: Right }): boolean => typeof right === "object";
+    let node: FullNode;
+    beforeAll(async () => {
+      node = await startWithData();
+    });
+    afterAll(() => node[Symbol.asyncDispose]());
 
-  async function withoutEffect(call: () => Promise<string>): Promise<void> {
-    const before = stateOf(node);
-    expectNothingDisclosed(node, await call());
-    expect(stateOf(node)).toEqual(before);
-  }
+    async function withoutEffect(call: () => Promise<string>): Promise<void> {
+      const before = stateOf(node);
+      expectNothingDisclosed(node, await call());
+      expect(stateOf(node)).toEqual(before);
+    }
 
-  it.each(refused)("refuses $name", (row) =>
-    withoutEffect(async () => {
-      const outcome = await callGrpc(node, row.at, token(node));
-      expect(verdictOf(row, outcome)).toMatch(refusalFor(row, level));
-      return disclosedBy(outcome);
-    }),
-  );
-
-  it.each(indexed.filter(isPublic))("discloses no key in the public method $name", (row) =>
-    withoutEffect(async () => {
-      const disclosed = disclosedBy(await callGrpc(node, row.at, token(node)));
-      expect(disclosed).not.toContain("hidden-key");
-      return disclosed;
-    }),
-  );
-
-  const routes = Object.entries(ROUTES).flatMap(([path, method]) =>
-    refused.filter((row) => row.method === method).map((row) => ({ ...row, path })),
-  );
-
-  it.each(routes)("refuses $path on the JSON gateway", (row) =>
-    withoutEffect(async () => {
-      const { input } = row.method;
-      const body = JSON.stringify(etcd.toJson(input, fromBinary(input, row.request)));
-      const request = { method: "POST", body, headers: authorization(token(node)) };
-      const response = await fetch(`http://${node.address}/v3${row.path}`, request);
-      // A watch stays open after it has refused a request.
-      const reader = response.body!.getReader();
-      const text = Buffer.from((await reader.read()).value ?? []).toString();
-      await reader.cancel();
-      expect(text).toMatch(refusalFor(row, level));
-      return text;
-    }),
-  );
-
-  const consoleCalls = Object.entries(consoleRows).map(([path, row]) => ({ ...row, path }));
-
-  it.each(consoleCalls.filter((row) => isPublic(row) || !allows(row.right, level)))(
-    "discloses and changes nothing through /api/$path of the console",
-    (row) =>
+    it.each(refused)("rejects $name", (row) =>
       withoutEffect(async () => {
-        const headers = authorization(token(node));
-        const { status, body } = await consoleCall(
-          node.adminAddress,
-          row.path,
-          row.fields,
-          headers,
-        );
-        const mayAnswer = isPublic(row) || (row.filtered === true && level !== "anonymous");
-        if (!mayAnswer) expect(status).toBe(level === "anonymous" ? 401 : 403);
-        return JSON.stringify(body);
+        const outcome = await callGrpc(node, row.at, token(node));
+        expect(verdictOf(row, outcome)).toMatch(refusalFor(row, level));
+        return disclosedBy(outcome);
       }),
-  );
+    );
 
-  // These come last because they change the node. They show that the refusals above depend on the caller alone.
-  it.each(indexed.filter((row) => !isPublic(row) && allows(row.right, level)))(
-    "serves $name",
-    async (row) => {
-      expect(verdictOf(row, await callGrpc(node, row.at, token(node), true))).not.toMatch(
-        anyRefusal,
-      );
-    },
-  );
-});
+    it.each(indexed.filter(isPublic))("discloses no key in the public method $name", (row) =>
+      withoutEffect(async () => {
+        const disclosed = disclosedBy(await callGrpc(node, row.at, token(node)));
+        expect(disclosed).not.toContain("hidden-key");
+        return disclosed;
+      }),
+    );
+
+    const routes = Object.entries(ROUTES).flatMap(([path, method]) =>
+      refused.filter((row) => row.method === method).map((row) => ({ ...row, path })),
+    );
+
+    it.each(routes)("rejects $path on the JSON gateway", (row) =>
+      withoutEffect(async () => {
+        const { input } = row.method;
+        const body = JSON.stringify(etcd.toJson(input, fromBinary(input, row.request)));
+        const request = { method: "POST", body, headers: authorization(token(node)) };
+        const response = await fetch(`http://${node.address}/v3${row.path}`, request);
+        // A watch stays open after rejecting a request.
+        const reader = response.body!.getReader();
+        const text = Buffer.from((await reader.read()).value ?? []).toString();
+        await reader.cancel();
+        expect(text).toMatch(refusalFor(row, level));
+        return text;
+      }),
+    );
+
+    const consoleCalls = Object.entries(consoleRows).map(([path, row]) => ({ ...row, path }));
+
+    it.each(consoleCalls.filter((row) => isPublic(row) || !allows(row.right, level)))(
+      "discloses and changes nothing through the console's /api/$path",
+      (row) =>
+        withoutEffect(async () => {
+          const headers = authorization(token(node));
+          const { status, body } = await consoleCall(
+            node.adminAddress,
+            row.path,
+            row.fields,
+            headers,
+          );
+          const mayAnswer = isPublic(row) || (row.filtered === true && level !== "anonymous");
+          if (!mayAnswer) expect(status).toBe(level === "anonymous" ? 401 : 403);
+          return JSON.stringify(body);
+        }),
+    );
+
+    // These run last because they change the node. They show that the rejections above depend only on
+    // the caller.
+    it.each(indexed.filter((row) => !isPublic(row) && allows(row.right, level)))(
+      "serves $name",
+      async (row) => {
+        expect(verdictOf(row, await callGrpc(node, row.at, token(node), true))).not.toMatch(
+          anyRefusal,
+        );
+      },
+    );
+  },
+);

@@ -22,7 +22,7 @@ interface Claim {
 const guess = "9".repeat(32);
 const timing = { electionTimeoutMs: 1_200, heartbeatIntervalMs: 50 };
 
-/** The handshake, with a claim to a newer log. */
+/** Builds handshake headers that claim a newer log. */
 function headersOf({ node }: FullNode, claim: Claim): Record<string, string> {
   return {
     "x-d-engine-cluster-id": node.identity.clusterId,
@@ -38,7 +38,7 @@ function rowsFor(target: FullNode, claim: Claim): readonly MethodRow[] {
   return memberRows({ ...claim, clusterId, address: target.adminAddress });
 }
 
-/** Calls every method for members, expects no effect, and returns all that the node disclosed. */
+/** Calls every member-only method, expects no effect, and returns all that the node disclosed. */
 async function expectRefusals(target: FullNode, claim: Claim): Promise<string> {
   const before = stateOf(target);
   const removal = { "x-d-engine-former-directory": `1000-${target.node.identity.instanceId}` };
@@ -46,7 +46,7 @@ async function expectRefusals(target: FullNode, claim: Claim): Promise<string> {
   const disclosed: string[] = [];
   for (const { name, request, right } of rowsFor(target, claim)) {
     const outcome = await rawCall(target.address, name, request, { headers, until: () => true });
-    // A removed leader may still hand over. The core ignores that from any other node.
+    // A removed leader may still send TimeoutNow. The core ignores it from any other node.
     if (right === "member" && !name.endsWith("/TimeoutNow"))
       expect(outcome.messages, name).toEqual([]);
     disclosed.push(disclosedBy(outcome));
@@ -55,7 +55,9 @@ async function expectRefusals(target: FullNode, claim: Claim): Promise<string> {
   return disclosed.join();
 }
 
-/** Opens every stream for members. Resolves when all are accepted, to their outcomes. */
+/**
+ * Opens every member-only stream. Once all are accepted, resolves to promises of their outcomes.
+ */
 async function openStreams(target: FullNode, claim: Claim): Promise<Promise<Outcome>[]> {
   const outcomes: Promise<Outcome>[] = [];
   for (const { name, method } of rowsFor(target, claim)) {
@@ -117,7 +119,7 @@ const silent = { lines: 0, metric: "0" };
 const warned = { lines: 1, metric: "1" };
 
 describe("a single node with users and no cluster secret", () => {
-  it("refuses every caller that claims to be a member, also after a restart", async () => {
+  it("rejects every caller that claims to be a member, even after a restart", async () => {
     const [first] = (await startCluster(1)) as [FullNode];
     const { instanceId } = first.node.identity;
     const expectProtected = async (node: FullNode): Promise<void> => {
@@ -134,7 +136,7 @@ describe("a single node with users and no cluster secret", () => {
     await expectProtected(await leaderOf([owned(await first.restart())]));
   });
 
-  it("ends the streams that it admitted before authentication was enabled", async () => {
+  it("ends member streams that were opened before authentication was enabled", async () => {
     const node = await leaderOf([owned(await startFullNode())]);
     await node.node.write(PUT_COMMAND);
     const streams = await openStreams(node, { nodeId: 9, instanceId: guess });
@@ -142,7 +144,7 @@ describe("a single node with users and no cluster secret", () => {
     await expectEnded(streams);
   });
 
-  it("shuts out a member that it has removed", async () => {
+  it("rejects a member after removing it", async () => {
     const nodes = await startCluster(2);
     const leader = await leaderOf(nodes);
     const { identity } = nodes.find((node) => node !== leader)!.node;
@@ -155,7 +157,7 @@ describe("a single node with users and no cluster secret", () => {
     expect(await warningsOf(leader)).toEqual({ lines: 1, metric: "0" });
   });
 
-  it("takes over from a leader that removes itself, and then shuts it out", async () => {
+  it("takes over from a leader that removes itself, and then rejects it", async () => {
     const nodes = await startCluster(2);
     const leader = await leaderOf(nodes);
     const { identity, membership } = leader.node;
@@ -163,7 +165,7 @@ describe("a single node with users and no cluster secret", () => {
     await expectRefusals(await leaderOf(nodes.filter((node) => node !== leader)), identity);
   });
 
-  it("warns when a member is added, and sends nothing to it before it has joined", async () => {
+  it("warns when a member is added, and sends it nothing before it has joined", async () => {
     const [node] = (await startCluster(1)) as [FullNode];
     await addMember(node, 2);
     await expect.poll(() => warningsOf(node)).toEqual(warned);
@@ -182,7 +184,7 @@ describe("a single node with users and no cluster secret", () => {
 });
 
 describe("a cluster with users and no cluster secret", () => {
-  it("refuses callers without a recorded instance id, and discloses none", async () => {
+  it("rejects callers without a recorded instance id, and discloses no instance ids", async () => {
     const nodes = await startCluster(3);
     for (const target of nodes) {
       for (const id of [1, 2, 3, 9]) {
@@ -192,7 +194,7 @@ describe("a cluster with users and no cluster secret", () => {
     }
   });
 
-  it("warns on every node, again at startup, and no longer without users", async () => {
+  it("warns on every node and after a restart, until authentication is disabled", async () => {
     const nodes = await startCluster(3);
     for (const node of nodes) expect(await warningsOf(node)).toEqual(warned);
     const leader = await leaderOf(nodes);
@@ -224,7 +226,7 @@ describe("a cluster with users and no cluster secret", () => {
     expect(returned.node.status().leaderId).toBe(4);
   });
 
-  it("serves a user's first call of etcd's API at a follower", async () => {
+  it("serves a user's first etcd API call on a follower", async () => {
     const nodes = await startCluster(2, { isEmpty: true });
     const leader = await leaderOf(nodes);
     const { address } = nodes.find((node) => node !== leader)!;
@@ -236,7 +238,7 @@ describe("a cluster with users and no cluster secret", () => {
     expect(leader.node.store.revision).toBe(1);
   });
 
-  it("adopts a secret when all members restart with it, and then discloses no proof", async () => {
+  it("adopts a secret when all members restart with it, and discloses no proof", async () => {
     const before = await startCluster(3);
     await Promise.all(before.map((node) => node.stop()));
     const restarts = before.map((node) => node.restart({ clusterSecret: "0123456789abcdef" }));

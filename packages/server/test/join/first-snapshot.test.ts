@@ -26,8 +26,8 @@ const identity = (joinedAt: number): NodeIdentity => ({
 const opened = (joinedAt = 3): Promise<OpenedStorage> =>
   new MemoryStorage(nodeClock).open({ createIdentity: () => identity(joinedAt) });
 
-/** Pauses take no time. */
-const hastyClock: Clock = {
+/** A clock whose timers fire immediately. */
+const instantClock: Clock = {
   ...nodeClock,
   nowMs: () => 0,
   setTimer: (_delayMs, run) => {
@@ -39,7 +39,7 @@ const hastyClock: Clock = {
 function pull(storage: OpenedStorage, endpoint: string, warned: string[] = []) {
   const say = () => undefined;
   const logger = { debug: say, info: say, warn: (line: string) => warned.push(line), error: say };
-  const node = { storage, crc32, logger, clock: hastyClock, dial: dialer() };
+  const node = { storage, crc32, logger, clock: instantClock, dial: dialer() };
   return pullFirstSnapshot({ ...node, endpoints: [endpoint] });
 }
 
@@ -54,7 +54,7 @@ async function leader(): Promise<string> {
   return end.address;
 }
 
-it("is for a node that was admitted and has nothing yet", async () => {
+it("pulls a snapshot only for an admitted node with no state", async () => {
   expect(beginsEmpty(await opened())).toBe(true);
   expect(beginsEmpty(await opened(0))).toBe(false);
   const storage = await opened();
@@ -62,13 +62,13 @@ it("is for a node that was admitted and has nothing yet", async () => {
   expect(beginsEmpty(storage)).toBe(false);
 });
 
-it("goes on without one when nobody has it to give, and says so", async () => {
+it("warns and starts without a snapshot when no member can send one", async () => {
   const warned: string[] = [];
   expect(await pull(await opened(), "127.0.0.1:1", warned)).toBe(false);
-  expect(warned.at(-1)).toMatch(/^starting without a snapshot, which the leader will send: /);
+  expect(warned.at(-1)).toMatch(/^starting without a snapshot; the leader will send one later: /);
 });
 
-it("does not go on over a disk that failed", async () => {
+it("fails the start after a disk error", async () => {
   const storage = await opened();
   storage.snapshots!.receive = async () => {
     throw new EngineError("STORAGE_IO_ERROR", "EIO");

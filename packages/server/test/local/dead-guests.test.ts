@@ -65,7 +65,7 @@ async function check(guests: DeadGuests): Promise<void> {
 }
 
 describe.skipIf(process.platform !== "linux")("DeadGuests", () => {
-  it("revokes the leases of a dead guest, and only those", async () => {
+  it("revokes only the leases of a dead guest", async () => {
     await deadGuest("a", await listOf([1, 2]));
     await liveGuest("b", await listOf([3]));
     await check(deadGuests());
@@ -74,7 +74,7 @@ describe.skipIf(process.platform !== "linux")("DeadGuests", () => {
   });
 
   it.each(["EAGAIN", "EACCES", "ECONNRESET", "ENOENT"])(
-    "does not take %s for a guest's death",
+    "does not treat %s as proof of a guest's death",
     async (code) => {
       await liveGuest("a", await listOf([1]));
       const failing = (path: string): Socket => {
@@ -90,7 +90,7 @@ describe.skipIf(process.platform !== "linux")("DeadGuests", () => {
     },
   );
 
-  it("waits for the process to be gone where a refusal may mean a full backlog", async () => {
+  it("waits for the process to exit on platforms where a full backlog also refuses connections", async () => {
     await deadGuest("a", await listOf([1]));
     let isRunning = true;
     await check(
@@ -103,7 +103,7 @@ describe.skipIf(process.platform !== "linux")("DeadGuests", () => {
     await expect.poll(() => revoked).toEqual([1]);
   });
 
-  it("waits for a process that has replaced its socket by a file but is still exiting", async () => {
+  it("waits for a process that has replaced its socket with a file but is still exiting", async () => {
     writeFileSync(join(lockDirectory, "a.guest"), "");
     writeFileSync(join(lockDirectory, "a.leases"), await listOf([1]));
     writeFileSync(join(lockDirectory, "b.guest"), "");
@@ -119,7 +119,7 @@ describe.skipIf(process.platform !== "linux")("DeadGuests", () => {
     await expect.poll(() => revoked).toEqual([1]);
   });
 
-  it("ignores a torn last line, which is the id of another lease", async () => {
+  it("ignores a torn last line, which would name a different lease", async () => {
     await deadGuest("a", `${await listOf([4711])}47`);
     await check(deadGuests());
     expect(revoked).toEqual([4711]);
@@ -128,14 +128,17 @@ describe.skipIf(process.platform !== "linux")("DeadGuests", () => {
   it.each([
     { isAlone: false, expected: [] },
     { isAlone: true, expected: [1, 2] },
-  ])("revokes $expected of copied lists if isAlone is $isAlone", async ({ isAlone, expected }) => {
-    await deadGuest("a", await listOf([1], { origin: "another directory" }));
-    await deadGuest("b", "\n2\n");
-    await check(deadGuests({ isAlone: () => isAlone }));
-    expect(revoked).toEqual(expected);
-  });
+  ])(
+    "revokes leases $expected from copied lists when isAlone is $isAlone",
+    async ({ isAlone, expected }) => {
+      await deadGuest("a", await listOf([1], { origin: "another directory" }));
+      await deadGuest("b", "\n2\n");
+      await check(deadGuests({ isAlone: () => isAlone }));
+      expect(revoked).toEqual(expected);
+    },
+  );
 
-  it("revokes the leases of a guest of version 0.2.0 that it has seen alive", async () => {
+  it("revokes the leases of a 0.2.0 guest that it has seen alive", async () => {
     const kill = await liveGuest("a", "\n1\n");
     const guests = deadGuests();
     await check(guests);

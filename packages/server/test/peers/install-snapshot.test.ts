@@ -14,14 +14,14 @@ import { encodeChunk, encodeInstallSnapshot } from "../../src/peers/snapshot-cod
 import { labelOf, sampleFile } from "../../src/peers/testing/memory-snapshots.js";
 import { RecordedChannel } from "../../src/peers/testing/recorded-channel.js";
 import { dialer } from "../../src/wire/dial.js";
-import { deafAddress, End, open, pair } from "./transport-end.js";
+import { droppingAddress, End, open, pair } from "./transport-end.js";
 
 const file = sampleFile(1000);
 const label = labelOf(file);
 const chunkBytes = 300;
 
 describe("PeerTransport: installSnapshot", () => {
-  it("carries a window of chunks as one message, and the answer back", async () => {
+  it("delivers a window of chunks as one message and returns the response", async () => {
     const [one, two] = await pair();
     const message = install(0, 4);
     one.transport.send({ to: nodeId(2), message });
@@ -33,7 +33,7 @@ describe("PeerTransport: installSnapshot", () => {
     expect(one.received).toEqual([{ from: 2, message: answer(0, true) }]);
   });
 
-  it("asks where to go on with a message that has no chunks", async () => {
+  it("asks where to resume by sending a message with no chunks", async () => {
     const [one, two] = await pair();
     one.transport.send({ to: nodeId(2), message: install(0, 0) });
     await two.until(() => two.received.length === 1);
@@ -43,7 +43,7 @@ describe("PeerTransport: installSnapshot", () => {
     expect(one.received[0]!.message).toEqual(answer(3, false));
   });
 
-  it("drops and counts a message while the one before it is under way", async () => {
+  it("drops and counts a message while the previous one is in flight", async () => {
     const [one, two] = await pair();
     one.transport.send({ to: nodeId(2), message: install(0, 1) });
     one.transport.send({ to: nodeId(2), message: install(1, 2) });
@@ -56,7 +56,7 @@ describe("PeerTransport: installSnapshot", () => {
     expect(plain(two.received[1]!.message)).toEqual(plain(install(1, 2)));
   });
 
-  it("gives up on a peer that does not answer, so that the next message can go", async () => {
+  it("times out an unresponsive peer, so that the next message can be sent", async () => {
     const timers: (() => void)[] = [];
     const setTimer = (_delayMs: number, run: () => void) => {
       timers.push(run);
@@ -65,12 +65,12 @@ describe("PeerTransport: installSnapshot", () => {
     const [one, two] = await pair({ first: { setTimer } });
     one.transport.send({ to: nodeId(2), message: install(0, 1) });
     await two.until(() => two.received.length === 1);
-    // What came with the first bytes counts as a sign of life, after which another time begins.
-    const isGivenUp = (): boolean => {
+    // The first bytes received count as a sign of life and restart the timer.
+    const hasTimedOut = (): boolean => {
       timers.pop()?.();
       return one.transport.metrics.snapshotCallsFailed === 1;
     };
-    await one.until(isGivenUp, { poll: true });
+    await one.until(hasTimedOut, { poll: true });
     one.transport.send({ to: nodeId(2), message: install(0, 2) });
     await two.until(() => two.received.length === 2);
     two.transport.send({ to: nodeId(1), message: answer(2, false) });
@@ -78,7 +78,7 @@ describe("PeerTransport: installSnapshot", () => {
     expect(one.received[0]!.message).toEqual(answer(2, false));
   });
 
-  it("waits for the answer of a peer at which the last chunks still arrive", () => {
+  it("keeps waiting for a response while the peer is still receiving chunks", () => {
     const channel = new RecordedChannel();
     const timers: (() => void)[] = [];
     const calls = new SnapshotCalls({
@@ -106,11 +106,11 @@ describe("PeerTransport: installSnapshot", () => {
     expect(timers).toHaveLength(0);
   });
 
-  it("loses a message to a peer that is away, and reaches it when it is back", async () => {
+  it("drops a message to an unreachable peer and delivers once the peer is reachable", async () => {
     const [one, two] = await pair();
     const away = new End(3);
     open.push(away);
-    one.transport.setMembers([{ id: nodeId(3), address: await deafAddress() }]);
+    one.transport.setMembers([{ id: nodeId(3), address: await droppingAddress() }]);
     one.transport.send({ to: nodeId(3), message: install(0, 1) });
     await one.until(() => one.transport.metrics.snapshotCallsFailed === 1, { poll: true });
     one.transport.setMembers([{ id: nodeId(2), address: two.address }]);
@@ -118,7 +118,7 @@ describe("PeerTransport: installSnapshot", () => {
     await two.until(() => two.received.length === 1);
   });
 
-  it("cuts a whole snapshot that comes in one call into bounded messages", async () => {
+  it("splits a whole snapshot sent in one call into size-limited messages", async () => {
     const [one, two] = await pair({ second: { installBytesMax: 700 } });
     one.transport.send({ to: nodeId(2), message: install(0, 4) });
     await two.until(() => two.received.length === 1);
@@ -131,7 +131,7 @@ describe("PeerTransport: installSnapshot", () => {
     expect(one.received[0]!.message).toEqual(answer(0, true));
   });
 
-  it("ends a whole snapshot at the first answer that wants something else", async () => {
+  it("ends the call when the node asks for a chunk other than the next", async () => {
     const [one, two] = await pair({ second: { installBytesMax: 700 } });
     one.transport.send({ to: nodeId(2), message: install(0, 4) });
     await two.until(() => two.received.length === 1);
@@ -141,7 +141,7 @@ describe("PeerTransport: installSnapshot", () => {
     expect(two.received).toHaveLength(1);
   });
 
-  it("is refused to a stranger, on both ends", async () => {
+  it("delivers nothing between nodes of different clusters", async () => {
     const [one, two] = await pair({ secondCluster: "d".repeat(32) });
     one.transport.send({ to: nodeId(2), message: install(0, 1) });
     await one.until(() => one.transport.metrics.snapshotCallsFailed === 1, { poll: true });
@@ -150,49 +150,54 @@ describe("PeerTransport: installSnapshot", () => {
   });
 });
 
-describe("InstallSnapshot from a hostile peer (scenario 78)", () => {
+describe("malformed InstallSnapshot calls", () => {
   const sender = { term: 3 as Term, leaderId: nodeId(1), totalChunks: 4 };
   const metadata = { label, chunkBytes };
   const first = encodeChunk(sender, chunk(0), metadata);
   it.each([
-    { name: "no chunk at all", frames: [], code: CALL_STATUS.INVALID_ARGUMENT, says: /no chunk/ },
     {
-      name: "bytes that are no message",
+      name: "a call with no chunks",
+      frames: [],
+      code: CALL_STATUS.INVALID_ARGUMENT,
+      says: /no chunk/,
+    },
+    {
+      name: "undecodable bytes",
       frames: [Buffer.of(7)],
       code: CALL_STATUS.INVALID_ARGUMENT,
     },
     {
-      name: "no metadata",
+      name: "a first chunk without metadata",
       frames: [encodeChunk(sender, chunk(0), undefined)],
       code: CALL_STATUS.INVALID_ARGUMENT,
       says: /no metadata/,
     },
     {
-      name: "another leader",
+      name: "a chunk from another leader",
       frames: [encodeChunk({ ...sender, leaderId: nodeId(7) }, chunk(0), metadata)],
       code: CALL_STATUS.INVALID_ARGUMENT,
-      says: /leader 7/,
+      says: /node 7 as leader/,
     },
     {
-      name: "a number of chunks that does not fit",
+      name: "an inconsistent chunk count",
       frames: [encodeChunk({ ...sender, totalChunks: 5 }, chunk(0), metadata)],
       code: CALL_STATUS.INVALID_ARGUMENT,
-      says: /1000 bytes in chunks of 300 are not 5/,
+      says: /1000 bytes in 300-byte chunks do not make 5/,
     },
     {
-      name: "a chunk of another size",
+      name: "a chunk of the wrong size",
       frames: [first, encodeChunk(sender, { ...chunk(1), data: file.slice(0, 5) }, undefined)],
       code: CALL_STATUS.INVALID_ARGUMENT,
-      says: /has 5 bytes, not 300/,
+      says: /has 5 bytes, expected 300/,
     },
     {
-      name: "a gap",
+      name: "a gap between chunks",
       frames: [first, encodeChunk(sender, chunk(2), undefined)],
       code: CALL_STATUS.INVALID_ARGUMENT,
-      says: /chunk 2 follows chunk 0/,
+      says: /chunk 2 is out of order after chunk 0/,
     },
     {
-      name: "more chunks than there are",
+      name: "more chunks than announced",
       frames: [
         encodeChunk(sender, chunk(3), metadata),
         encodeChunk(sender, { ...chunk(3), sequence: 4 }, undefined),
@@ -200,10 +205,10 @@ describe("InstallSnapshot from a hostile peer (scenario 78)", () => {
       code: CALL_STATUS.INVALID_ARGUMENT,
     },
     {
-      name: "a checksum of a wrong length",
+      name: "a checksum of the wrong length",
       frames: [encodeChunk(sender, chunk(0), { ...metadata, label: { ...label, checksum: file } })],
       code: CALL_STATUS.INVALID_ARGUMENT,
-      says: /1000 bytes, not 32/,
+      says: /1000 bytes, expected 32/,
     },
     {
       name: "a chunk without its checksum",
@@ -212,11 +217,11 @@ describe("InstallSnapshot from a hostile peer (scenario 78)", () => {
       says: /chunk_checksum/,
     },
     {
-      name: "a chunk beyond the largest message",
+      name: "a chunk over the message size limit",
       frames: [new Uint8Array(5 * 1024 * 1024)],
       code: CALL_STATUS.RESOURCE_EXHAUSTED,
     },
-  ])("refuses $name, and the node lives", async ({ frames, code, says }) => {
+  ])("rejects $name and keeps serving", async ({ frames, code, says }) => {
     const [one, two] = await pair();
     const refused = await call(two, one, frames);
     expect(refused.code).toBe(code);
@@ -226,7 +231,7 @@ describe("InstallSnapshot from a hostile peer (scenario 78)", () => {
     await two.until(() => two.received.length === 1);
   });
 
-  it("refuses a third call at a time of one peer", async () => {
+  it("rejects a third concurrent call from one peer", async () => {
     const [one, two] = await pair();
     const frames = [...encodeInstallSnapshot(install(0, 1))];
     const clients = [call(two, one, frames), call(two, one, frames)];
@@ -240,7 +245,7 @@ describe("InstallSnapshot from a hostile peer (scenario 78)", () => {
 
 const answered = { code: CALL_STATUS.OK, answers: 1 };
 
-/** One call of the raw method, as node `as` would make it. */
+/** Makes a raw InstallSnapshot call with the identity of node `as`. */
 function call(
   to: End,
   as: End,
@@ -291,7 +296,7 @@ function answer(nextChunk: number, installed: boolean): InstallSnapshotResponse 
   return { kind: "installSnapshotResponse", term: 3 as Term, lastIncluded, nextChunk, installed };
 }
 
-/** Bytes as text, so that views of different kinds compare equal. */
+/** Converts bytes to hex strings, so that Buffers and Uint8Arrays compare equal. */
 function plain(value: unknown): unknown {
   return JSON.parse(
     JSON.stringify(value, (_, part: unknown) =>

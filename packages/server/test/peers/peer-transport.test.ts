@@ -16,10 +16,10 @@ import { peerServices } from "../../src/peers/peer-services.js";
 import { received } from "../../src/peers/testing/received-headers.js";
 import { RecordedChannel } from "../../src/peers/testing/recorded-channel.js";
 import { dialer } from "../../src/wire/dial.js";
-import { cluster, deafAddress, End, open, pair } from "./transport-end.js";
+import { cluster, droppingAddress, End, open, pair } from "./transport-end.js";
 
 describe("PeerTransport", () => {
-  it("carries appends with their entries in order, and answers back on the same stream", async () => {
+  it("delivers appends in order and returns responses on the same stream", async () => {
     const [one, two] = await pair();
     for (let round = 1; round <= 50; round++)
       one.transport.send({ to: nodeId(2), message: append(round) });
@@ -32,7 +32,7 @@ describe("PeerTransport", () => {
     expect(one.received).toEqual([{ from: 2, message: appendResponse(50) }]);
   });
 
-  it("borrows the memory of appends, and keeps their entries when it is used again", async () => {
+  it("copies entries out of a borrowed receive buffer before it is reused", async () => {
     const [one, two] = await pair();
     const headers = received(identityHeaders(one.transport.identity));
     const call = Object.assign(new RecordedCall(), { headers, lend: vi.fn() });
@@ -44,7 +44,7 @@ describe("PeerTransport", () => {
     expect(two.received).toEqual([{ from: 1, message: append(1) }]);
   });
 
-  it("connects to all members as soon as one speaks, before it has anything to say", async () => {
+  it("connects to all members as soon as it receives its first message", async () => {
     const [leader, one, two] = await cluster(3);
     const toOne = { to: nodeId(2), message: append(1) };
     leader!.transport.send(toOne);
@@ -73,11 +73,11 @@ describe("PeerTransport", () => {
       answer: { kind: "readIndexResponse", term: 4 as Term, id, index: 12 as LogIndex },
     },
     {
-      name: "a refused read index",
+      name: "a rejected read index",
       question: { kind: "readIndex", term: 4 as Term, id },
       answer: { kind: "readIndexResponse", term: 4 as Term, id, index: undefined },
     },
-  ])("asks for $name and brings the answer back", async ({ question, answer }) => {
+  ])("requests $name and delivers the response", async ({ question, answer }) => {
     const [one, two] = await pair();
     one.transport.send({ to: nodeId(2), message: question });
     await two.until(() => two.received.length === 1);
@@ -87,7 +87,7 @@ describe("PeerTransport", () => {
     expect(one.received).toEqual([{ from: 2, message: answer }]);
   });
 
-  it("asks a peer that knows no stream of questions by calls, the first one too", async () => {
+  it("falls back to unary ReadIndex calls, including for the first request, on an older peer", async () => {
     const one = new End(1);
     const two = new End(2);
     open.push(one, two);
@@ -101,7 +101,7 @@ describe("PeerTransport", () => {
     }
   });
 
-  it("carries a write as large as the follower's port reads", async () => {
+  it("delivers a write as large as the follower's request limit allows", async () => {
     const [one, two] = [new End(1), new End(2)];
     open.push(one, two);
     await two.listen(undefined, { requestBytesMax: 64 * 1024 * 1024 });
@@ -114,7 +114,7 @@ describe("PeerTransport", () => {
     expect(entries[0]?.payload).toMatchObject({ command: { length: command.length } });
   });
 
-  it("takes the answer to a unary call for a sign of life of the connection", async () => {
+  it("counts a unary response as a sign of life on the connection", async () => {
     const [one, two] = await pair();
     for (const term of [4, 5] as Term[]) {
       one.transport.send({ to: nodeId(2), message: { kind: "preVote", term, lastLog } });
@@ -124,7 +124,7 @@ describe("PeerTransport", () => {
         message: { kind: "preVoteResponse", term: 3 as Term, campaignTerm: term, granted: true },
       });
       await one.until(() => one.received.length === term - 3);
-      one.nowMs += 5_000; // far more than the silence bound, but nothing is unanswered
+      one.nowMs += 5_000; // far beyond the silence timeout, but no response is pending
     }
     expect(one.unreachable).toEqual([]);
   });
@@ -136,7 +136,7 @@ describe("PeerTransport", () => {
     expect(two.received).toEqual([{ from: 1, message: { kind: "timeoutNow", term: 6 } }]);
   });
 
-  it("scenario 36: a node of another cluster is refused, and nothing it says is believed", async () => {
+  it("rejects a node from another cluster and drops its messages", async () => {
     const [one, two] = await pair({ secondCluster: "d".repeat(32) });
     one.transport.send({ to: nodeId(2), message: append(1) });
     await one.until(() => one.unreachable.length > 0);
@@ -145,7 +145,7 @@ describe("PeerTransport", () => {
     expect(one.unreachable).toEqual([2]);
   });
 
-  it("scenario 35: a node under an old id with a new data directory is refused", async () => {
+  it("rejects a known node id with a new data directory", async () => {
     const [one, two] = await pair();
     two.instances.set(nodeId(1), "9".repeat(32));
     one.transport.send({ to: nodeId(2), message: append(1) });
@@ -153,23 +153,23 @@ describe("PeerTransport", () => {
     expect(two.received).toEqual([]);
   });
 
-  it("hears a leader that was removed and added again since this node was away (R13)", async () => {
+  it("accepts a leader that was removed and re-added while this node was down", async () => {
     const [one, two] = await pair();
     const { nodeId: id, instanceId } = one.transport.identity;
-    // Both have applied the log up to another entry, as it was before and after.
+    // Node 2 has applied the log only to before the replacement, and node 1 to after it.
     Object.assign(two, { lastApplied: 20 });
     two.instances.set(id, "9".repeat(32));
     Object.assign(one, { lastApplied: 30 });
     one.instances.set(id, instanceId);
     one.transport.send({ to: nodeId(2), message: append(1) });
     await two.until(() => two.received.length === 1);
-    // In the other direction too: it answers, and is asked.
+    // The other direction works too: node 2 can call node 1.
     two.transport.send({ to: id, message: { kind: "preVote", term: 4 as Term, lastLog } });
     await one.until(() => one.received.length === 1);
     expect(one.unreachable.concat(two.unreachable)).toEqual([]);
   });
 
-  it("says who it is anew with each call, as what it has applied grows (R13)", async () => {
+  it("sends its current applied index with each call", async () => {
     const [one, two] = await pair();
     const { nodeId: id, instanceId } = one.transport.identity;
     two.instances.set(id, "9".repeat(32));
@@ -177,47 +177,47 @@ describe("PeerTransport", () => {
     await one.until(() => one.unreachable.length > 0);
     Object.assign(one, { lastApplied: 30 });
     one.instances.set(id, instanceId);
-    one.nowMs += 10_000; // past the pause after a failure
+    one.nowMs += 10_000; // past the reconnect backoff
     one.transport.send({ to: nodeId(2), message: append(2) });
     await two.until(() => two.received.length === 1);
   });
 
   it.each<{ name: string; speak: (one: End) => void }>([
     {
-      name: "asks for a pre-vote",
+      name: "requests a pre-vote",
       speak: ({ transport }) =>
         transport.send({
           to: nodeId(2),
           message: { kind: "preVote", term: 4 as Term, lastLog },
         }),
     },
-    { name: "shows itself", speak: ({ transport }) => transport.greetMembers() },
-  ])("tells a removed node that $name by which entry it was removed", async ({ speak }) => {
+    { name: "sends a handshake", speak: ({ transport }) => transport.greetMembers() },
+  ])("reports the removal entry to a removed node that $name", async ({ speak }) => {
     const [one, two] = await pair();
     two.removals.set("1".repeat(32), 7 as LogIndex);
     speak(one);
-    await one.until(() => one.toldRemovals.length > 0);
-    expect(one.toldRemovals[0]).toBe(7);
+    await one.until(() => one.reportedRemovals.length > 0);
+    expect(one.reportedRemovals[0]).toBe(7);
     expect(two.received).toEqual([]);
   });
 
-  it("lets a node show itself again on a connection that has long been open", async () => {
+  it("repeats the handshake on request, even on a long-lived connection", async () => {
     const [one, two] = await pair();
     one.transport.send({ to: nodeId(2), message: append(1) });
     await two.until(() => two.received.length === 1);
     two.removals.set("1".repeat(32), 7 as LogIndex);
     one.transport.greetMembers();
-    await one.until(() => one.toldRemovals.length > 0);
+    await one.until(() => one.reportedRemovals.length > 0);
   });
 
-  it("takes TimeoutNow from a leader that was removed: it hands over (scenario 29)", async () => {
+  it("accepts TimeoutNow from a removed leader that is handing over", async () => {
     const [one, two] = await pair();
     two.removals.set("1".repeat(32), 7 as LogIndex);
     one.transport.send({ to: nodeId(2), message: { kind: "timeoutNow", term: 6 as Term } });
     await two.until(() => two.received.length === 1);
   });
 
-  it("refuses an answerer whose data directory was replaced, before it counts for anything", async () => {
+  it("drops responses from a peer whose data directory was replaced", async () => {
     const [one] = await pair();
     one.instances.set(nodeId(2), "9".repeat(32));
     one.transport.send({ to: nodeId(2), message: append(1) });
@@ -226,31 +226,31 @@ describe("PeerTransport", () => {
     expect(one.transport.metrics.peersRefused).toBeGreaterThan(0);
   });
 
-  it("reports a peer that is not there, drops what is for it and keeps nothing", async () => {
+  it("reports an unreachable peer and drops its messages without queuing them", async () => {
     const one = new End(1);
     open.push(one);
-    one.transport.setMembers([{ id: nodeId(2), address: await deafAddress() }]);
+    one.transport.setMembers([{ id: nodeId(2), address: await droppingAddress() }]);
     one.transport.send({ to: nodeId(2), message: append(1) });
     await one.until(() => one.unreachable.length > 0);
     one.transport.send({ to: nodeId(2), message: append(2) });
     expect(one.transport.metrics.messagesDropped).toBe(1);
   });
 
-  it("calls a member where that says it is, and goes back when it is not there", async () => {
+  it("dials a member's announced address, and falls back if it is unreachable", async () => {
     const [one, two] = await pair();
-    one.transport.setMembers([{ id: nodeId(2), address: await deafAddress() }]);
-    expect(one.transport.admission.admitCaller(received(saidBy(two, two.address)))).toHaveProperty(
-      "peer",
-    );
+    one.transport.setMembers([{ id: nodeId(2), address: await droppingAddress() }]);
+    expect(
+      one.transport.admission.admitCaller(received(headersAnnouncing(two, two.address))),
+    ).toHaveProperty("peer");
     one.transport.send({ to: nodeId(2), message: append(1) });
     await two.until(() => two.received.length === 1);
     expect(one.unreachable).toEqual([]);
-    one.transport.admission.admitCaller(received(saidBy(two, await deafAddress())));
+    one.transport.admission.admitCaller(received(headersAnnouncing(two, await droppingAddress())));
     await two.until(
       () => {
         one.nowMs += 100;
         one.transport.send({ to: nodeId(2), message: append(2) });
-        // More were sent before the connection was there.
+        // Several messages may have been sent before the connection came up.
         return two.received.length >= 2;
       },
       { poll: true },
@@ -258,25 +258,28 @@ describe("PeerTransport", () => {
     expect(one.unreachable.length).toBeGreaterThan(0);
   });
 
-  it("lets nobody who is refused say where a member is", async () => {
+  it("ignores an address announced by a rejected caller", async () => {
     const [one, two] = await pair();
     one.instances.set(nodeId(2), two.transport.identity.instanceId);
-    const elsewhere = await deafAddress();
-    const stranger = { ...saidBy(two, elsewhere), "x-d-engine-instance-id": "9".repeat(32) };
+    const elsewhere = await droppingAddress();
+    const stranger = {
+      ...headersAnnouncing(two, elsewhere),
+      "x-d-engine-instance-id": "9".repeat(32),
+    };
     expect(one.transport.admission.admitCaller(received(stranger))).toHaveProperty("reason");
     one.transport.send({ to: nodeId(2), message: append(1) });
     await two.until(() => two.received.length === 1);
     expect(one.unreachable).toEqual([]);
   });
 
-  it("drops messages for nodes that are no members", () => {
+  it("drops messages for non-members", () => {
     const one = new End(1);
     open.push(one);
     one.transport.send({ to: nodeId(9), message: append(1) });
     expect(one.transport.metrics.messagesDropped).toBe(1);
   });
 
-  it("scenario 78: bytes that are no append request end the stream; the node lives", async () => {
+  it("ends the stream on a malformed append request and keeps serving", async () => {
     const [one, two] = await pair();
     const lost: string[] = [];
     let wake = (): void => undefined;
@@ -303,13 +306,13 @@ describe("PeerTransport", () => {
     connection.append(new Uint8Array([0xff, 0xff, 0xff]));
     await ended;
     connection.close();
-    expect(lost[0]).toContain("cannot be read");
+    expect(lost[0]).toContain("malformed request");
     expect(two.transport.metrics.malformedMessages).toBe(1);
     one.transport.send({ to: nodeId(2), message: append(3) });
     await two.until(() => two.received.length === 1);
   });
 
-  it("gives up a connection whose queue would outgrow its bound", () => {
+  it("drops a connection whose send queue would exceed its limit", () => {
     const lost: string[] = [];
     const connection = new PeerConnection({
       dial: () => new RecordedChannel(),
@@ -327,12 +330,12 @@ describe("PeerTransport", () => {
     });
     expect(connection.append(new Uint8Array(600))).toBe(true);
     expect(connection.append(new Uint8Array(600))).toBe(false);
-    expect(lost).toEqual(["more than 1000 bytes are queued"]);
+    expect(lost).toEqual(["send queue exceeds 1000 bytes"]);
     expect(connection.queuedBytes).toBe(0);
     connection.close();
   });
 
-  it("takes a peer that never answers for gone after the silence bound, now and then later", () => {
+  it("times out a silent peer, allowing longer on some attempts", () => {
     let now = 0;
     const lost: string[] = [];
     const connection = new PeerConnection({
@@ -354,8 +357,8 @@ describe("PeerTransport", () => {
     expect(connection.append(new Uint8Array(1))).toBe(false);
     expect(lost).toEqual(["silent for 1000 ms"]);
     now = 1010;
-    expect(connection.append(new Uint8Array(1))).toBe(false); // within the pause
-    // A handshake that takes longer than the bound ends in one of the attempts.
+    expect(connection.append(new Uint8Array(1))).toBe(false); // still backing off
+    // Some attempts get more time, so that a slow handshake eventually completes.
     while (lost.length < 6) {
       now += 10;
       connection.append(new Uint8Array(1));
@@ -365,8 +368,8 @@ describe("PeerTransport", () => {
   });
 });
 
-/** What a node says of itself that is reached at this address. */
-function saidBy({ transport }: End, address: string) {
+/** Builds the identity headers of a node that announces `address`. */
+function headersAnnouncing({ transport }: End, address: string) {
   return identityHeaders({ ...transport.identity, address });
 }
 

@@ -14,11 +14,11 @@ import { dialer } from "../../src/wire/dial.js";
 import { End, open } from "./transport-end.js";
 
 const { chunkBytes, windowChunks } = STREAM_SNAPSHOT_DEFAULTS;
-/** More than one window, and a last chunk of its own size. */
+/** Larger than one window, with a short last chunk. */
 const file = sampleFile(chunkBytes * (windowChunks + 4) + 77);
 
 describe("pullSnapshot", () => {
-  it("brings the leader's newest snapshot into the store, and lets go of it there", async () => {
+  it("stores the leader's latest snapshot and closes it on the leader", async () => {
     const leader = await Leader.listen(file);
     const store = new ReceivingStore();
     expect(await pull(leader, store)).toEqual(new MemorySnapshot(file).label);
@@ -27,7 +27,7 @@ describe("pullSnapshot", () => {
     await leader.released();
   });
 
-  it("goes on where a broken attempt ended, in the middle of a chunk too", async () => {
+  it("resumes an interrupted download, even in the middle of a chunk", async () => {
     const leader = await Leader.listen(file);
     const store = new ReceivingStore();
     const { label } = new MemorySnapshot(file);
@@ -38,7 +38,7 @@ describe("pullSnapshot", () => {
     expect(store.written).toBe(file.length - had);
   });
 
-  it("goes on by itself after the connection broke", async () => {
+  it("resumes automatically after the connection breaks", async () => {
     const leader = await Leader.listen(file);
     const store = new ReceivingStore();
     leader.breakAfterReads = 7;
@@ -48,7 +48,7 @@ describe("pullSnapshot", () => {
     expect(store.written).toBe(file.length);
   });
 
-  it("takes nothing when it has that snapshot already", async () => {
+  it("downloads nothing if it already has the snapshot", async () => {
     const leader = await Leader.listen(file);
     const store = new ReceivingStore();
     await pull(leader, store);
@@ -57,7 +57,7 @@ describe("pullSnapshot", () => {
     expect(store.written).toBe(0);
   });
 
-  it("asks again for a chunk that was damaged (scenario 46)", async () => {
+  it("requests a corrupted chunk again", async () => {
     const leader = await Leader.listen(file);
     const store = new ReceivingStore();
     let damaged = 0;
@@ -73,18 +73,18 @@ describe("pullSnapshot", () => {
     expect(leader.opened).toBe(1);
   });
 
-  it("trusts no file whose checksum is not the announced one, and says so in the end", async () => {
+  it("discards a snapshot with the wrong checksum and eventually fails", async () => {
     const leader = await Leader.listen(file);
     leader.damage = (data) => data.fill(1, 0, 1);
     const store = new ReceivingStore();
     const error = await pull(leader, store).catch((caught: unknown) => caught);
     expect(isEngineError(error, "CLUSTER_UNAVAILABLE")).toBe(true);
-    expect(String(error)).toMatch(/another checksum/);
+    expect(String(error)).toMatch(/checksum mismatch/);
     expect(store.newest).toBeUndefined();
     expect(store.partial).toBeUndefined();
   });
 
-  it("follows the hint of a node that does not lead", async () => {
+  it("follows a follower's leader hint", async () => {
     const leader = await Leader.listen(file);
     const follower = await Leader.listen(file, { id: 2 });
     follower.term = undefined;
@@ -95,22 +95,22 @@ describe("pullSnapshot", () => {
     expect(follower.opened).toBe(0);
   });
 
-  it("asks the next endpoint when one is not there", async () => {
+  it("tries the next endpoint when one is unreachable", async () => {
     const leader = await Leader.listen(file);
     const store = new ReceivingStore();
     await pull(leader, store, { endpoints: ["127.0.0.1:1", leader.end.address] });
     expect(store.newest).toBeDefined();
   });
 
-  it("gives up after a bounded number of attempts when nobody leads", async () => {
+  it("gives up after 8 attempts when there is no leader", async () => {
     const follower = await Leader.listen(file);
     follower.term = undefined;
     const error = await pull(follower, new ReceivingStore()).catch((caught: unknown) => caught);
     expect(isEngineError(error, "CLUSTER_UNAVAILABLE")).toBe(true);
-    expect(String(error)).toMatch(/does not lead.*8 attempts/);
+    expect(String(error)).toMatch(/is not the leader.*8 attempts/);
   });
 
-  it("is refused at once by a node of another cluster", async () => {
+  it("fails immediately against a node of another cluster", async () => {
     const leader = await Leader.listen(file);
     const error = await pull(leader, new ReceivingStore(), {
       identity: { ...identity, clusterId: "d".repeat(32) },
@@ -120,7 +120,7 @@ describe("pullSnapshot", () => {
     expect(leader.opened).toBe(0);
   });
 
-  it("rejects with the reason of its signal, and keeps what has come", async () => {
+  it("rejects with the signal's reason when aborted", async () => {
     const leader = await Leader.listen(file);
     const store = new ReceivingStore();
     const abort = new AbortController();
@@ -132,7 +132,7 @@ describe("pullSnapshot", () => {
     await leader.released();
   });
 
-  it("serves a bounded number of learners at a time", async () => {
+  it("limits the number of learners served concurrently", async () => {
     const leader = await Leader.listen(file);
     leader.hold = new Promise(() => undefined);
     const abort = new AbortController();
@@ -142,7 +142,7 @@ describe("pullSnapshot", () => {
     );
     await leader.end.until(() => leader.opened === callsMax, { poll: true });
     const error = await pull(leader, new ReceivingStore()).catch((caught: unknown) => caught);
-    expect(String(error)).toMatch(/4 learners are being sent a snapshot/);
+    expect(String(error)).toMatch(/already sending snapshots to 4 learners/);
     abort.abort(new Error("enough"));
     expect(await Promise.all(waiting)).toEqual(waiting.map(() => "aborted"));
   });
@@ -155,8 +155,8 @@ const identity = {
   featureLevel: FEATURE_LEVEL,
 };
 
-/** Pauses take no time. */
-const hastyClock: Clock = {
+/** A clock whose timers fire immediately. */
+const instantClock: Clock = {
   nowMs: () => 0,
   wallMs: () => 0,
   setTimer: (_delayMs, run) => {
@@ -178,12 +178,12 @@ function pull(
     snapshots,
     crc32,
     logger: silentLogger,
-    clock: hastyClock,
+    clock: instantClock,
     ...options,
   });
 }
 
-/** A node that serves one snapshot, and everything that can go wrong with that. */
+/** A fake leader that serves one snapshot, with hooks for injecting faults. */
 class Leader {
   readonly end: End;
   readonly #file: Uint8Array;
@@ -213,7 +213,7 @@ class Leader {
     this.#file = bytes;
   }
 
-  /** Resolves when every file that was opened is closed. */
+  /** Resolves once every opened snapshot has been closed. */
   async released(): Promise<void> {
     await this.end.until(() => this.#snapshots.every(({ readers }) => readers === 0), {
       poll: true,

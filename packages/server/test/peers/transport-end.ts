@@ -16,22 +16,22 @@ interface Received {
   readonly message: Message;
 }
 
-/** One end: a transport behind a real server, and what it was told. */
+/** A test peer: a transport behind a real server, recording the events that it receives. */
 export class End {
   readonly transport: PeerTransport;
   readonly received: Received[] = [];
   readonly unreachable: NodeId[] = [];
   readonly contacts: PeerIdentity[] = [];
   readonly instances = new Map<NodeId, string>();
-  /** The entry up to which `instances` is complete. */
+  /** The log index up to which `instances` is complete. */
   lastApplied = 0 as LogIndex;
-  /** The instances that were removed, and by which entry. */
+  /** The log index of each removal, by instance id. */
   readonly removals = new Map<string, LogIndex>();
-  /** The entries by which this node was told to be removed. */
-  readonly toldRemovals: LogIndex[] = [];
+  /** The removal indexes that peers have reported to this node. */
+  readonly reportedRemovals: LogIndex[] = [];
   address = "";
   nowMs = 0;
-  /** Errors of ours that callers were not told. */
+  /** Internal errors, which the server hides from callers. */
   readonly bugs: unknown[] = [];
   #stop: (() => void) | undefined;
   #waiting: (() => void)[] = [];
@@ -66,11 +66,11 @@ export class End {
     this.transport.start({
       receive: (from, message) => this.#note(() => this.received.push({ from, message })),
       unreachable: (peer) => this.#note(() => this.unreachable.push(peer)),
-      removed: (by) => this.#note(() => this.toldRemovals.push(by)),
+      removed: (by) => this.#note(() => this.reportedRemovals.push(by)),
     });
   }
 
-  /** `without`: a method that this version does not know. */
+  /** Starts the server. `without` omits a method, to simulate an older version. */
   async listen(source?: SnapshotSource, { without = "", requestBytesMax = 4 * 2 ** 20 } = {}) {
     const onBug = (error: unknown) => void this.bugs.push(error);
     const services = peerServices(this.transport, source);
@@ -79,7 +79,7 @@ export class End {
     this.#stop = server.stop;
   }
 
-  /** Resolves once `enough` holds; asked again after every event, or in every turn. */
+  /** Resolves once `enough` is true. Checks after every event or, with `poll`, every iteration. */
   async until(enough: () => boolean, { poll = false } = {}): Promise<void> {
     while (!enough()) {
       await new Promise<void>((resolve) => {
@@ -102,7 +102,7 @@ export class End {
   }
 }
 
-/** What is pushed here is closed after the test that is running. */
+/** Registers peers to be closed when the current test finishes. */
 export const open = {
   push(...ends: readonly End[]): void {
     onTestFinished(async () => {
@@ -142,8 +142,8 @@ export async function pair(
   return [one, two];
 }
 
-/** Where somebody listens who ends every connection at once. */
-export async function deafAddress(): Promise<string> {
+/** Returns the address of a server that immediately closes every connection. */
+export async function droppingAddress(): Promise<string> {
   const server = createServer((socket) => socket.destroy());
   const port = await freePort();
   await new Promise<void>((resolve) => server.listen(port, "127.0.0.1", resolve));

@@ -9,14 +9,14 @@ export async function examine(dataDir: string): Promise<RepairReport> {
   return repair.report;
 }
 
-/** The number of keys in a salvaged backup. */
+/** Salvages a backup and returns the number of keys in it. */
 export async function salvagedKeys(dataDir: string): Promise<number> {
   await using repair = await DataRepair.open(dataDir);
   const view = await loadBackup(withoutSeal(repair.salvage()));
   return view.scanPrefix(new Uint8Array(0)).entries.length;
 }
 
-/** Repairs in place if the report allows it, and resets otherwise. Returns what a start then finds. */
+/** Repairs in place if the report allows, or else resets. Returns what the next start finds. */
 export async function repairAndStart(dataDir: string) {
   const repair = await DataRepair.open(dataDir);
   const { report } = repair;

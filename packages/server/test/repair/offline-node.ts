@@ -15,7 +15,7 @@ import {
 import { nodeClock, openFileStorage } from "@d-engine/storage";
 import { testIdentity } from "@d-engine/storage/testing";
 
-/** Small segments, and no seal before the close, so that each run writes the same batches. */
+/** Small segments and no sealing before close, so that every run writes the same batches. */
 export const tuning = { segmentBytes: 8192, sealAfterMs: 60_000 };
 
 export function openStorage(dataDir: string, identity: NodeIdentity = testIdentity) {
@@ -52,7 +52,7 @@ export interface OfflineNode {
   readonly client: EmbeddedClient;
 }
 
-/** Runs `use` on a started node. A lone node has applied its whole log by then. */
+/** Runs `use` on a started node. A single node has applied its whole log by then. */
 export async function withNode<T>(
   dataDir: string,
   use: (node: OfflineNode) => Promise<T>,
@@ -70,7 +70,7 @@ export async function withNode<T>(
   }
 }
 
-/** Resolves once the node can serve as leader; rejects with the error that stops it before. */
+/** Resolves once the node is a ready leader, or rejects with the error that stops it first. */
 export function leading<Result>(driver: Driver<Result>): Promise<void> {
   return new Promise((resolve, reject) => {
     const check = (): void => {
@@ -82,7 +82,7 @@ export function leading<Result>(driver: Driver<Result>): Promise<void> {
   });
 }
 
-/** The keys that a node has after it started, or the error that stopped it. */
+/** Starts a node and returns its keys, or the error that stopped it. */
 export function tryStart(dataDir: string): Promise<readonly string[] | Error> {
   return withNode(dataDir, async ({ store }) =>
     store.scanPrefix(new Uint8Array(0)).entries.map(({ key }) => Buffer.from(key).toString()),

@@ -1,13 +1,16 @@
 import { type OfflineNode, withNode } from "./offline-node.js";
 import { type Image, imageOf, withDirectory } from "./stored-files.js";
 
-/** Data directories of a lone node. Each put is a batch of its own, and `kN` has the value `value-N.`. */
+/**
+ * Sample single-node data directories. Each put is its own batch, and `kN` has the value
+ * `value-N.`.
+ */
 export interface Samples {
-  /** Keys 1 to 24 in three segments, written in terms 1 and 2 (from key 9 on). */
+  /** Keys 1 to 24 in three segments. Keys 1 to 8 are from term 1 and the rest from term 2. */
   readonly plain: Image;
-  /** The same, with snapshots after keys 6 and 16. */
+  /** Like `plain`, with snapshots after keys 6 and 16. */
   readonly withSnapshots: Image;
-  /** What each of two processes would have left, had the other not written into the same files. */
+  /** Two diverging versions of one directory, as each of two concurrent writers would see it. */
   readonly twoWriters: readonly [Image, Image];
 }
 
@@ -18,7 +21,7 @@ export async function makeSamples(): Promise<Samples> {
   let shared = plain;
   const first = await extend(plain, async (node, dataDir) => {
     await put(node, 25, 26);
-    // The next segment may be in preparation, and is not part of the log yet.
+    // Skip the next segment, which may still be in preparation and is not part of the log yet.
     shared = new Map([...imageOf(dataDir)].filter(([path]) => !path.endsWith(".tmp")));
     await put(node, 27, 38, [33]);
   });

@@ -37,22 +37,22 @@ import {
   writeSnapshot,
 } from "./stored-files.js";
 
-/** One way to damage a directory without breaking a checksum. */
+/** A way to corrupt a directory without breaking any checksum. */
 export interface StoredFault {
   readonly name: string;
   /** @defaultValue "plain" */
   readonly sample?: "plain" | "withSnapshots";
-  /** Causes the damage, and returns where it is: a batch, or the path of a file. */
+  /** Corrupts the directory and returns the damaged batch or file path. */
   readonly cause: (dataDir: string) => BatchPlace | string | Promise<BatchPlace | string>;
   readonly what: RegExp;
   readonly remedy: Remedy;
-  /** How many keys the remedy keeps. @defaultValue all */
+  /** The number of keys that survive the remedy. @defaultValue all */
   readonly keys?: number;
-  /** "none" if a start does not refuse the damage. */
+  /** "none" if the node starts despite the damage. */
   readonly start?: "none";
 }
 
-/** Appends one batch with the real writer, which validates nothing. Returns where it is. */
+/** Appends a batch with the real log writer, which does no validation, and returns its location. */
 export async function append(
   dataDir: string,
   make: (last: LogId) => SessionWrite,
@@ -73,7 +73,7 @@ export function appendEntry(payload: Payload, { isCommitted }: { isCommitted: bo
     }));
 }
 
-/** Rewrites the newest snapshot with a valid checksum, under another name if `name` is given. */
+/** Rewrites the latest snapshot with a valid checksum, renaming it if `name` is given. */
 export function editSnapshot(
   dataDir: string,
   edit: { records?: (records: SnapshotRecord[]) => SnapshotRecord[]; name?: object; head?: object },
@@ -142,7 +142,7 @@ const all = SAMPLE_KEYS;
 
 export const LOG_FAULTS: readonly StoredFault[] = [
   {
-    name: "terms that go down within a batch",
+    name: "terms that decrease within a batch",
     what: /of term 2 follows an entry of term 3/,
     remedy: "goBack",
     cause: (dataDir) =>
@@ -151,7 +151,7 @@ export const LOG_FAULTS: readonly StoredFault[] = [
       })),
   },
   {
-    name: "terms that go down between batches",
+    name: "terms that decrease between batches",
     what: /of term 1 follows an entry of term 2/,
     remedy: "goBack",
     keys: 19,
@@ -160,7 +160,7 @@ export const LOG_FAULTS: readonly StoredFault[] = [
     }),
   },
   {
-    name: "terms that go down between segments",
+    name: "terms that decrease between segments",
     what: /begins at index and term \(\d+, 0\)/,
     remedy: "goBack",
     cause: editSegment(FIELD.segmentTerm, 0n),
@@ -178,14 +178,14 @@ export const LOG_FAULTS: readonly StoredFault[] = [
     keys: 16,
   },
   {
-    name: "an entry written after another predecessor",
+    name: "an entry written after a different predecessor",
     what: /after an entry of term 1, but follows one of term 2/,
     remedy: "goBack",
     keys: 19,
     cause: editPut(20, setField(FIELD.runPreviousTerm, 1n)),
   },
   {
-    name: "a committed entry that is overwritten",
+    name: "an overwritten committed entry",
     what: /is overwritten, but entries up to \d+ were committed/,
     remedy: "goBack",
     keys: all - 1,
@@ -201,19 +201,19 @@ export const LOG_FAULTS: readonly StoredFault[] = [
     cause: (dataDir) => append(dataDir, () => ({ reset: testIdentity.bootstrap.logId })),
   },
   {
-    name: "a current term that goes down",
+    name: "a current term that decreases",
     what: /current term goes down from 2 to 1/,
     remedy: "goBack",
     cause: (dataDir) => append(dataDir, () => ({ hardState: hardStateOf(1, 1) })),
   },
   {
-    name: "a current term that goes down between segments",
+    name: "a current term that decreases between segments",
     what: /current term goes down from \d to 0/,
     remedy: "goBack",
     cause: editSegment(FIELD.segmentCurrentTerm, 0n),
   },
   {
-    name: "a current term that cannot grow",
+    name: "a current term too large to increment",
     what: /current term \d+ is out of range/,
     remedy: "goBack",
     cause: (dataDir) =>
@@ -243,14 +243,14 @@ export const LOG_FAULTS: readonly StoredFault[] = [
     cause: editPut(20, setField(FIELD.runFirst, 0n)),
   },
   {
-    name: "an entry with another index than its batch says",
+    name: "an entry whose index differs from its batch header",
     what: /expected entry \d+ of term 2, found entry 99/,
     remedy: "goBack",
     keys: 19,
     cause: editPut(20, (batch) => batch.writeUInt8(99, FIELD.entry + 1)),
   },
   {
-    name: "an entry with another term than its batch says",
+    name: "an entry whose term differs from its batch header",
     what: /found entry \d+ of term 1/,
     remedy: "goBack",
     keys: 19,
@@ -264,7 +264,7 @@ export const LOG_FAULTS: readonly StoredFault[] = [
     cause: editPut(20, (batch) => batch.writeUInt32LE(300, FIELD.entryLength)),
   },
   {
-    name: "more entries than a batch has room for",
+    name: "an entry count too large for its batch",
     what: /records do not add up/,
     remedy: "goBack",
     keys: 19,
@@ -295,12 +295,12 @@ export const ENTRY_FAULTS: readonly StoredFault[] = [true, false].flatMap((isCom
       what: /cannot be decoded/,
     },
     {
-      name: "system command that is malformed",
+      name: "malformed system command",
       payload: command(0xa2, 0x06, 0x7f),
       what: /system command is malformed/,
     },
     {
-      name: "membership change that is impossible",
+      name: "impossible membership change",
       payload: removeStranger,
       what: /node 7 is not a member/,
     },
@@ -316,12 +316,12 @@ export const SNAPSHOT_FAULTS: readonly StoredFault[] = (
   [
     {
       name: "a snapshot that lacks a record",
-      what: /cannot be loaded: .*without its end/,
+      what: /cannot be loaded: .*with no end marker/,
       remedy: "mend",
       cause: (dataDir) => editSnapshot(dataDir, { records: (records) => records.slice(0, -1) }),
     },
     {
-      name: "a snapshot whose head disagrees with its name",
+      name: "a snapshot whose header disagrees with its name",
       what: /unlike its name|own head says/,
       remedy: "mend",
       cause: (dataDir) => editSnapshot(dataDir, { head: { index: 3 } }),
@@ -339,7 +339,7 @@ export const SNAPSHOT_FAULTS: readonly StoredFault[] = (
       cause: withMembers({ members: [{ id: nodeId(1), address: "a:1", status: "readOnly" }] }),
     },
     {
-      name: "a snapshot with the members of a later entry",
+      name: "a snapshot whose membership is from a later entry",
       what: /members are those of entry 90/,
       remedy: "mend",
       cause: withMembers({ logId: { index: 90, term: 2 } as LogId }),
@@ -412,7 +412,7 @@ export const FILE_FAULTS: readonly StoredFault[] = [
     cause: atPath("identity.json", toDirectory),
   },
   {
-    name: "a directory in place of the list of starts",
+    name: "a directory in place of the .starts file",
     what: /a directory, not a file/,
     remedy: "mend",
     cause: atPath(".starts", toDirectory),

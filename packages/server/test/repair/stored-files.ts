@@ -18,7 +18,7 @@ export function imageOf(dataDir: string): Image {
   return new Map([...image].sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-/** Runs `use` on a temporary data directory with these files. */
+/** Runs `use` on a temporary data directory that contains these files. */
 export async function withDirectory<T>(
   image: Image,
   use: (dataDir: string) => Promise<T>,
@@ -37,7 +37,7 @@ export function write(path: string, bytes: Uint8Array | string): void {
   writeFileSync(path, bytes);
 }
 
-/** Absolute paths of the files with this extension, in order. */
+/** Returns the sorted absolute paths of the files with this extension. */
 export function filesIn(dataDir: string, extension: ".log" | ".pb"): string[] {
   const directory = join(dataDir, extension === ".log" ? "log" : "snapshots");
   const names = readdirSync(directory).filter((name) => name.endsWith(extension));
@@ -49,7 +49,7 @@ export interface BatchPlace {
   readonly offset: number;
 }
 
-/** Offsets within a batch, as `log-format.ts` describes them. Those of a run hold for the first one. */
+/** Field offsets within a batch, per `log-format.ts`. Run fields refer to the first run. */
 export const FIELD = {
   kind: 6,
   sequence: 16,
@@ -72,7 +72,7 @@ export function batchesIn(dataDir: string): BatchPlace[] {
   );
 }
 
-/** The first batch that contains `text`. */
+/** Finds the first batch that contains `text`. */
 export function batchWith(dataDir: string, text: string): BatchPlace {
   for (const file of filesIn(dataDir, ".log")) {
     const at = readFileSync(file).indexOf(text);
@@ -81,7 +81,7 @@ export function batchWith(dataDir: string, text: string): BatchPlace {
   throw new Error(`no batch contains ${text}`);
 }
 
-/** Lets `edit` change a batch of one sector, and makes its checksums valid again. */
+/** Lets `edit` modify a one-sector batch, then recomputes its checksums. */
 export function editBatch(place: BatchPlace, edit: (batch: Buffer) => unknown): BatchPlace {
   const bytes = readFileSync(place.file);
   const batch = bytes.subarray(place.offset, place.offset + 512);

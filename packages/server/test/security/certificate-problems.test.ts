@@ -40,7 +40,7 @@ describe.skipIf(!hasOpenssl)("a certificate that members would reject", () => {
       { info: () => undefined, warn: log, error: log },
     );
     onTestFinished(() => security.close());
-    /** Resolves to whether the node uses the new certificate. */
+    /** Installs and reloads a certificate. Resolves to whether the node accepted it. */
     const renew = async (name: string): Promise<boolean> => {
       install(name);
       await security.reload();
@@ -55,23 +55,23 @@ describe.skipIf(!hasOpenssl)("a certificate that members would reject", () => {
     { name: "foreign", says: /cannot be verified with tls_ca.*add its CA/ },
   ];
 
-  it.each(rejected)("is refused as a renewal: $name", async ({ name, says }) => {
+  it.each(rejected)("rejects the $name certificate on renewal", async ({ name, says }) => {
     const { security, lines, renew } = await startWith("both");
     expect(await renew(name)).toBe(false);
     expect(lines).toEqual([expect.stringMatching(says)]);
     expect(security.metrics().certificatesRefused).toBe(1);
   });
 
-  it("is refused as a renewal if its key may not sign", async () => {
+  it("rejects a renewal whose key usage does not allow signing", async () => {
     const { renew } = await startWith("both");
     expect(await renew("noSigning")).toBe(false);
   });
 
-  it.each(rejected)("only causes a warning at startup: $name", async ({ name, says }) => {
+  it.each(rejected)("only warns about the $name certificate at startup", async ({ name, says }) => {
     expect((await startWith(name)).lines).toEqual([expect.stringMatching(says)]);
   });
 
-  it("can be renewed on a node that already runs with the same problem", async () => {
+  it("accepts a renewal if the current certificate has the same problem", async () => {
     const { renew } = await startWith("server");
     expect(await renew("nextServer")).toBe(true);
   });
@@ -79,9 +79,12 @@ describe.skipIf(!hasOpenssl)("a certificate that members would reject", () => {
   it.each([
     { name: "server", settings: { tlsClientAuth: "none" } as const },
     { name: "foreign", settings: { tlsClientAuth: "none", tlsCa: "" } as const },
-  ])("is accepted if the settings do not need more: $name", async ({ name, settings }) => {
-    const { lines, renew } = await startWith("both", settings);
-    expect(await renew(name)).toBe(true);
-    expect(lines).toEqual([]);
-  });
+  ])(
+    "accepts the $name certificate if the settings do not require more",
+    async ({ name, settings }) => {
+      const { lines, renew } = await startWith("both", settings);
+      expect(await renew(name)).toBe(true);
+      expect(lines).toEqual([]);
+    },
+  );
 });

@@ -7,7 +7,7 @@ import { silentLogger } from "@d-engine/core";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { resolveSettings } from "../../src/options.js";
 import { NodeSecurity } from "../../src/security/node-security.js";
-import { waysToJoin } from "../../src/start-node.js";
+import { joinTransport } from "../../src/start-node.js";
 import { Authority, hasOpenssl, type Issued } from "../certificates.js";
 import { freePort } from "../free-port.js";
 
@@ -30,14 +30,14 @@ describe.skipIf(!hasOpenssl)("outgoing TLS", () => {
     return `127.0.0.1:${port}`;
   }
 
-  /** The warnings after a unary call and a stream have failed, each on a new connection. */
+  /** Returns the warnings logged after a unary call and a stream fail, each on a new connection. */
   async function warningsFor(address: string, own: Issued): Promise<readonly string[]> {
     const files = { tlsCert: own.certFile, tlsKey: own.keyFile, tlsCa: authority.caFile };
     const settings = resolveSettings(files);
     const lines: string[] = [];
     const logger = { ...silentLogger, warn: (line: string) => void lines.push(line) };
     const security = await NodeSecurity.open(settings.security, logger);
-    const { connect } = waysToJoin(security);
+    const { connect } = joinTransport(security);
     const [unary, streaming] = [connect(address), connect(address)];
     const start = { path: "/test/Call", headers: {}, timeoutMs: 5_000 };
     await new Promise((ended) => streaming.open(start, { received: () => undefined, ended }));
@@ -46,7 +46,7 @@ describe.skipIf(!hasOpenssl)("outgoing TLS", () => {
     return lines;
   }
 
-  it("logs once why the certificate of a member is rejected", async () => {
+  it("logs once why a member's certificate was rejected", async () => {
     const address = await listen(authority.issue("elsewhere", "DNS:elsewhere"));
     expect(await warningsFor(address, good)).toEqual([
       expect.stringMatching(/^TLS handshake with 127.* failed: .*does not match certificate/),

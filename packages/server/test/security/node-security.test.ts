@@ -20,50 +20,50 @@ describe("PeerSecret", () => {
   const who = { nodeId: 2, instanceId: "ab".repeat(16) };
   const secret = new PeerSecret("0123456789abcdef");
 
-  it("believes who knows the secret, and never sends it", () => {
+  it("accepts a valid proof, which does not contain the secret", () => {
     const shown = secret.sign({}, who);
     expect(secret.refuse(received(shown), who)).toBeUndefined();
     expect(JSON.stringify(shown)).not.toContain("0123456789abcdef");
   });
 
   it.each([
-    { name: "no proof", shown: {}, told: "shows no proof" },
+    { name: "a missing proof", shown: {}, told: "sent no proof" },
     {
-      name: "another secret",
+      name: "a proof made with a different secret",
       shown: new PeerSecret("0123456789abcdeF").sign({}, who),
-      told: "has another cluster_secret",
+      told: "has a different cluster_secret",
     },
     {
-      name: "the proof of another node",
+      name: "another node's proof",
       shown: secret.sign({}, { ...who, nodeId: 3 }),
-      told: "has another cluster_secret",
+      told: "has a different cluster_secret",
     },
     {
-      name: "the proof of another directory",
+      name: "another instance's proof",
       shown: secret.sign({}, { ...who, instanceId: "cd".repeat(16) }),
-      told: "has another cluster_secret",
+      told: "has a different cluster_secret",
     },
-  ])("refuses $name", ({ shown, told }) => {
+  ])("rejects $name", ({ shown, told }) => {
     expect(secret.refuse(received(shown), who)).toContain(told);
   });
 });
 
 describe("securityConflicts", () => {
   it.each([
-    { change: { tlsCert: "a" }, told: "tlsCert and tlsKey go together" },
-    { change: { tlsCa: "a" }, told: "tlsCert is not set" },
+    { change: { tlsCert: "a" }, told: "tlsCert and tlsKey must be set together" },
+    { change: { tlsCa: "a" }, told: "tlsCa is set, but tlsCert is not" },
     {
       change: { tlsCert: "a", tlsKey: "b", tlsClientAuth: "require" as const },
-      told: "needs tlsCert, tlsKey, and tlsCa",
+      told: "needs tlsCert, tlsKey and tlsCa",
     },
     { change: { clusterSecret: "short" }, told: "shorter than 16 characters" },
-  ])("names $told", ({ change, told }) => {
+  ])("reports the conflict $told", ({ change, told }) => {
     const conflicts = securityConflicts({ ...SECURITY_DEFAULTS, ...change });
     expect(conflicts.map(({ problem }) => problem)).toEqual([expect.stringContaining(told)]);
   });
 });
 
-describe.skipIf(!hasOpenssl)("certificates of a node", () => {
+describe.skipIf(!hasOpenssl)("a node's TLS certificates", () => {
   let directory: string;
   let authority: Authority;
   let node: Issued;
@@ -81,7 +81,7 @@ describe.skipIf(!hasOpenssl)("certificates of a node", () => {
     tlsCa: authority.caFile,
   });
 
-  it("are told by file, reason and way out when they cannot be used", async () => {
+  it("reports the file, problem and fix for unusable TLS files", async () => {
     const day = 24 * 3_600_000;
     const other = authority.issue("other", "IP:127.0.0.1");
     const garbage = join(directory, "garbage.pem");
@@ -95,15 +95,15 @@ describe.skipIf(!hasOpenssl)("certificates of a node", () => {
     };
     expect(await refusal({})).toBe("taken");
     expect(await refusal({ tlsCert: "/nowhere" })).toMatch(/tls_cert \(\/nowhere\) .*ENOENT/);
-    expect(await refusal({ tlsKey: other.keyFile })).toContain("is not the key of");
-    expect(await refusal({ tlsCert: garbage })).toContain("is no certificate in PEM");
-    expect(await refusal({ tlsKey: garbage })).toContain("is no private key in PEM");
-    expect(await refusal({ tlsCa: garbage })).toMatch(/tls_ca .* is no certificate/);
+    expect(await refusal({ tlsKey: other.keyFile })).toContain("does not match the certificate");
+    expect(await refusal({ tlsCert: garbage })).toContain("is not a PEM certificate");
+    expect(await refusal({ tlsKey: garbage })).toContain("is not an unencrypted PEM private key");
+    expect(await refusal({ tlsCa: garbage })).toMatch(/tls_ca .* is not a PEM certificate/);
     expect(await refusal({}, Date.now() + 31 * day)).toContain("expired at");
-    expect(await refusal({}, Date.now() - day)).toContain("check the clock");
+    expect(await refusal({}, Date.now() - day)).toContain("check this machine's clock");
   });
 
-  it("are looked at no more when the start that opened them has failed", async () => {
+  it("stops watching the files when startup fails", async () => {
     vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
     try {
       const files = { ...filesOf(node), tlsClientAuth: "none" as const };
@@ -120,7 +120,7 @@ describe.skipIf(!hasOpenssl)("certificates of a node", () => {
     }
   });
 
-  it("are replaced for new connections while old ones stay, and only by what fits", async () => {
+  it("reloads only a matching certificate and key, and keeps existing connections open", async () => {
     const used = {
       certFile: join(directory, "used.pem"),
       keyFile: join(directory, "used-key.pem"),
@@ -150,17 +150,17 @@ describe.skipIf(!hasOpenssl)("certificates of a node", () => {
       const first = await shownBy();
       const renewed = authority.issue("renewed", "IP:127.0.0.1");
       writeFileSync(used.certFile, renewed.cert);
-      await security.reload(); // its key is still the old one
-      expect(told).toEqual([expect.stringContaining("the certificate stays as it was")]);
+      await security.reload(); // the key file is still the old one
+      expect(told).toEqual([expect.stringContaining("keeping the current TLS certificate")]);
       expect(await shownBy()).toBe(first);
-      await security.reload(); // told once
+      await security.reload(); // the error is logged only once
       expect(told).toHaveLength(1);
       expect(security.metrics().certificatesRefused).toBe(2);
       expect(security.metrics().certificateEndsMs).toBeGreaterThan(Date.now());
       put(renewed);
       const before = security.clientTls?.();
       await security.reload();
-      expect(told.at(-1)).toContain("was replaced");
+      expect(told.at(-1)).toContain("reloaded the TLS certificate");
       const second = await shownBy();
       expect(second).not.toBe(first);
       expect(sockets.slice(0, 2).map((socket) => socket.destroyed)).toEqual([false, false]);

@@ -18,7 +18,7 @@ afterEach(async () => {
 });
 
 describe("GetClusterMetadata", () => {
-  it("names members with address, role and status, and the leader among them", async () => {
+  it("lists the members with their address, role and status, and identifies the leader", async () => {
     test.shared.members = [
       ...test.shared.members,
       { id: nodeId(2), address: "10.0.0.2:9081", status: "active" },
@@ -37,13 +37,13 @@ describe("GetClusterMetadata", () => {
 
   it.each([
     {
-      name: "nobody leads",
+      name: "there is no leader",
       arrange: () => {
         test.shared.leaderId = undefined;
       },
     },
     {
-      name: "this node leads but cannot serve yet",
+      name: "this node is the leader but not ready yet",
       arrange: () => {
         test.node.ready = false;
       },
@@ -54,25 +54,25 @@ describe("GetClusterMetadata", () => {
         test.shared.leaderId = nodeId(8);
       },
     },
-  ])("leaves the leader out while $name", async ({ arrange }) => {
+  ])("omits the leader while $name", async ({ arrange }) => {
     arrange();
     const { currentLeaderId, nodes } = await metadata();
     expect(currentLeaderId).toBeUndefined();
     expect(nodes).toHaveLength(1);
   });
 
-  it("tells the address that the node listens at, whatever an older configuration says", async () => {
+  it("reports the node's listen address instead of a stale configured one", async () => {
     test.shared.members = [{ id: nodeId(1), address: "127.0.0.1:1", status: "active" }];
     expect((await metadata()).nodes[0]?.address).toBe(test.server.address);
   });
 
-  it("tells the advertised address where one is given", async () => {
+  it("reports the advertised address if one is set", async () => {
     await test[Symbol.asyncDispose]();
     test = await startTestServer({ advertise: "Node-1.example:9081" });
     expect((await metadata()).nodes[0]?.address).toBe("node-1.example:9081");
   });
 
-  it("tells what the client dialed when it listens on every address", async () => {
+  it("reports the address that the client dialed when listening on a wildcard", async () => {
     await test[Symbol.asyncDispose]();
     const port = await freePort();
     test = await startTestServer({ listen: `0.0.0.0:${port}` });
@@ -82,7 +82,7 @@ describe("GetClusterMetadata", () => {
 });
 
 describe("DiscoverLeader", () => {
-  it("names leader, address and term", async () => {
+  it("returns the leader's id, address and term", async () => {
     const { body } = await test.raw.unary(DISCOVER, Buffer.of());
     expect(fromBinary(cluster.LeaderDiscoveryResponseSchema, body ?? Buffer.of())).toMatchObject({
       leaderId: 1,
@@ -91,7 +91,7 @@ describe("DiscoverLeader", () => {
     });
   });
 
-  it("is UNAVAILABLE while nobody leads", async () => {
+  it("returns UNAVAILABLE while there is no leader", async () => {
     test.shared.leaderId = undefined;
     expect((await test.raw.unary(DISCOVER, Buffer.of())).status).toBe("UNAVAILABLE");
   });

@@ -18,7 +18,7 @@ afterEach(async () => {
 });
 
 describe("Watch", () => {
-  it("sends headers at once, and then the events from now on", async () => {
+  it("sends headers immediately, then only new events", async () => {
     test.log.put("k", "old");
     const stream = await open(ofK);
     test.log.put("k", "v");
@@ -29,7 +29,7 @@ describe("Watch", () => {
     stream.cancel();
   });
 
-  it("watches a prefix, and the empty one for every key", async () => {
+  it("watches a prefix, with the empty prefix matching every key", async () => {
     const below = await open(`${ofK} 18 01`);
     const all = await open("18 01");
     test.log.put("j", "1");
@@ -41,7 +41,7 @@ describe("Watch", () => {
     all.cancel();
   });
 
-  it("tells the value before where it is asked to, of a put and of a delete (W7)", async () => {
+  it("includes the previous value of puts and deletes on request", async () => {
     test.log.put("k", "1");
     const stream = await open(`${ofK} 20 01`);
     test.log.put("k", "2");
@@ -59,7 +59,7 @@ describe("Watch", () => {
     stream.cancel();
   });
 
-  it("tells of progress while nothing happens (W6)", async () => {
+  it("sends progress events while the key is idle", async () => {
     await restart({ watchProgressMs: 20 });
     const stream = await open(ofK);
     test.log.put("other");
@@ -67,7 +67,7 @@ describe("Watch", () => {
     stream.cancel();
   });
 
-  it("ends with CANCELED, the code and the last revision when it lost events (W9)", async () => {
+  it("ends with CANCELED, an error code and the last revision after losing events", async () => {
     const stream = await open(ofK);
     test.log.put("k");
     expect(await eventOf(stream)).toMatchObject({ eventType: PUT, revision: 1n });
@@ -76,14 +76,14 @@ describe("Watch", () => {
     expect(await stream.next()).toBe("OK");
   });
 
-  it("ends so, too, when an installed snapshot does not reach back far enough (R16)", async () => {
+  it("ends with CANCELED when an installed snapshot lacks the needed history", async () => {
     const stream = await open(ofK);
     test.log.install([[["k", "1"]], [["k", "2"]]], 2);
     expect(await eventOf(stream)).toMatchObject({ eventType: CANCELED, error: 5001, revision: 0n });
     expect(await stream.next()).toBe("OK");
   });
 
-  it("ends with UNAVAILABLE when the node shuts down: come back elsewhere", async () => {
+  it("ends with UNAVAILABLE when the server shuts down", async () => {
     const stream = await open(ofK);
     const late = test.raw.stream(WATCH, hex(ofK));
     await late.headers;
@@ -92,20 +92,20 @@ describe("Watch", () => {
     expect(await late.next()).toBe("UNAVAILABLE");
   });
 
-  it("ends with UNAVAILABLE when the node has stopped under it", async () => {
+  it("ends with UNAVAILABLE when the node stops", async () => {
     const stream = await open(ofK);
     test.hub.close(new EngineError("CLOSED", "the engine is closing or closed"));
     expect(await stream.next()).toBe("UNAVAILABLE");
   });
 
-  it("is released when its caller goes away", async () => {
+  it("releases the watch when the client disconnects", async () => {
     const stream = await open(ofK);
     expect(test.hub.metrics().watches).toBe(1);
     stream.cancel();
     await expect.poll(() => test.hub.metrics().watches).toBe(0);
   });
 
-  it("goes on while others are served on followers and learners alike: no leader is needed", async () => {
+  it("serves watches without a leader", async () => {
     test.shared.leaderId = undefined;
     const stream = await open(ofK);
     test.log.put("k");
@@ -114,22 +114,22 @@ describe("Watch", () => {
   });
 });
 
-describe("what Watch refuses", () => {
+describe("invalid Watch requests", () => {
   it.each([
-    { name: "no key", request: "", status: "INVALID_ARGUMENT" },
-    { name: "bytes that are no request", request: "12 05 6b", status: "INVALID_ARGUMENT" },
-  ])("$name as $status", async ({ request, status }) => {
+    { name: "a request without a key", request: "", status: "INVALID_ARGUMENT" },
+    { name: "malformed bytes", request: "12 05 6b", status: "INVALID_ARGUMENT" },
+  ])("rejects $name with $status", async ({ request, status }) => {
     expect(await test.raw.stream(WATCH, hex(request)).next()).toBe(status);
   });
 
-  it("more watches than the node allows, as RESOURCE_EXHAUSTED", async () => {
+  it("rejects watches beyond the node's limit with RESOURCE_EXHAUSTED", async () => {
     await restart({ watchesMax: 1 });
     const first = await open(ofK);
     expect(await test.raw.stream(WATCH, hex(ofK)).next()).toBe("RESOURCE_EXHAUSTED");
     first.cancel();
   });
 
-  it("more streams than the port allows, as RESOURCE_EXHAUSTED", async () => {
+  it("rejects streams beyond the port's limit with RESOURCE_EXHAUSTED", async () => {
     await test[Symbol.asyncDispose]();
     test = await startWatchedServer({}, { limits: { watchStreamsMax: 1 } });
     const first = await open(ofK);
@@ -143,7 +143,7 @@ describe("what Watch refuses", () => {
 
 type Stream = ReturnType<WatchedServer["raw"]["stream"]>;
 
-/** Opens a watch, which is there when this resolves. */
+/** Opens a watch and resolves once it is registered. */
 async function open(request: string): Promise<Stream> {
   const before = test.hub.metrics().watches;
   const stream = test.raw.stream(WATCH, hex(request));

@@ -24,7 +24,7 @@ describe("Health.Check", () => {
     { service: "d_engine.client.RaftClientService", needsLeader: true },
     { service: "d_engine.server.cluster.ClusterManagementService", needsLeader: false },
     { service: "grpc.health.v1.Health", needsLeader: false },
-  ])('says of "$service" what is true', async ({ service, needsLeader }) => {
+  ])('reports the serving status of "$service"', async ({ service, needsLeader }) => {
     expect((await test.raw.unary(CHECK, request(service))).body).toEqual(serving);
     test.shared.leaderId = undefined;
     expect((await test.raw.unary(CHECK, request(service))).body).toEqual(
@@ -34,7 +34,7 @@ describe("Health.Check", () => {
     expect((await test.raw.unary(CHECK, request(service))).body).toEqual(notServing);
   });
 
-  it("knows every service of the contract, and those that are ours", async () => {
+  it("covers every upstream service and all of our own", async () => {
     const files = Object.values(proto).flatMap((file) => Object.values(file as object));
     const names = files.filter(({ kind }) => kind === "service").map(({ typeName }) => typeName);
     expect(names.length).toBeGreaterThan(10);
@@ -43,7 +43,7 @@ describe("Health.Check", () => {
     }
   });
 
-  it("says of every service that it does not serve while the disk hangs (scenario 75)", async () => {
+  it("reports NOT_SERVING while the disk hangs", async () => {
     test.node.diskWaitMs = DISK_HANG_MS;
     for (const service of ["", "grpc.health.v1.Health"]) {
       expect((await test.raw.unary(CHECK, request(service))).body).toEqual(notServing);
@@ -52,17 +52,17 @@ describe("Health.Check", () => {
     expect((await test.raw.unary(CHECK, request(""))).body).toEqual(serving);
   });
 
-  it("is NOT_FOUND for a service of somebody else", async () => {
+  it("returns NOT_FOUND for an unknown service", async () => {
     expect((await test.raw.unary(CHECK, request("etcdserverpb.KV"))).status).toBe("NOT_FOUND");
   });
 
-  it("refuses malformed bytes", async () => {
+  it("rejects malformed bytes", async () => {
     expect((await test.raw.unary(CHECK, Buffer.of(0x0a, 9))).status).toBe("INVALID_ARGUMENT");
   });
 });
 
 describe("Health.Watch", () => {
-  it("sends the status at once and on every change, and ends when the node closes", async () => {
+  it("sends the status immediately and on every change, and ends when the node closes", async () => {
     const stream = test.raw.stream(WATCH, request(""));
     expect(await stream.next()).toEqual(serving);
     test.node.ready = false;
@@ -73,14 +73,14 @@ describe("Health.Watch", () => {
     expect(await stream.next()).toBe("UNAVAILABLE");
   });
 
-  it("sends SERVICE_UNKNOWN for a service of somebody else and stays open", async () => {
+  it("sends SERVICE_UNKNOWN for an unknown service and stays open", async () => {
     const stream = test.raw.stream(WATCH, request("nobody"));
     expect(await stream.next()).toEqual(serviceUnknown);
     stream.cancel();
     expect(await stream.next()).toBe("CANCELLED");
   });
 
-  it("refuses streams beyond its bound, and has room again when one is canceled", async () => {
+  it("rejects streams beyond the limit until one is canceled", async () => {
     await test[Symbol.asyncDispose]();
     test = await startTestServer({ limits: { streamsMax: 1 } });
     const first = test.raw.stream(WATCH, request(""));
@@ -88,7 +88,7 @@ describe("Health.Watch", () => {
     expect(await test.raw.stream(WATCH, request("")).next()).toBe("RESOURCE_EXHAUSTED");
     first.cancel();
     expect(await first.next()).toBe("CANCELLED");
-    // The server hears of the cancellation a moment after the client does.
+    // The server sees the cancellation slightly after the client does.
     await expect
       .poll(() => test.raw.stream(WATCH, request("")).next(), { timeout: 5_000 })
       .toEqual(serving);

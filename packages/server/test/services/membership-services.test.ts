@@ -37,12 +37,12 @@ beforeEach(async () => {
     },
     admin: {
       changeMembership: (change, options) => test.node.membership.change(change, options),
-      transferLeadership: notAsked,
-      saveSnapshot: notAsked,
+      transferLeadership: unexpectedCall,
+      saveSnapshot: unexpectedCall,
       get newestSnapshot() {
         return newest;
       },
-      openSnapshot: notAsked,
+      openSnapshot: unexpectedCall,
     },
   });
 });
@@ -51,8 +51,8 @@ afterEach(async () => {
   expect(test.bugs).toEqual([]);
 });
 
-function notAsked(): never {
-  throw new Error("nobody asks for this");
+function unexpectedCall(): never {
+  throw new Error("unexpected call");
 }
 
 async function join(fields: MessageInitShape<typeof cluster.JoinRequestSchema> = {}) {
@@ -80,7 +80,7 @@ const add = (id: number) =>
   });
 
 describe("JoinCluster", () => {
-  it("adds a learner, records its directory, and answers with what that needs", async () => {
+  it("adds a learner, records its instance id and returns the cluster's identity and members", async () => {
     const { joined } = await join();
     expect(joined).toMatchObject({
       success: true,
@@ -94,7 +94,7 @@ describe("JoinCluster", () => {
     expect(recorded.get(nodeId(2))).toBe(mine);
   });
 
-  it("tells of the newest snapshot, so that the joiner pulls it (StreamSnapshot)", async () => {
+  it("returns the latest snapshot's metadata, so that the new node can pull it", async () => {
     expect((await join()).joined?.snapshotMetadata).toBeUndefined();
     const lastIncluded = { term: 2 as Term, index: 9 as LogIndex };
     newest = { lastIncluded, checksum: new Uint8Array(32).fill(7), bytes: 1234 };
@@ -103,7 +103,7 @@ describe("JoinCluster", () => {
     expect(Buffer.from(told?.checksum ?? []).equals(newest.checksum)).toBe(true);
   });
 
-  it("takes the same directory again, whose answer was lost", async () => {
+  it("accepts a retry from the same instance after a lost response", async () => {
     await join();
     const { joined } = await join();
     expect(joined).toMatchObject({ success: true, configVersion: 2n, joinedAt: 2n });
@@ -111,9 +111,9 @@ describe("JoinCluster", () => {
   });
 
   it.each([
-    { name: "another directory (scenario 35)", fields: { instanceId: "b".repeat(32) } },
-    { name: "another address", fields: { address: "10.0.0.9:9081" } },
-  ])("refuses $name under a known id, with the way out", async ({ fields }) => {
+    { name: "a different instance", fields: { instanceId: "b".repeat(32) } },
+    { name: "a different address", fields: { address: "10.0.0.9:9081" } },
+  ])("rejects $name under a known id and suggests a fix", async ({ fields }) => {
     await join();
     expect(await join(fields)).toMatchObject({
       status: "INVALID_ARGUMENT",
@@ -121,7 +121,7 @@ describe("JoinCluster", () => {
     });
   });
 
-  it("refuses a voter that has to begin anew, even as its recorded self (scenario 35)", async () => {
+  it("rejects an existing voter that joins again, even with its recorded instance id", async () => {
     recorded.set(nodeId(1), mine);
     const address = test.shared.members[0]?.address ?? "";
     expect(await join({ nodeId: 1, address })).toMatchObject({
@@ -132,17 +132,17 @@ describe("JoinCluster", () => {
 
   it.each([
     { name: "node id 0", fields: { nodeId: 0 }, says: "node id 0" },
-    { name: "no address", fields: { address: "" }, says: "is not an address" },
+    { name: "a missing address", fields: { address: "" }, says: "is not an address" },
     { name: "a voter", fields: { status: common.NodeStatus.ACTIVE }, says: "becomes a voter when" },
-    { name: "a bad instance", fields: { instanceId: "x" }, says: "32 hexadecimal digits" },
+    { name: "an invalid instance id", fields: { instanceId: "x" }, says: "32 hexadecimal digits" },
     { name: "an unknown status", fields: { status: 9 }, says: "status 9" },
-  ])("refuses $name", async ({ fields, says }) => {
+  ])("rejects $name", async ({ fields, says }) => {
     const { status, details } = await join(fields);
     expect(status).toBe("INVALID_ARGUMENT");
     expect(details).toContain(says);
   });
 
-  it("refuses a directory that was removed, and takes a new one in its place", async () => {
+  it("rejects a removed instance but accepts a new one with the same node id", async () => {
     removed.set(nodeId(2), mine);
     expect(await join()).toMatchObject({
       status: "INVALID_ARGUMENT",
@@ -151,7 +151,7 @@ describe("JoinCluster", () => {
     expect((await join({ instanceId: "b".repeat(32) })).joined).toMatchObject({ success: true });
   });
 
-  it("is refused by a node that does not lead, which names the leader", async () => {
+  it("rejects the join unless the node is a ready leader", async () => {
     test.shared.leaderId = undefined;
     expect(await join()).toMatchObject({ status: "FAILED_PRECONDITION" });
     test.shared.leaderId = nodeId(1);
@@ -161,7 +161,7 @@ describe("JoinCluster", () => {
 });
 
 describe("UpdateClusterConf", () => {
-  it("changes the members of the version that the caller has seen", async () => {
+  it("applies a change based on the current membership version", async () => {
     expect(await update({ change: add(2) })).toMatchObject({
       id: 1,
       term: 3n,
@@ -172,20 +172,20 @@ describe("UpdateClusterConf", () => {
   });
 
   it.each([
-    { name: "another version", fields: { version: 7n }, code: WireCode.VERSION_CONFLICT },
+    { name: "a version mismatch", fields: { version: 7n }, code: WireCode.VERSION_CONFLICT },
     {
-      name: "a version that no cluster has",
+      name: "an out-of-range version",
       fields: { expectedVersion: 2n ** 64n - 1n },
       code: WireCode.INVALID_CHANGE,
     },
-    { name: "an older term", fields: { term: 2n }, code: WireCode.TERM_OUTDATED },
+    { name: "a stale term", fields: { term: 2n }, code: WireCode.TERM_OUTDATED },
     {
-      name: "no change",
+      name: "an empty change",
       fields: { change: create(common.MembershipChangeSchema) },
       code: WireCode.INVALID_CHANGE,
     },
     { name: "node id 0", fields: { change: add(0) }, code: WireCode.INVALID_CHANGE },
-  ])("refuses $name, says why, and changes nothing", async ({ fields, code }) => {
+  ])("rejects $name with a reason and changes nothing", async ({ fields, code }) => {
     const answer = await update({ change: add(2), ...fields });
     expect(answer).toMatchObject({ success: false, errorCode: code, version: 1n });
     expect(answer.message).not.toBe("");
@@ -193,7 +193,7 @@ describe("UpdateClusterConf", () => {
     expect(test.shared.members).toHaveLength(1);
   });
 
-  it("names the leader where it does not lead", async () => {
+  it("returns a leader hint from a follower", async () => {
     test.shared.leaderId = nodeId(7);
     expect(await update({ change: add(2) })).toMatchObject({
       success: false,
@@ -202,7 +202,7 @@ describe("UpdateClusterConf", () => {
     });
   });
 
-  it("tells of an unknown outcome by the status, never as a refusal", async () => {
+  it("reports an unknown outcome as a gRPC status, not as a rejection", async () => {
     test.node.refusal = new EngineError("OUTCOME_UNKNOWN", "who knows");
     const request = create(cluster.ClusterConfChangeRequestSchema, { change: add(2) });
     const bytes = toBinary(cluster.ClusterConfChangeRequestSchema, request);

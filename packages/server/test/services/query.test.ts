@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { startTestServer, type TestServer } from "../test-server.js";
 
 const QUERY = "/d_engine.kv.v1.KvService/Query";
-/** A range over the key `k` at revision 7. */
+/** An encoded range query for the key `k` at revision 7. */
 const rangeOfK = "0a 07 0a 05 0a 01 6b 20 07";
 
 let test: TestServer;
@@ -17,7 +17,7 @@ afterEach(async () => {
 });
 
 describe("KvService.Query", () => {
-  it("answers with what the node answers, at the level that is asked for", async () => {
+  it("returns the node's result at the requested consistency level", async () => {
     const result = { kind: "range" as const, entries: [], count: 2, more: true, revision: 7 };
     test.node.queryResult = result;
     const { body } = await test.raw.unary(QUERY, hex(`${rangeOfK} 10 01`));
@@ -27,12 +27,12 @@ describe("KvService.Query", () => {
   });
 
   it.each([
-    { name: "no query", request: "" },
-    { name: "a query of no kind", request: "0a 00" },
-    { name: "a kind of a later version", request: "0a 04 fa 01 01 00" },
+    { name: "a missing query", request: "" },
+    { name: "a query without a kind", request: "0a 00" },
+    { name: "a query kind from a newer version", request: "0a 04 fa 01 01 00" },
     { name: "malformed bytes", request: "0a 05 0a" },
-    { name: "a level that is none", request: `${rangeOfK} 10 07` },
-  ])("refuses $name as INVALID_ARGUMENT", async ({ request }) => {
+    { name: "an unknown consistency level", request: `${rangeOfK} 10 07` },
+  ])("rejects $name with INVALID_ARGUMENT", async ({ request }) => {
     const answer = await test.raw.unary(QUERY, hex(request));
     expect(answer).toMatchObject({
       status: "INVALID_ARGUMENT",
@@ -45,11 +45,14 @@ describe("KvService.Query", () => {
     { code: "LEASE_NOT_FOUND", status: "FAILED_PRECONDITION", number: "10008" },
     { code: "OUTCOME_UNKNOWN", status: "DEADLINE_EXCEEDED", number: "10000" },
     { code: "CLUSTER_UNAVAILABLE", status: "UNAVAILABLE", number: "4005" },
-  ] as const)("sends $code as $status with its number (R20)", async ({ code, status, number }) => {
-    test.node.refusal = new EngineError(code, "no");
-    const answer = await test.raw.unary(QUERY, hex(rangeOfK));
-    expect(answer).toMatchObject({ status, trailers: { "x-d-engine-code": number } });
-  });
+  ] as const)(
+    "maps $code to $status and includes the error number",
+    async ({ code, status, number }) => {
+      test.node.refusal = new EngineError(code, "no");
+      const answer = await test.raw.unary(QUERY, hex(rangeOfK));
+      expect(answer).toMatchObject({ status, trailers: { "x-d-engine-code": number } });
+    },
+  );
 });
 
 function hex(text: string): Buffer {

@@ -34,7 +34,7 @@ afterEach(async () => {
 });
 
 describe("a session", () => {
-  it("begins with the node's id and its window", async () => {
+  it("starts with the node's id and flow-control window", async () => {
     const { greeting } = await open();
     expect(greeting).toMatchObject({
       hello: { nodeId: 1 },
@@ -43,7 +43,7 @@ describe("a session", () => {
     });
   });
 
-  it("answers every operation of a message once, by its id", async () => {
+  it("responds once to each operation in a message, by id", async () => {
     const { stream } = await open();
     stream.send(
       message(
@@ -72,7 +72,7 @@ describe("a session", () => {
     expect(test.node.seen[2]?.options.consistency).toBe("eventual");
   });
 
-  it("hands all operations of a message to the node within one turn, in order", async () => {
+  it("passes a message's operations to the node in order within one event-loop iteration", async () => {
     const { stream } = await open();
     const turns: number[] = [];
     let turn = 0;
@@ -95,7 +95,7 @@ describe("a session", () => {
     expect(new Set(turns).size).toBe(1);
   });
 
-  it("carries refusals with code, hint and pause", async () => {
+  it("returns errors with their code, leader hint and retry delay", async () => {
     const { stream } = await open();
     test.node.refusal = new EngineError("RATE_LIMITED", "full", { retryAfterMs: 12.5 });
     stream.send(message(put(1, "k", "v")));
@@ -117,20 +117,20 @@ describe("a session", () => {
   it.each([
     { name: "an unknown outcome", thrown: new EngineError("OUTCOME_UNKNOWN", "m"), code: 10000 },
     {
-      name: "a code that reads as rejected, of unknown outcome",
+      name: "an unknown outcome with a code that implies rejection",
       thrown: new EngineError("PROPOSE_FAILED", "m", { outcome: "unknown" }),
       code: 10000,
     },
     { name: "a failed disk", thrown: new EngineError("STORAGE_IO_ERROR", "m"), code: 3003 },
     { name: "a message with a lone surrogate", thrown: closed("\ud800"), code: 4005 },
-  ])("never says of a write less than is known (rule R20): $name", async ({ thrown, code }) => {
+  ])("reports a write's outcome accurately for $name", async ({ thrown, code }) => {
     test.node.refusal = thrown;
     const { stream } = await open();
     stream.send(message(put(1, "k", "v")));
     expect(await resultsOf(stream, 1)).toMatchObject([{ kind: "failure", id: 1, code }]);
   });
 
-  it("answers what it does not know with UNIMPLEMENTED, and goes on", async () => {
+  it("responds to an unknown operation with UNIMPLEMENTED and keeps the stream open", async () => {
     const { stream } = await open();
     // Operation { id: 5, field 30: "" }
     stream.send(Buffer.from("0a05" + "0805" + "f20100", "hex"));
@@ -142,21 +142,24 @@ describe("a session", () => {
   it.each([
     { name: "an empty write", operation: { kind: "write", command: new Uint8Array(0) } },
     {
-      name: "a query that is none",
+      name: "a malformed query",
       operation: { kind: "query", query: utf8("?"), policy: undefined },
     },
-    { name: "a level that is none", operation: { kind: "read", keys: [utf8("k")], policy: 9 } },
+    {
+      name: "an unknown consistency level",
+      operation: { kind: "read", keys: [utf8("k")], policy: 9 },
+    },
     {
       name: "a read of too many keys",
       operation: { kind: "read", keys: Array(10_001).fill(utf8("k")), policy: undefined },
     },
-  ])("refuses $name as INVALID_REQUEST", async ({ operation }) => {
+  ])("rejects $name with INVALID_REQUEST", async ({ operation }) => {
     const { stream } = await open();
     stream.send(message({ id: 1, timeoutMs: 0, ...operation } as SessionOperation));
     expect(await resultsOf(stream, 1)).toMatchObject([{ kind: "failure", code: 4003 }]);
   });
 
-  it("answers a query, and a write with what it did", async () => {
+  it("returns query results and write details", async () => {
     test.node.queryResult = { kind: "leases", ids: [5, 6] };
     test.node.outcome = { detail: { kind: "deleted", deleted: 3 } };
     const { stream } = await open();
@@ -180,7 +183,7 @@ describe("a session", () => {
     { code: "LEASE_NOT_FOUND", number: 10_008 },
     { code: "LEASE_EXISTS", number: 10_009 },
     { code: "SESSION_EXPIRED", number: 10_010 },
-  ] as const)("answers $code by its own number (R20)", async (sent) => {
+  ] as const)("reports $code with its own error number", async (sent) => {
     test.node.refusal = new EngineError(sent.code, "no");
     const { stream } = await open();
     const query = encodeKvQuery({ kind: "leaseList" });
@@ -191,14 +194,14 @@ describe("a session", () => {
     expect(await resultsOf(stream, 2)).toMatchObject([failure, failure]);
   });
 
-  it("answers pings while operations hang", async () => {
+  it("responds to pings while operations hang", async () => {
     test.node.hangs = true;
     const { stream } = await open();
     stream.send(encodeSessionRequest({ operations: [put(1, "k", "v")], ping: 77 }));
     expect(await responseOf(stream)).toMatchObject({ pong: 77, results: [] });
   });
 
-  it("ends well once the client has ended and has its answers", async () => {
+  it("ends with OK after the client half-closes and gets all its results", async () => {
     const { stream } = await open();
     stream.send(message(put(1, "k", "v")));
     stream.end();
@@ -208,7 +211,7 @@ describe("a session", () => {
 });
 
 describe("cancellation", () => {
-  it("ends the operation at the node, and answers it all the same", async () => {
+  it("aborts a canceled operation and still sends a result for it", async () => {
     test.node.hangs = true;
     const { stream } = await open();
     stream.send(message(put(1, "k", "v"), put(2, "k", "v")));
@@ -219,7 +222,7 @@ describe("cancellation", () => {
     expect(test.node.seen[1]?.options.signal?.aborted).toBe(true);
   });
 
-  it("of the whole stream ends everything that it waited for", async () => {
+  it("aborts all pending operations when the stream is canceled", async () => {
     test.node.hangs = true;
     const { stream } = await open();
     const scans = [1, 2, 3, 4, 5, 6].map((id) => scan(id));
@@ -232,7 +235,7 @@ describe("cancellation", () => {
   });
 });
 
-describe("bounds (scenario 78)", () => {
+describe("session limits", () => {
   it.each([
     { name: "operations", operations: many(101), bound: /window of 100 operations/ },
     {
@@ -240,7 +243,7 @@ describe("bounds (scenario 78)", () => {
       operations: [put(1, "k", "v".repeat(2_000_000)), put(2, "k", "v".repeat(2_000_000))],
       bound: /window of 4000000 bytes/,
     },
-  ])("a client that exceeds its window of $name loses the stream, and no other does", async (c) => {
+  ])("ends only the stream that exceeds its window of $name", async (c) => {
     test.node.hangs = true;
     const other = await open();
     other.stream.send(message(put(1, "k", "v")));
@@ -255,7 +258,7 @@ describe("bounds (scenario 78)", () => {
     expect(await resultsOf(other.stream, 1)).toMatchObject([{ kind: "write", id: 2 }]);
   });
 
-  it("a window that is full of answered operations has room again", async () => {
+  it("frees window capacity as operations complete", async () => {
     const { stream } = await open();
     for (let round = 0; round < 3; round += 1) {
       stream.send(message(put(1, "k", "v".repeat(3_000_000))));
@@ -268,15 +271,15 @@ describe("bounds (scenario 78)", () => {
   });
 
   it.each([
-    { name: "bytes that are no message", bytes: Buffer.from("ffffffff", "hex") },
+    { name: "undecodable bytes", bytes: Buffer.from("ffffffff", "hex") },
     {
-      name: "a second operation that is cut short",
+      name: "a truncated second operation",
       bytes: Buffer.from("0a020801" + "0a05", "hex"),
     },
     { name: "an operation without an id", bytes: message(put(0, "k", "v")) },
-    { name: "an id twice in a message", bytes: message(put(1, "k", "v"), put(1, "k", "v")) },
-    { name: "too many operations in a message", bytes: message(...many(101)) },
-  ])("a message with $name has no effect and ends the stream", async ({ bytes }) => {
+    { name: "a duplicate operation id", bytes: message(put(1, "k", "v"), put(1, "k", "v")) },
+    { name: "too many operations", bytes: message(...many(101)) },
+  ])("ends the stream without effect on a message with $name", async ({ bytes }) => {
     const { stream } = await open();
     stream.send(bytes);
     expect(await stream.next()).toMatch(/^(INVALID_ARGUMENT|RESOURCE_EXHAUSTED): /);
@@ -286,7 +289,7 @@ describe("bounds (scenario 78)", () => {
     expect(await resultsOf(next.stream, 1)).toMatchObject([{ kind: "write" }]);
   });
 
-  it("an id that is still unanswered must not come again", async () => {
+  it("rejects reuse of an id that is still pending", async () => {
     test.node.hangs = true;
     const { stream } = await open();
     stream.send(message(put(1, "k", "v")));
@@ -294,7 +297,7 @@ describe("bounds (scenario 78)", () => {
     expect(await stream.next()).toMatch(/^INVALID_ARGUMENT: .*operation 1 is unanswered/);
   });
 
-  it("more sessions than allowed are refused, until one ends", async () => {
+  it("rejects sessions beyond the limit until one ends", async () => {
     const [first] = [await open(), await open(), await open()];
     const refused = connectTo();
     expect(await refused.next()).toMatch(/^RESOURCE_EXHAUSTED: 3 sessions/);
@@ -302,7 +305,7 @@ describe("bounds (scenario 78)", () => {
     await expect.poll(async () => typeof (await connectTo().next())).toBe("object");
   });
 
-  it("a long scan comes in parts, and what is short overtakes it", async () => {
+  it("sends a long scan in parts and lets short operations overtake it", async () => {
     const value = new Uint8Array(100_000).fill(1);
     for (let at = 0; at < 60; at += 1) test.shared.data.set(`${10 + at}`, value);
     const { stream } = await open();
@@ -324,7 +327,7 @@ describe("bounds (scenario 78)", () => {
     expect(putAt).toBeLessThan(results.length - 1);
   });
 
-  it("who does not read answers is not read from either, and loses nothing", async () => {
+  it("stops reading from a client that does not read its results, and loses none", async () => {
     test.shared.data.set("big", new Uint8Array(200_000).fill(1));
     const { stream } = await open();
     stream.pause();
@@ -345,7 +348,7 @@ describe("bounds (scenario 78)", () => {
   });
 });
 
-it("a server that stops finishes what it has, and refuses what still comes", async () => {
+it("finishes pending operations and rejects new ones while the server drains", async () => {
   test.node.hangs = true;
   const { stream } = await open();
   stream.send(message(put(1, "k", "v")));
@@ -386,7 +389,7 @@ async function resultsOf(stream: RawStream, count: number) {
   return results;
 }
 
-/** Lets the server look at all of its connections many times; answers with the number of reads. */
+/** Makes 20 round trips so that the server polls every connection. Returns the number of reads. */
 async function roundTrips(stream: RawStream): Promise<number> {
   const count = 20;
   for (let id = 1; id <= count; id += 1) {

@@ -19,8 +19,8 @@ afterEach(async () => {
   expect(test.bugs).toEqual([]);
 });
 
-describe("a stream of watches", () => {
-  it("tells where each begins, and then its events, whole revisions together (W4)", async () => {
+describe("a watch stream", () => {
+  it("reports each watch's start revision, then its events grouped by revision", async () => {
     test.log.put("k", "1");
     const stream = open();
     createWatch(stream, { id: 1n, key: bytes("k"), startRevision: 1n, prevKv: true });
@@ -65,7 +65,7 @@ describe("a stream of watches", () => {
     });
   });
 
-  it("says what its watches have at the same time in one message, where that was asked for", async () => {
+  it("combines simultaneous responses into one message for watches that opt in", async () => {
     const stream = open();
     const ids = [1n, 2n, 3n];
     for (const id of ids) createWatch(stream, { id, key: bytes("k"), joined: id > 1n });
@@ -83,7 +83,7 @@ describe("a stream of watches", () => {
     for (const id of ids) expect((await responseOf(split))[0]).toBe(id);
   });
 
-  it("sends a revision of many events whole, between the messages around it (W4)", async () => {
+  it("sends a revision with many events whole and in order", async () => {
     const readers = Array.from({ length: 3 }, () => open());
     for (const stream of readers) {
       for (const id of [1n, 2n]) createWatch(stream, { id, key: bytes("k"), rangeEnd: bytes("l") });
@@ -113,7 +113,7 @@ describe("a stream of watches", () => {
     }
   });
 
-  it("keeps to the filters, and to an end of the range that is open (W8)", async () => {
+  it("applies event filters and open-ended ranges", async () => {
     const stream = open();
     createWatch(stream, { id: 1n, key: bytes("k"), rangeEnd: bytes(""), noPut: true });
     createWatch(stream, { id: 2n, key: bytes("k"), rangeEnd: bytes(""), noDelete: true });
@@ -125,7 +125,7 @@ describe("a stream of watches", () => {
     expect(await responseOf(stream)).toMatchObject([1n, "events", { revision: 2n }]);
   });
 
-  it("tells of progress on request, and by itself where that is wanted", async () => {
+  it("reports progress on request, and periodically if enabled", async () => {
     await restart({ watchProgressMs: 20 });
     const stream = open();
     createWatch(stream, { id: 1n, key: bytes("k") });
@@ -139,7 +139,7 @@ describe("a stream of watches", () => {
     expect(await responseOf(stream)).toEqual([2n, "progress", 1n]);
   });
 
-  it("cancels a watch that is not wanted, and its id is free again", async () => {
+  it("cancels a watch and frees its id", async () => {
     const stream = open();
     createWatch(stream, { id: 1n, key: bytes("k") });
     await responseOf(stream);
@@ -152,7 +152,7 @@ describe("a stream of watches", () => {
     expect(await responseOf(stream)).toMatchObject([1n, "created", {}]);
   });
 
-  it("says of a start that is compacted which revision is the oldest", async () => {
+  it("reports the oldest available revision when the start revision is compacted", async () => {
     for (let at = 0; at < 9; at += 1) test.log.put("k");
     test.log.compact(5);
     const stream = open();
@@ -162,10 +162,14 @@ describe("a stream of watches", () => {
   });
 
   it.each([
-    { name: "a wrong start", wanted: { key: bytes("k"), startRevision: 2n ** 63n }, code: 4003 },
-    { name: "no key", wanted: {}, code: 4003 },
-    { name: "one too many", wanted: { key: bytes("k") }, code: 4004, watchesMax: 1 },
-  ])("refuses $name for that watch alone", async ({ wanted, code, watchesMax = 10 }) => {
+    {
+      name: "an invalid start revision",
+      wanted: { key: bytes("k"), startRevision: 2n ** 63n },
+      code: 4003,
+    },
+    { name: "a missing key", wanted: {}, code: 4003 },
+    { name: "a watch over the limit", wanted: { key: bytes("k") }, code: 4004, watchesMax: 1 },
+  ])("rejects $name without affecting other watches", async ({ wanted, code, watchesMax = 10 }) => {
     await restart({ watchesMax });
     const stream = open();
     createWatch(stream, { id: 1n, key: bytes("k") });
@@ -176,7 +180,7 @@ describe("a stream of watches", () => {
     expect(await responseOf(stream)).toMatchObject([1n, "events", { revision: 1n }]);
   });
 
-  it("ends well when its client has closed its side and the last watch is gone", async () => {
+  it("ends with OK once the client has half-closed and the last watch has ended", async () => {
     const stream = open();
     createWatch(stream, { id: 1n, key: bytes("k") });
     await responseOf(stream);
@@ -188,7 +192,7 @@ describe("a stream of watches", () => {
     expect(await stream.next()).toBe("OK: OK");
   });
 
-  it("releases every watch when its client goes away", async () => {
+  it("releases every watch when the client disconnects", async () => {
     const stream = open();
     for (let id = 1n; id <= 20n; id += 1n) createWatch(stream, { id, key: bytes("k") });
     for (let at = 0; at < 20; at += 1) await responseOf(stream);
@@ -197,7 +201,7 @@ describe("a stream of watches", () => {
     await expect.poll(() => test.hub.metrics().watches).toBe(0);
   });
 
-  it("ends with UNAVAILABLE when the node shuts down", async () => {
+  it("ends with UNAVAILABLE when the server shuts down", async () => {
     const stream = open();
     createWatch(stream, { id: 1n, key: bytes("k") });
     await responseOf(stream);
@@ -205,7 +209,7 @@ describe("a stream of watches", () => {
     expect(await stream.next()).toMatch(/^UNAVAILABLE: this node is shutting down/);
   });
 
-  it("ends with UNAVAILABLE when the node has stopped under it", async () => {
+  it("ends with UNAVAILABLE when the node stops", async () => {
     const stream = open();
     createWatch(stream, { id: 1n, key: bytes("k") });
     await responseOf(stream);
@@ -214,12 +218,12 @@ describe("a stream of watches", () => {
   });
 });
 
-describe("hostile and broken clients (scenario 78)", () => {
+describe("misbehaving clients", () => {
   it.each([
-    { name: "bytes that are no request", sent: [Buffer.from("ffff", "hex")] },
-    { name: "a request of no kind", sent: [Buffer.from("", "hex")] },
-    { name: "an id twice", sent: [created(1n), created(1n)] },
-  ])("$name ends the stream with INVALID_ARGUMENT", async ({ sent }) => {
+    { name: "malformed bytes", sent: [Buffer.from("ffff", "hex")] },
+    { name: "a request without a kind", sent: [Buffer.from("", "hex")] },
+    { name: "a duplicate watch id", sent: [created(1n), created(1n)] },
+  ])("ends the stream with INVALID_ARGUMENT on $name", async ({ sent }) => {
     const stream = open();
     for (const message of sent) stream.send(message);
     let next = await stream.next();
@@ -229,8 +233,8 @@ describe("hostile and broken clients (scenario 78)", () => {
   });
 });
 
-describe("a client that does not read (scenario 67)", () => {
-  it("has its watches overflowed, memory stays bounded, and no other stream is touched", async () => {
+describe("a client that does not read", () => {
+  it("cancels its watches to bound memory, without affecting other streams", async () => {
     const stuck = open();
     createWatch(stuck, { id: 1n, key: bytes("k") });
     await responseOf(stuck);
@@ -257,7 +261,7 @@ describe("a client that does not read (scenario 67)", () => {
       reached = revision;
     }
     expect(last).toMatchObject([1n, "canceled", { code: 5001 }]);
-    // It goes on where it was, on the same stream.
+    // The client can resume where it left off, on the same stream.
     createWatch(stuck, { id: 1n, key: bytes("k"), startRevision: reached + 1n });
     expect(await responseOf(stuck)).toEqual([1n, "created", { revision: reached }]);
     expect(await responseOf(stuck)).toMatchObject([1n, "events", {}]);
@@ -296,7 +300,7 @@ async function messageOf(stream: RawStream): Promise<kvService.WatchStreamRespon
   return fromBinary(kvService.WatchStreamResponseSchema, next);
 }
 
-/** Id, kind and content of the next response. */
+/** Returns the id, kind and content of the next response. */
 async function responseOf(stream: RawStream): Promise<readonly [bigint, string, unknown]> {
   const { id, response } = await messageOf(stream);
   const { value } = response;
@@ -314,8 +318,8 @@ function bytes(text: string): Buffer {
   return Buffer.from(text, "latin1");
 }
 
-describe("the id of a watch", () => {
-  it("is at most 2^53 - 1: a larger one is refused, and that stream alone ends", async () => {
+describe("watch ids", () => {
+  it("accepts ids up to 2^53 - 1 and ends only the stream that sends a larger one", async () => {
     const stream = open();
     const id = 2n ** 53n - 1n;
     createWatch(stream, { id, key: bytes("k") });
@@ -330,8 +334,8 @@ describe("the id of a watch", () => {
   });
 });
 
-describe("watches of one connection", () => {
-  it("beyond watchesPerConnectionMax are refused alone; others have their own", async () => {
+describe("watches per connection", () => {
+  it("rejects watches beyond watchesPerConnectionMax on that connection only", async () => {
     await using few = await startWatchedServer({}, { limits: { watchesPerConnectionMax: 2 } });
     const stream = new RawStream(few.server.address, WATCH);
     streams.push(stream);

@@ -25,13 +25,13 @@ beforeEach(async () => {
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
 describe("verifyBackup", () => {
-  it("knows a backup by the checksum at its end", async () => {
+  it("returns the size and checksum of a valid backup", async () => {
     const { bytes, checksum } = await verifyBackup(file);
     expect(bytes).toBe(snapshot().length);
     expect(checksum).toBe(createHash("sha256").update(snapshot()).digest("hex"));
   });
 
-  it("refuses a flipped bit anywhere, and a file that was cut anywhere, by name", async () => {
+  it("rejects a flipped bit or truncation anywhere, and names the file", async () => {
     const whole = readFileSync(file);
     for (let at = 0; at < whole.length; at += 7) {
       const damaged = Buffer.from(whole);
@@ -43,39 +43,39 @@ describe("verifyBackup", () => {
     }
   });
 
-  it("refuses what is no file, with the reason", async () => {
+  it("rejects a missing path or a directory, with the reason", async () => {
     await expect(verifyBackup(join(folder, "no"))).rejects.toThrow(/cannot read .*no: ENOENT/);
     await expect(verifyBackup(folder)).rejects.toThrow(/it is not a file/);
   });
 });
 
-describe("inspectSnapshot of a backup", () => {
+describe("inspectSnapshot on a backup", () => {
   const inPieces = (bytes: Uint8Array, size: number) =>
     Array.from({ length: Math.ceil(bytes.length / size) }, (_, at) =>
       bytes.subarray(at * size, (at + 1) * size),
     );
 
-  it.each([1, 50, 1e6])("finds the snapshot in it, cut into pieces of %i bytes", async (size) => {
+  it.each([1, 50, 1e6])("reads the snapshot from pieces of %i bytes", async (size) => {
     const found = await inspectSnapshot(inPieces(readFileSync(file), size));
     expect(found).toEqual(await inspectSnapshot([snapshot()]));
   });
 
-  it("refuses one with another checksum", async () => {
+  it("rejects a backup with the wrong checksum", async () => {
     const damaged = readFileSync(file);
     damaged[damaged.length - 1]! ^= 1;
     await expect(inspectSnapshot([damaged])).rejects.toThrow(/the backup has the checksum/);
   });
 });
 
-describe("restoreDirectory (rule R19)", () => {
-  it("makes the directory of a member of another cluster, with a new id and raised revision", async () => {
+describe("restoreDirectory", () => {
+  it("creates a member's directory with a new cluster id and a raised revision", async () => {
     const dataDir = join(folder, "data");
     const { identity } = await restoreDirectory({ file, dataDir, nodeId: 2, initialCluster });
     expect(identity.nodeId).toBe(2);
     expect(readdirSync(folder).sort()).toEqual(["backup", "data"]);
     const storage = await nodeFileStorage(dataDir).open({
       createIdentity: () => {
-        throw new Error("the directory has one");
+        throw new Error("the directory should already have an identity");
       },
     });
     expect(storage.identity).toEqual(identity);
@@ -92,7 +92,7 @@ describe("restoreDirectory (rule R19)", () => {
     await storage.close();
   });
 
-  it("gives all members one cluster id, and other backups, members or tokens another", async () => {
+  it("derives the cluster id from the backup, members and token", async () => {
     const idOf = async (name: string, options: object): Promise<string> => {
       const dataDir = join(folder, name);
       const given = { file, dataDir, initialCluster, ...options };
@@ -106,7 +106,7 @@ describe("restoreDirectory (rule R19)", () => {
     expect(await idOf("5", {})).not.toBe(first);
   });
 
-  it("takes the members as a list or a pattern in text, too", async () => {
+  it("accepts the members as a list or pattern string", async () => {
     vi.spyOn(thisHost, "name").mockReturnValue("n2");
     const restored = (name: string, members: string) =>
       restoreDirectory({ file, dataDir: join(folder, name), initialCluster: members });
@@ -117,7 +117,7 @@ describe("restoreDirectory (rule R19)", () => {
     vi.restoreAllMocks();
   });
 
-  it("refuses a directory with something in it, and leaves nothing behind", async () => {
+  it("rejects a non-empty directory or a corrupt backup, and leaves nothing behind", async () => {
     await expect(restoreDirectory({ file, dataDir: folder, initialCluster })).rejects.toThrow(
       /holds 'backup', which is not d-engine data: choose an empty directory/,
     );
@@ -127,26 +127,26 @@ describe("restoreDirectory (rule R19)", () => {
     expect(readdirSync(folder)).toEqual(["backup"]);
   });
 
-  it("refuses a node that is not among the members", async () => {
+  it("rejects a node that is not a member", async () => {
     const dataDir = join(folder, "data");
     const made = restoreDirectory({ file, dataDir, nodeId: 7, initialCluster });
     await expect(made).rejects.toThrow(/node 7 is not in initial_cluster/);
     expect(readdirSync(folder)).toEqual(["backup"]);
   });
 
-  it("says that the disk is full, and leaves nothing behind", async (context) => {
+  it("reports a full disk and leaves nothing behind", async (context) => {
     const disk = smallDisk(8 * 1024);
     if (typeof disk === "string") return context.skip(disk);
     using _ = disk;
     const dataDir = join(disk.path, "data");
     await expect(restoreDirectory({ file, dataDir, initialCluster })).rejects.toMatchObject({
       code: "DISK_FULL",
-      message: expect.stringContaining("no room"),
+      message: expect.stringContaining("no space"),
     });
     expect(readdirSync(disk.path)).toEqual([]);
   });
 
-  it("takes a fresh mount, and no directory that has data", async () => {
+  it("accepts a fresh mount point but not a directory with data", async () => {
     const dataDir = join(folder, "data");
     mkdirSync(join(dataDir, "lost+found"), { recursive: true });
     await restoreDirectory({ file, dataDir, initialCluster });
@@ -159,7 +159,7 @@ describe("restoreDirectory (rule R19)", () => {
       "snapshots",
     ]);
     await expect(restoreDirectory({ file, dataDir, initialCluster })).rejects.toThrow(
-      /is not empty; a backup is restored into a directory of its own/,
+      /is not empty; restore a backup into a new or empty directory/,
     );
   });
 });
@@ -185,7 +185,7 @@ async function* one(bytes: Uint8Array): AsyncIterable<Uint8Array> {
   yield bytes;
 }
 
-/** What a node's file holds, but for configuration and instances, which a restore replaces. */
+/** Builds a node's snapshot without the configuration and instances, which a restore replaces. */
 function snapshot(keys = 10): Uint8Array {
   const store = new KvStateMachine();
   const slab = new Slab();

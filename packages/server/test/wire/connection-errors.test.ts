@@ -19,7 +19,7 @@ const open = (headers = {}, path = "/etcdserverpb.Watch/Watch"): Buffer =>
   frame(FRAME.HEADERS, 4, 1, callHeaders(path, headers));
 const data = (bytes: Buffer, flags = 0): Buffer => frame(FRAME.DATA, flags, 1, bytes);
 
-/** A node with one more stream method and HTTP handler, and a connection to it. */
+/** Starts a server with an extra stream method and HTTP handler, and connects to it. */
 async function start(serve: ServeStream, http: ServeHttp = fail) {
   const logged: unknown[] = [];
   const logger = { ...silentLogger, error: (...line: unknown[]) => void logged.push(line) };
@@ -39,27 +39,42 @@ async function start(serve: ServeStream, http: ServeHttp = fail) {
 
 const failsToClose: ServeStream = () => ({ ...quiet, closed: fail });
 
-describe("an exception closes its connection, and is logged and counted", () => {
+describe("an exception while serving a connection", () => {
   it.each<{ name: string; serve?: ServeStream; bytes: readonly Buffer[] | string }>([
-    { name: "on a reset", bytes: [open(), frame(FRAME.RST_STREAM, 0, 1, Buffer.alloc(4))] },
-    { name: "on a protocol error", bytes: [open(), frame(FRAME.PING, 0, 1, Buffer.alloc(8))] },
-    { name: "at a deadline", bytes: [open({ "grpc-timeout": "1m" })] },
     {
-      name: "after a decompression",
+      name: "closes the connection after an exception on a reset",
+      bytes: [open(), frame(FRAME.RST_STREAM, 0, 1, Buffer.alloc(4))],
+    },
+    {
+      name: "closes the connection after an exception on a protocol error",
+      bytes: [open(), frame(FRAME.PING, 0, 1, Buffer.alloc(8))],
+    },
+    {
+      name: "closes the connection after an exception at a deadline",
+      bytes: [open({ "grpc-timeout": "1m" })],
+    },
+    {
+      name: "closes the connection after an exception following decompression",
       serve: () => ({ ...quiet, received: fail }),
       bytes: [open({ "grpc-encoding": "gzip" }), data(grpcFrame(gzipSync("a"), 1))],
     },
     {
-      name: "when a response has left",
+      name: "closes the connection after an exception in a send callback",
       serve: (call) => ({ ...quiet, received: () => call.send(putKV, fail) }),
       bytes: [open(), data(grpcFrame(putKV))],
     },
     {
-      name: "at the end of a unary call",
+      name: "closes the connection after an exception at the end of a unary call",
       bytes: [open({}, "/etcdserverpb.KV/Put"), data(grpcFrame(putKV), 1)],
     },
-    { name: "in plain HTTP/2", bytes: [open({ "content-type": "" }, "/"), data(putKV, 1)] },
-    { name: "in HTTP/1.1", bytes: "GET / HTTP/1.1\r\nhost: n\r\n\r\n" },
+    {
+      name: "closes the connection after an exception in a plain HTTP/2 request",
+      bytes: [open({ "content-type": "" }, "/"), data(putKV, 1)],
+    },
+    {
+      name: "closes the connection after an exception in an HTTP/1.1 request",
+      bytes: "GET / HTTP/1.1\r\nhost: n\r\n\r\n",
+    },
   ])("$name", async ({ serve = failsToClose, bytes }) => {
     const { test, socket, ports, logged } = await start(serve);
     if (typeof bytes === "string") socket.send(Buffer.from(bytes));

@@ -25,7 +25,7 @@ afterEach(async () => {
 });
 
 describe("startGrpcServer", () => {
-  it("says of a busy port which it is and what to do", async () => {
+  it("names a busy port and suggests a fix", async () => {
     const blocker = createServer();
     const port = await freePort();
     blocker.listen(port, "127.0.0.1");
@@ -33,7 +33,7 @@ describe("startGrpcServer", () => {
     const attempt = startTestServer({ listen: `127.0.0.1:${port}` });
     await expect(attempt).rejects.toMatchObject({
       code: "INVALID_ADDRESS",
-      message: `cannot listen on 127.0.0.1:${port}: another process uses this port; stop it, or choose another port`,
+      message: `cannot listen on 127.0.0.1:${port}: another process is using this port; stop it or choose another port`,
     });
     blocker.close();
   });
@@ -48,15 +48,15 @@ describe("startGrpcServer", () => {
     },
   );
 
-  it("tells the port that the system chose for port 0", async () => {
+  it("reports the port that the OS chose for port 0", async () => {
     const node = new MapNode(1, sharedState([]));
     await using server = await startGrpcServer({ node, listen: "127.0.0.1:0" });
     expect(server.address).toMatch(/^127\.0\.0\.1:[1-9]\d*$/);
   });
 });
 
-describe("the messages of a stream", () => {
-  /** Sends the messages to a service that `serve` sets up, and waits for the end of the call. */
+describe("stream messages", () => {
+  /** Sends the messages to the handler that `serve` returns, and waits for the call to end. */
   async function send(messages: string[], serve: (call: ServedCall) => ServedStream["received"]) {
     const StreamAppendEntries = (call: ServedCall) => ({
       received: serve(call),
@@ -80,8 +80,8 @@ describe("the messages of a stream", () => {
   }
 
   it.each([
-    { name: "share their memory if the service borrows them", isLent: true, memories: 1 },
-    { name: "have their own memory otherwise", isLent: false, memories: 2 },
+    { name: "reuses one buffer if the service borrows messages", isLent: true, memories: 1 },
+    { name: "gives each message its own buffer by default", isLent: false, memories: 2 },
   ])("$name", async ({ isLent, memories }) => {
     const seen = new Set<ArrayBufferLike>();
     await send(["a".repeat(10_000), "b".repeat(10_000)], (call) => {
@@ -91,7 +91,7 @@ describe("the messages of a stream", () => {
     expect(seen.size).toBe(memories);
   });
 
-  it("stay as they were sent while a service that borrows them is paused", async () => {
+  it("keeps borrowed messages intact while the service is paused", async () => {
     const seen: string[] = [];
     await send(["a", "b", "c"], (call) => {
       call.lend?.();
@@ -106,7 +106,7 @@ describe("the messages of a stream", () => {
 });
 
 describe("a call's deadline and cancellation", () => {
-  it("reach the node as time left and as an aborted signal", async () => {
+  it("passes the remaining time to the node and aborts its signal at the deadline", async () => {
     test.node.hangs = true;
     const answer = await test.raw.unary(READ, readK, 200);
     expect(answer.status).toBe("DEADLINE_EXCEEDED");
@@ -117,31 +117,31 @@ describe("a call's deadline and cancellation", () => {
     expect(options?.signal?.reason).toMatchObject({ code: "OUTCOME_UNKNOWN" });
   });
 
-  it("may lie months ahead, as other clients send it", async () => {
+  it("accepts a deadline months ahead, as some clients send", async () => {
     const answer = await test.raw.unary(WRITE, putKV, 90 * 86_400_000);
     expect(answer.status).toBe("OK");
     expect(test.node.seen[0]?.options.timeoutMs).toBeGreaterThan(20 * 86_400_000);
   });
 
-  it("leave the signal alone when the call ends well", async () => {
+  it("does not abort the signal when the call succeeds", async () => {
     await test.raw.unary(WRITE, putKV);
     expect(test.node.seen[0]?.options.signal?.aborted).toBe(false);
   });
 });
 
-describe("hostile and broken clients (scenario 78)", () => {
-  it("refuses a message beyond 4 MiB and serves on", async () => {
+describe("misbehaving clients", () => {
+  it("rejects a message over 4 MiB and keeps serving", async () => {
     const answer = await test.raw.unary(WRITE, Buffer.alloc(4 * 1024 * 1024 + 1));
     expect(answer.status).toBe("RESOURCE_EXHAUSTED");
     expect((await test.raw.unary(WRITE, putKV)).status).toBe("OK");
   });
 
-  it("refuses a method that does not exist", async () => {
+  it("rejects an unknown method", async () => {
     const answer = await test.raw.unary("/d_engine.client.RaftClientService/Nothing", putKV);
     expect(answer.status).toBe("UNIMPLEMENTED");
   });
 
-  it("takes gzip requests", async () => {
+  it("accepts gzip requests", async () => {
     const raw = new RawClient(test.server.address, { "grpc.default_compression_algorithm": 2 });
     const answer = await raw.unary(WRITE, putKV);
     raw.close();
@@ -150,7 +150,7 @@ describe("hostile and broken clients (scenario 78)", () => {
     expect(test.shared.data.get("k")).toEqual(Uint8Array.of(0x76));
   });
 
-  it("keeps its own bugs to itself: INTERNAL, told to the node, nothing to the caller", async () => {
+  it("returns INTERNAL for a bug and reports the details only to onBug", async () => {
     test.node.refusal = new TypeError("secret") as unknown as EngineError;
     const answer = await test.raw.unary(WRITE, putKV);
     expect(answer).toMatchObject({
@@ -162,7 +162,7 @@ describe("hostile and broken clients (scenario 78)", () => {
 });
 
 describe("GrpcServer.close", () => {
-  it("lets calls under way finish and takes no new ones", async () => {
+  it("lets calls in flight finish and rejects new ones", async () => {
     const held = hold(test.node);
     const call = test.raw.unary(WRITE, putKV);
     await held.entered;
@@ -173,7 +173,7 @@ describe("GrpcServer.close", () => {
     expect((await test.raw.unary(WRITE, putKV, 500)).status).not.toBe("OK");
   });
 
-  it("breaks what is left when the drain time is over", async () => {
+  it("aborts remaining calls after the drain timeout", async () => {
     test.node.hangs = true;
     const call = test.raw.unary(WRITE, putKV);
     await expect.poll(() => test.node.seen.length).toBe(1);
@@ -181,7 +181,7 @@ describe("GrpcServer.close", () => {
     expect((await call).status).not.toBe("OK");
   });
 
-  it("is idempotent, also while closing, and frees the port", async () => {
+  it("tolerates repeated and concurrent calls, and frees the port", async () => {
     await Promise.all([test.server.close(), test.server.close()]);
     await test.server.close();
     await using again = await startTestServer({ listen: test.server.address });

@@ -11,7 +11,7 @@ import { freePort } from "../free-port.js";
 import { RawSocket } from "../raw-socket.js";
 
 it("yields to the event loop in the middle of a pipeline, and then serves the rest", async () => {
-  // Each request takes 4 ms, and a time slice ends only when the test runs what was deferred.
+  // Each request takes 4 ms, and a time slice ends only when the test runs the deferred callbacks.
   let nowMs = 0;
   let served = 0;
   const deferred: (() => void)[] = [];

@@ -15,7 +15,7 @@ import { startTestServer, type TestServer } from "../test-server.js";
 const READ = "/d_engine.client.RaftClientService/HandleClientRead";
 const readK = Buffer.from("12016b", "hex");
 
-describe.runIf(hasOpenssl)("limits of connections over TLS", () => {
+describe.runIf(hasOpenssl)("connection limits over TLS", () => {
   let directory: string;
   let authority: Authority;
   let issued: Issued;
@@ -57,7 +57,7 @@ describe.runIf(hasOpenssl)("limits of connections over TLS", () => {
     return call;
   }
 
-  it("idlePingsMax counts pings, however many bytes one takes", async () => {
+  it("counts pings toward idlePingsMax regardless of their encrypted size", async () => {
     await serve({ idlePingsMax: 20, slowReaderMs: 50 });
     const reasons: string[] = [];
     session.on("goaway", (_code, _last, reason) => reasons.push(String(reason)));
@@ -75,14 +75,14 @@ describe.runIf(hasOpenssl)("limits of connections over TLS", () => {
     expect(ports.metrics.pingFloods).toBe(1);
   });
 
-  it("slowReaderMs ends the answer of who reads nothing", async () => {
+  it("drops a response that stays unread for slowReaderMs", async () => {
     await serve({ slowReaderMs: 200 }, { initialWindowSize: 0 });
     test.shared.data.set("k", Buffer.alloc(1024 * 1024, 1));
     read();
     await expect.poll(() => ports.metrics.slowReaders).toBe(1);
   });
 
-  it("unsentBytesMax counts what is unread", async () => {
+  it("counts unread responses toward unsentBytesMax", async () => {
     await serve({ unsentBytesMax: 3 * 1024 * 1024 }, { initialWindowSize: 0 });
     test.shared.data.set("k", Buffer.alloc(1024 * 1024, 1));
     for (let at = 0; at < 4; at += 1) read();

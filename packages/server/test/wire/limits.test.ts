@@ -47,7 +47,7 @@ function ownClient(): RawClient {
 }
 
 describe("connections", () => {
-  it("beyond connectionsMax are closed at once, counted and told of; those before go on", async () => {
+  it("closes, counts and logs connections beyond connectionsMax, keeping existing ones", async () => {
     const { raw } = await serve({ connectionsMax: 2 });
     expect((await raw.unary(WRITE, putKV)).status).toBe("OK");
     const second = await rawSocket();
@@ -59,14 +59,14 @@ describe("connections", () => {
     expect((await raw.unary(WRITE, putKV)).status).toBe("OK");
     expect(ports.clients.metrics()).toEqual({ open: 2, refused: 1, refusedOfAddress: 0 });
     expect(lines).toEqual([
-      "2 connections are open (connectionsMax); that of 127.0.0.1 was closed",
+      "rejected a connection from 127.0.0.1: 2 connections are open (connectionsMax)",
     ]);
     second.close();
     await expect.poll(() => ports.clients.metrics().open).toBe(1);
     expect((await ownClient().unary(WRITE, putKV)).status).toBe("OK");
   });
 
-  it("beyond connectionsPerAddressMax are closed, of that address alone", async () => {
+  it("closes connections beyond connectionsPerAddressMax", async () => {
     const { raw } = await serve({ connectionsPerAddressMax: 1 });
     expect((await raw.unary(WRITE, putKV)).status).toBe("OK");
     const second = await rawSocket();
@@ -75,13 +75,13 @@ describe("connections", () => {
     expect(lines[0]).toContain("127.0.0.1 has 1 connections open (connectionsPerAddressMax)");
   });
 
-  it("that say nothing, or half of what they should, are closed after handshakeTimeoutMs", async () => {
+  it("closes connections with an incomplete handshake after handshakeTimeoutMs", async () => {
     const { raw } = await serve({ handshakeTimeoutMs: 150 });
     const silent = await rawSocket();
     const half = await rawSocket();
     half.send(Buffer.from("PRI * HTTP/2.0\r\n", "latin1"));
     const impolite = await rawSocket();
-    // It never takes note of the server's settings, and so of its bounds.
+    // This client never acknowledges the server's SETTINGS, and so never accepts its limits.
     impolite.send(Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "latin1"));
     impolite.send(frame(FRAME.SETTINGS, 0, 0));
     const polite = await rawSocket();
@@ -92,14 +92,14 @@ describe("connections", () => {
     expect((await raw.unary(WRITE, putKV)).status).toBe("OK");
   });
 
-  it("without calls are closed after connectionIdleMs, and clients make another", async () => {
+  it("closes idle connections after connectionIdleMs, and clients reconnect", async () => {
     const { raw } = await serve({ connectionIdleMs: 100 });
     expect((await raw.unary(WRITE, putKV)).status).toBe("OK");
     await expect.poll(() => ports.clients.metrics().open).toBe(0);
     expect((await raw.unary(WRITE, putKV)).status).toBe("OK");
   });
 
-  it("whose other end does not answer are closed after keepaliveTimeoutMs", async () => {
+  it("closes unresponsive connections after keepaliveTimeoutMs", async () => {
     await serve({ keepaliveIntervalMs: 50, keepaliveTimeoutMs: 100 });
     const dead = await rawSocket();
     dead.greet();
@@ -107,25 +107,25 @@ describe("connections", () => {
     await expect.poll(() => ports.clients.metrics().open).toBe(0);
   });
 
-  it("are all gone, those that said nothing too, when the port has closed", async () => {
+  it("closes all connections, including silent ones, when the server closes", async () => {
     const { server } = await serve({});
     const silent = await rawSocket();
     await expect.poll(() => ports.clients.metrics().open).toBe(1);
     const since = performance.now();
     await server.close();
     await silent.closed;
-    // Of the ten seconds that it has for its greeting.
+    // Well below the 10-second handshake timeout.
     expect(performance.now() - since).toBeLessThan(5_000);
   });
 });
 
-describe("calls of one connection", () => {
-  it("beyond callsPerConnectionMax wait at a client, and who does not wait loses its connection", async () => {
+describe("calls on one connection", () => {
+  it("queues calls beyond callsPerConnectionMax in the client, and disconnects a client that ignores the limit", async () => {
     const { node, raw } = await serve({ callsPerConnectionMax: 4 });
     node.hangs = true;
     const calls = Array.from({ length: 4 }, () => raw.unary(READ, readK, 2_500));
     await expect.poll(() => node.seen.length, { timeout: 2_000 }).toBe(4);
-    // It gives up first: when one of the four ends, the next is sent.
+    // This call must time out first, or it would be sent when one of the four ends.
     expect((await raw.unary(READ, readK, 200)).status).toBe("DEADLINE_EXCEEDED");
     expect(node.seen).toHaveLength(4);
     expect((await Promise.all(calls)).map(({ status }) => status)).toEqual(
@@ -141,7 +141,7 @@ describe("calls of one connection", () => {
     expect((await raw.unary(READ, readK)).status).toBe("OK");
   });
 
-  it("with headers beyond headerBytesMax are refused, and the next is served", async () => {
+  it("rejects headers over headerBytesMax and serves the next call", async () => {
     const { raw } = await serve({ headerBytesMax: 8_192 });
     const metadata = new Metadata();
     metadata.set("authorization", "x".repeat(8_192));
@@ -152,13 +152,13 @@ describe("calls of one connection", () => {
     expect((await raw.unary(WRITE, putKV, 5_000, metadata)).status).toBe("OK");
   });
 
-  it("whose request does not come to its end are given up after slowRequestMs", async () => {
+  it("resets a call whose request is still incomplete after slowRequestMs", async () => {
     const { raw } = await serve({ slowRequestMs: 150 });
     const slow = await rawSocket();
     slow.greet();
     slow.send(frame(FRAME.HEADERS, 4, 1, callHeaders(WRITE)));
     slow.send(frame(FRAME.DATA, 0, 1, grpcFrame(putKV.subarray(0, 4), 0, putKV.length)));
-    // ENHANCE_YOUR_CALM: nothing was done.
+    // ENHANCE_YOUR_CALM signals that the call had no effect.
     const ended = frame(FRAME.RST_STREAM, 0, 1, Buffer.from([0, 0, 0, 0x0b]));
     await expect.poll(() => slow.received.includes(ended)).toBe(true);
     expect(ports.metrics.slowRequests).toBe(1);
@@ -170,24 +170,24 @@ describe("calls of one connection", () => {
   });
 });
 
-describe("readers", () => {
+describe("slow readers", () => {
   const largeValue = Buffer.alloc(1024 * 1024, 1);
 
-  it("that take nothing lose their answer after slowReaderMs, others none of theirs", async () => {
+  it("drops a response that stays unread for slowReaderMs, without affecting other clients", async () => {
     const { shared, raw } = await serve({ slowReaderMs: 200 });
     shared.data.set("k", largeValue);
     const slow = await rawSocket();
     slow.greet();
     slow.send(frame(FRAME.HEADERS, 4, 1, callHeaders(READ)));
     slow.send(frame(FRAME.DATA, 1, 1, grpcFrame(readK)));
-    // The window of 64 KiB is never made larger. CANCEL: what became of the call it cannot know.
+    // The 64 KiB window is never extended. CANCEL signals that the call's outcome is unknown.
     const ended = frame(FRAME.RST_STREAM, 0, 1, Buffer.from([0, 0, 0, 8]));
     await expect.poll(() => slow.received.includes(ended), { timeout: 5_000 }).toBe(true);
     expect(ports.metrics.slowReaders).toBe(1);
     expect((await raw.unary(READ, readK)).body?.length).toBeGreaterThan(largeValue.length);
   });
 
-  it("tie up no more by announcing that they take everything, and reading nothing", async () => {
+  it("limits a client that advertises a huge window but reads nothing", async () => {
     const { shared, raw } = await serve({ slowReaderMs: 300, unsentBytesMax: 24 * 1024 * 1024 });
     shared.data.set("k", largeValue);
     const slow = await rawSocket();
@@ -197,7 +197,7 @@ describe("readers", () => {
     slow.send(frame(FRAME.WINDOW_UPDATE, 0, 0, Buffer.from([0x7f, 0, 0, 0])));
     await expect.poll(() => slow.received.length).toBeGreaterThan(0);
     slow.socket.pause();
-    // The system itself takes some of them.
+    // The kernel's socket buffers absorb some of the responses.
     for (let stream = 1; stream < 81; stream += 2) {
       slow.send(frame(FRAME.HEADERS, 4, stream, callHeaders(READ)));
       slow.send(frame(FRAME.DATA, 1, stream, grpcFrame(readK)));
@@ -207,7 +207,7 @@ describe("readers", () => {
     expect((await raw.unary(READ, readK)).status).toBe("OK");
   });
 
-  it("get no answers beyond unsentBytesMax while they do not read", async () => {
+  it("drops responses beyond unsentBytesMax while the client is not reading", async () => {
     const { shared, raw } = await serve({ unsentBytesMax: 3 * 1024 * 1024 });
     shared.data.set("k", largeValue);
     const slow = await rawSocket();
@@ -221,8 +221,8 @@ describe("readers", () => {
   });
 });
 
-describe("readers of all connections", () => {
-  it("that stand still lose their calls when more than twice unsentBytesMax is unread", async () => {
+describe("unread responses across all connections", () => {
+  it("aborts stalled calls when more than twice unsentBytesMax is unread", async () => {
     const { shared, raw } = await serve({ unsentBytesMax: 2 * 1024 * 1024 });
     shared.data.set("k", Buffer.alloc(1024 * 1024, 1));
     for (let at = 0; at < 5; at += 1) {
@@ -242,7 +242,7 @@ describe("readers of all connections", () => {
 });
 
 describe("pings", () => {
-  it("beyond idlePingsMax end a connection that does nothing else", async () => {
+  it("closes an otherwise idle connection that exceeds idlePingsMax", async () => {
     const { raw } = await serve({ idlePingsMax: 20, slowReaderMs: 50 });
     const flood = await rawSocket();
     flood.greet();
@@ -260,14 +260,14 @@ describe("pings", () => {
     expect((await raw.unary(WRITE, putKV)).status).toBe("OK");
   });
 
-  it("are for free while the connection is answered", async () => {
+  it("does not count pings while the connection is receiving responses", async () => {
     await serve({ idlePingsMax: 20, slowReaderMs: 50 });
     const session = connectHttp2(`http://${test?.server.address}`);
     session.on("error", () => undefined);
     opened.push({ close: () => session.destroy() });
     const client = ownClient();
     expect((await client.unary(WRITE, putKV)).status).toBe("OK");
-    const until = performance.now() + 250; // several looks at the connection
+    const until = performance.now() + 250; // long enough for several sweeps
     for (let round = 0; round < 40 || performance.now() < until; round += 1) {
       const answered = new Promise((resolve) => {
         const call = session.request({

@@ -8,7 +8,7 @@ import { callHeaders, FRAME, frame, RawSocket } from "../raw-socket.js";
 
 const wholeRequest = 5;
 
-/** A port at which each request takes 4 ms, and whose event loop turns only when the test says so. */
+/** Starts a port where each request takes 4 ms and the test advances the event loop manually. */
 async function slowPort() {
   let nowMs = 0;
   const deferred: (() => void)[] = [];
@@ -59,7 +59,7 @@ async function slowPort() {
     };
     return (requests: number) => socket.send(...Array.from({ length: requests }, request));
   };
-  /** Answers with what was served in the next turn. */
+  /** Runs one event-loop iteration and returns the requests that it served. */
   const turn = (): string[] => {
     served.length = 0;
     for (const callback of deferred.splice(0)) callback();
@@ -68,8 +68,8 @@ async function slowPort() {
   return { caller, turn, served, metrics, connections };
 }
 
-describe("requests that take longer than a turn may (scenario 88)", () => {
-  it("are served in later turns, in their order and by one connection after the other", async () => {
+describe("requests that exceed one time slice", () => {
+  it("serves them in later iterations, in order and round-robin by connection", async () => {
     const { caller, turn, served, metrics } = await slowPort();
     const [a, b] = [await caller("a"), await caller("b")];
     a(9);
@@ -81,7 +81,7 @@ describe("requests that take longer than a turn may (scenario 88)", () => {
     expect(turn()).toEqual(["/b1", "/b2", "/a8", "/a9"]);
   });
 
-  it("keep later ones of their connection unread until they are served", async () => {
+  it("stops reading a connection until its queued requests are served", async () => {
     const { caller, turn, served, metrics, connections } = await slowPort();
     const a = await caller("a");
     a(4);
@@ -92,7 +92,7 @@ describe("requests that take longer than a turn may (scenario 88)", () => {
     await expect.poll(() => served).toEqual(["/a4", "/a5"]);
   });
 
-  it("do not hold up those of members", async () => {
+  it("serves members' requests without queuing them", async () => {
     const { caller, turn, served, metrics } = await slowPort();
     const [a, member] = [await caller("a"), await caller("member")];
     member(1);

@@ -10,7 +10,7 @@ import {
   type Term,
 } from "@d-engine/core";
 
-/** A label that fits the bytes. */
+/** Builds a snapshot label that matches the bytes. */
 export function labelOf(file: Uint8Array, index = 9): SnapshotLabel {
   return {
     lastIncluded: { term: 3 as Term, index: index as LogIndex },
@@ -19,12 +19,12 @@ export function labelOf(file: Uint8Array, index = 9): SnapshotLabel {
   };
 }
 
-/** Pseudo-random bytes, always the same. */
+/** Returns deterministic pseudo-random bytes. */
 export function sampleFile(bytes: number): Uint8Array {
   return Uint8Array.from({ length: bytes }, (_, at) => (at * 31 + (at >> 8) * 7) & 0xff);
 }
 
-/** A complete snapshot in memory; `readers` counts who has it open. */
+/** A complete in-memory snapshot. `readers` counts its open handles. */
 export class MemorySnapshot implements SnapshotFile {
   readonly label: SnapshotLabel;
   readonly #file: Uint8Array;
@@ -50,13 +50,13 @@ export class MemorySnapshot implements SnapshotFile {
   }
 }
 
-/** As much of a store as receiving needs. */
+/** A minimal snapshot store that only supports receiving. */
 export class ReceivingStore implements SnapshotStore {
   newest: SnapshotLabel | undefined;
-  /** What was received of a snapshot that is not complete yet. */
+  /** The bytes received so far of an incomplete snapshot. */
   partial: { readonly label: SnapshotLabel; bytes: Uint8Array } | undefined;
   file: Uint8Array | undefined;
-  /** Bytes taken by `write`, over all attempts. */
+  /** Total bytes written across all attempts. */
   written = 0;
 
   get retained(): readonly SnapshotLabel[] {
@@ -64,11 +64,11 @@ export class ReceivingStore implements SnapshotStore {
   }
 
   create(_lastIncluded: LogId): Promise<SnapshotWriter> {
-    throw new Error("not a part of this store");
+    throw new Error("not supported by ReceivingStore");
   }
 
   open(_lastIncluded: LogId): Promise<SnapshotFile> {
-    throw new Error("not a part of this store");
+    throw new Error("not supported by ReceivingStore");
   }
 
   async receive(label: SnapshotLabel): Promise<SnapshotWriter> {
@@ -88,7 +88,7 @@ export class ReceivingStore implements SnapshotStore {
       commit: async () => {
         const made = labelOf(partial.bytes, label.lastIncluded.index);
         if (Buffer.compare(made.checksum, label.checksum) !== 0) {
-          throw new EngineError("DATA_CORRUPTION", "the file has another checksum");
+          throw new EngineError("DATA_CORRUPTION", "snapshot checksum mismatch");
         }
         this.newest = label;
         this.file = partial.bytes;

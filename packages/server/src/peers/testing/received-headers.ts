@@ -1,6 +1,6 @@
 import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 
-/** Headers as the other side gets them. */
+/** Converts outgoing headers to the form in which the peer receives them. */
 export function received(headers: CallHeaders): ReceivedHeaders {
   return {
     get: (name) => {

@@ -1,14 +1,14 @@
 import type { CallChannel, CallEnd, CallListener, CallStart } from "@d-engine/rpc";
 
-/** A connection on which the test is the other side. */
+/** A fake channel that records calls, so that the test can play the peer. */
 export class RecordedChannel implements CallChannel {
-  /** Requests with one answer. */
+  /** Unary calls, oldest first. */
   readonly asked: { readonly call: CallStart; answer(told: Uint8Array | CallEnd): void }[] = [];
-  /** Calls in which messages go on, oldest first. */
+  /** Streaming calls, oldest first. */
   readonly opened: {
     readonly call: CallStart;
     readonly listener: CallListener;
-    /** Of each message, what is called when the connection has taken it. */
+    /** The flush callback of each sent message. */
     readonly taken: (() => void)[];
   }[] = [];
   bytesReceived: number | undefined;

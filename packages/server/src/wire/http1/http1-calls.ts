@@ -35,7 +35,9 @@ export function http1Calls(
   };
 }
 
-/** Not `headersDistinct`, which throws for a header named `constructor` in some versions of Node.js. */
+/**
+ * Avoids `headersDistinct`, which throws on a header named `constructor` in some Node.js versions.
+ */
 function valuesOf(rawHeaders: readonly string[], name: string): readonly string[] {
   return rawHeaders.filter((_, at) => at % 2 === 1 && rawHeaders[at - 1]!.toLowerCase() === name);
 }

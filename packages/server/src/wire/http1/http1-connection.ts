@@ -6,7 +6,7 @@ import type { PortMetrics } from "../port-metrics.js";
 import type { RequestTurns } from "../request-turns.js";
 
 export interface Http1Timeouts {
-  /** From connecting until the first byte. */
+  /** Time allowed between connecting and the first byte. */
   readonly handshakeTimeoutMs: number;
   readonly slowRequestMs: number;
   readonly slowReaderMs: number;
@@ -24,25 +24,28 @@ export interface Http1ConnectionSetup extends Http1Timeouts {
   ) => void;
 }
 
-/** The parser gets this much at a time, which bounds the pipelined requests that it reads ahead. */
+/** Bytes fed to the parser at a time. This limits how many pipelined requests it reads ahead. */
 const parseBytes = 8 * 1024;
-/** A response is written in pieces of this size, so that a slow reader can be told from a stalled one. */
+/**
+ * Responses are written in pieces of this size, to distinguish a slow reader from a stalled one.
+ */
 const writeBytes = 256 * 1024;
 /** How long a peer has to close its side after our last byte. */
 const lingerMs = 1_000;
 const requestTimeout = "HTTP/1.1 408 Request Timeout\r\nconnection: close\r\n\r\n";
 
 /**
- * Stands between a socket and `node:http`, which by itself reads and serves any number of pipelined requests
- * and never gives up on a reader. This serves one request at a time, and stops reading while others wait.
+ * Sits between a socket and `node:http`, which would otherwise serve any number of pipelined
+ * requests and wait forever for a slow reader. Serves one request at a time and stops reading while
+ * more are queued.
  */
 export class Http1Connection extends Duplex {
-  /** `address:port`. */
+  /** The peer's `address:port`. */
   readonly name: string;
   readonly remoteAddress: string | undefined;
   readonly #socket: Socket;
   readonly #setup: Http1ConnectionSetup;
-  /** The request being served, and those behind it. */
+  /** The request being served, followed by any pipelined requests. */
   readonly #requests: (readonly [IncomingMessage, ServerResponse])[] = [];
   /** The request whose body may still be arriving. */
   #newest: IncomingMessage | undefined;
@@ -86,7 +89,7 @@ export class Http1Connection extends Duplex {
     }
   }
 
-  /** `node:http` has parsed the headers of a request. */
+  /** Called when `node:http` has parsed a request's headers. */
   opened(request: IncomingMessage, response: ServerResponse): void {
     this.#newest = request;
     this.#isInHeaders = false;
@@ -101,7 +104,7 @@ export class Http1Connection extends Duplex {
     if (this.#requests.length === 0) this.destroy();
   }
 
-  /** Closes the connection if it has run into a timeout. */
+  /** Closes the connection if any timeout has expired. */
   sweep(nowMs: number): void {
     const { metrics, slowReaderMs, slowRequestMs, connectionIdleMs } = this.#setup;
     const quietMs = nowMs - this.#activeMs;
@@ -173,7 +176,7 @@ export class Http1Connection extends Duplex {
     this.#socket.uncork();
   }
 
-  /** Feeds the parser for as long as it is ready, no request waits, and this time slice lasts. */
+  /** Feeds the parser while it is ready, no request is queued and the time slice is not used up. */
   #parse(mustWait = false): void {
     let isSpent = mustWait;
     while (this.#unparsed !== undefined && this.#isParserReady && this.#requests.length <= 1) {
@@ -198,7 +201,7 @@ export class Http1Connection extends Duplex {
     });
   }
 
-  /** To be called after `node:http` has parsed a chunk. */
+  /** Call this after `node:http` has parsed a chunk. */
   parsed(): void {
     if (!this.#isInHeaders && this.#newest?.complete === true) this.#receivingSinceMs = undefined;
   }
@@ -221,7 +224,7 @@ export class Http1Connection extends Duplex {
     this.#requests.shift();
     this.#activeMs = performance.now();
     if (this.#isClosing) this.end();
-    // The responses to these requests could not be sent, so they must not take effect.
+    // Skip the queued requests: their responses cannot be sent, so they must not take effect.
     if (this.destroyed || this.writableEnded) return;
     // The time that a request spent waiting for earlier ones does not count against its sender.
     if (this.#receivingSinceMs !== undefined) this.#receivingSinceMs = this.#activeMs;

@@ -31,7 +31,8 @@ export class Http1Server {
         response.end(`${tooLarge(requestBytesMax)}\n`);
       },
     };
-    // It never listens, so its own timeouts do not run. The keep-alive timeout is only announced to clients.
+    // This server never listens, so its timeouts do not run. The keep-alive timeout is only
+    // advertised.
     const options = { maxHeaderSize: headerBytesMax, keepAliveTimeout: setup.connectionIdleMs };
     this.#parser = createServer(options, (request, response) => {
       (request.socket as unknown as Http1Connection).opened(request, response);

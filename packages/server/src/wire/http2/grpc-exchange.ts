@@ -14,7 +14,7 @@ import {
 } from "@d-engine/rpc/http2";
 import type { HeldRequest, RequestAccount } from "../request-memory.js";
 
-/** Whoever serves a call. */
+/** Receives the events of one gRPC call. */
 export interface ExchangeListener {
   received(message: Buffer): void;
   inputEnded(): void;
@@ -22,11 +22,11 @@ export interface ExchangeListener {
   garbled(error: StatusError): void;
   /** The node needs the memory of this request. The call may fail with `refusal` only if it has had no effect. */
   evicted(refusal: EngineError): void;
-  /** The caller canceled or is gone, before the call had ended. */
+  /** The client canceled or disconnected before the call ended. */
   broken(): void;
 }
 
-// Frozen, so that their encoded form is remembered.
+// Frozen, so that their HPACK encoding is cached.
 const beginning: HeaderFields = Object.freeze([
   [":status", "200"],
   ["content-type", "application/grpc+proto"],
@@ -35,11 +35,11 @@ const beginningWithEncodings: HeaderFields = Object.freeze([
   ...beginning,
   ["grpc-accept-encoding", ACCEPTED_ENCODINGS.join()],
 ] as const);
-const endedWell: HeaderFields = Object.freeze([
+const okTrailers: HeaderFields = Object.freeze([
   ["grpc-status", String(CALL_STATUS.OK)],
   ["grpc-message", "OK"],
 ] as const);
-/** As the gRPC library answers what is no message. */
+/** The status for each kind of malformed message, matching the gRPC library. */
 const statusOf = {
   tooLarge: "RESOURCE_EXHAUSTED",
   incomplete: "UNIMPLEMENTED",
@@ -47,9 +47,12 @@ const statusOf = {
   garbled: "INTERNAL",
 } as const;
 
-/** With this many response pieces queued, a stream's requests are not read: each could add another. */
+/**
+ * Stop reading a stream's requests once this many response pieces are queued, as each could add
+ * more.
+ */
 const queuedPiecesMax = 16_384;
-/** A complete request below this size is not worth counting. */
+/** Complete requests below this size are not counted against the memory limit. */
 const smallRequestBytes = 16 * 1024;
 
 export interface ExchangeSetup {
@@ -59,7 +62,7 @@ export interface ExchangeSetup {
   readonly isUnary: boolean;
 }
 
-/** One call of gRPC on a stream of HTTP/2: messages and headers in both directions, and a status. */
+/** One gRPC call on an HTTP/2 stream: headers and messages in both directions, then a status. */
 export class GrpcExchange implements StreamListener, MessageListener, HeldRequest {
   readonly headers: RequestHeaders;
   readonly #stream: Http2Stream;
@@ -72,7 +75,7 @@ export class GrpcExchange implements StreamListener, MessageListener, HeldReques
   #isHurried = false;
   #isPaused = false;
   #isBackedUp = false;
-  /** The message of a unary call, which stays in memory until the call ends. */
+  /** The size of a unary call's request, which stays in memory until the call ends. */
   #keptBytes = 0;
   #countedBytes = 0;
 
@@ -97,7 +100,7 @@ export class GrpcExchange implements StreamListener, MessageListener, HeldReques
     if (this.timeoutMs !== undefined) stream.deadlineMs = stream.openedMs + this.timeoutMs;
   }
 
-  /** The time that the caller has given the call; `undefined` if it waits for as long as it takes. */
+  /** The client's timeout for the call, or `undefined` if it set none. */
   readonly timeoutMs: number | undefined;
 
   get isOver(): boolean {
@@ -133,7 +136,7 @@ export class GrpcExchange implements StreamListener, MessageListener, HeldReques
   }
 
   expired(): void {
-    const details = "the deadline of the call has passed";
+    const details = "the call's deadline has passed";
     this.fail({ code: CALL_STATUS.DEADLINE_EXCEEDED, details, trailers: none });
     this.broken();
   }
@@ -147,7 +150,7 @@ export class GrpcExchange implements StreamListener, MessageListener, HeldReques
     this.#reader.setPaused(isPaused || this.#isBackedUp);
   }
 
-  /** Tells the caller that its call was taken up. Nothing if it knows already. */
+  /** Sends the response headers, unless they have already been sent. */
   begin(headers: CallHeaders = none): void {
     if (this.#hasBegun) return;
     this.#hasBegun = true;
@@ -167,20 +170,20 @@ export class GrpcExchange implements StreamListener, MessageListener, HeldReques
     });
   }
 
-  /** From now on messages leave when the callback that sends them has ended. */
+  /** From now on, flushes messages as soon as the callback that sends them returns. */
   hurry(): void {
     this.#isHurried = true;
   }
 
-  /** From now on a message is good only until the listener returns. */
+  /** From now on, a received message is valid only until the listener returns. */
   lend(): void {
     this.#reader.lend();
   }
 
-  /** Ends the call well, behind what was sent. */
+  /** Ends the call with status OK, after all queued messages. */
   end(trailers: CallHeaders = none): void {
     this.begin();
-    this.#stream.end(withMore(endedWell, trailers));
+    this.#stream.end(withMore(okTrailers, trailers));
   }
 
   fail({ code, details, trailers }: ServedEnd): void {
@@ -194,7 +197,7 @@ export class GrpcExchange implements StreamListener, MessageListener, HeldReques
     this.#stream.end(withMore(fields, trailers));
   }
 
-  /** Ends the call at once; what has not left is dropped. */
+  /** Resets the stream immediately, dropping any unsent data. */
   cutOff(): void {
     this.#stream.reset(H2_CODE.cancel);
   }
@@ -221,7 +224,9 @@ export class GrpcExchange implements StreamListener, MessageListener, HeldReques
 
 const none: CallHeaders = {};
 
-/** The same list where there is nothing to add, as its encoded form is remembered. */
+/**
+ * Appends headers. Returns the same array if there are none to add, to reuse its cached encoding.
+ */
 function withMore(fields: HeaderFields, more: CallHeaders): HeaderFields {
   if (more === none) return fields;
   const added = Object.entries(more);
@@ -237,16 +242,16 @@ const unitMs: Readonly<Record<string, number>> = {
   n: 1 / 1_000_000,
 };
 
-/** Whole milliseconds, at least one. */
+/** Parses a `grpc-timeout` header into whole milliseconds, at least 1. */
 function timeoutOf(header: string): number | undefined {
   if (header === "") return undefined;
   const [, amount, unit = ""] = /^(\d{1,8})([HMSmun])$/.exec(header) ?? [];
   return amount === undefined ? undefined : Math.max(1, Math.floor(Number(amount) * unitMs[unit]!));
 }
-/** A status with a very long text would not fit into the headers that clients take. */
+/** Status details are truncated to this size, so that they fit within clients' header limits. */
 const detailBytesMax = 4_096;
 
-/** Printable ASCII without `%`; other bytes as two hexadecimal digits behind one. */
+/** Percent-encodes `%` and every byte that is not printable ASCII. */
 function percentEncoded(text: string): string {
   const bytes = Buffer.from(text).subarray(0, detailBytesMax);
   let encoded = "";

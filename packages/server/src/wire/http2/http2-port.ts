@@ -30,29 +30,29 @@ export interface Http2PortSetup extends ConnectionLimits {
 }
 
 /**
- * How often connections are looked after while there is a deadline to keep or a large message arrives; less
- * than the silence that a client takes for a broken connection.
+ * Sweep interval while a deadline is pending or a large message is arriving. It must be shorter
+ * than the silence after which a client considers the connection broken.
  */
-const tendEveryMs = 200;
-/** The same while nothing is urgent: each look wakes up the process. */
-const restMs = 1_000;
+const urgentSweepMs = 200;
+/** Sweep interval while nothing is urgent. Longer, because each sweep wakes the process. */
+const idleSweepMs = 1_000;
 
-/** A port that speaks gRPC, over connections of its own or those that it is given. */
+/** A gRPC server that accepts its own connections or serves sockets that are handed to it. */
 export class Http2Port {
   readonly #setup: Http2PortSetup;
   #calls: ServedCalls | undefined;
   #http1: Http1Server | undefined;
-  /** Connections that have sent nothing yet, where they may speak either. */
+  /** Connections whose protocol is unknown because they have not sent anything yet. */
   readonly #silent = new Set<Socket>();
   readonly #connections = new Map<string, ServerConnection>();
-  readonly #upkeep: ConnectionMonitor;
-  readonly #places = new WeakMap<ServerConnection, CallConnection>();
-  /** Times that a look must not be much longer than. */
-  readonly #boundsMs: readonly number[];
-  /** Accepted by a port with TLS, from the first byte on. */
-  readonly #unencrypted = new Set<Socket>();
+  readonly #monitor: ConnectionMonitor;
+  readonly #callConnections = new WeakMap<ServerConnection, CallConnection>();
+  /** The timeouts that cap the sweep interval. */
+  readonly #timeoutsMs: readonly number[];
+  /** The raw TCP sockets of a TLS port, tracked from before the handshake. */
+  readonly #rawSockets = new Set<Socket>();
   #server: Server | undefined;
-  /** Until connections are looked after again. */
+  /** The timer for the next sweep. */
   #timer: Timer | undefined;
   #isUrgent = false;
   #isClosing = false;
@@ -61,17 +61,19 @@ export class Http2Port {
   constructor(setup: Http2PortSetup) {
     this.#setup = setup;
     const { slowReaderMs, slowRequestMs, keepaliveTimeoutMs, connectionIdleMs } = setup;
-    this.#boundsMs = [slowReaderMs, slowRequestMs, keepaliveTimeoutMs, connectionIdleMs];
-    this.#upkeep = new ConnectionMonitor(setup, setup.metrics);
+    this.#timeoutsMs = [slowReaderMs, slowRequestMs, keepaliveTimeoutMs, connectionIdleMs];
+    this.#monitor = new ConnectionMonitor(setup, setup.metrics);
   }
 
-  /** Called before any connection is there. `http1` takes those that speak that, if anybody does. */
+  /** Sets the handlers; call before accepting connections. `http1`, if given, serves HTTP/1.1. */
   serve(calls: ServedCalls, http1?: Http1Server): void {
     this.#calls = calls;
     this.#http1 = http1;
   }
 
-  /** Resolves to the bound port, or rejects with the system error. Plaintext without `tls`. */
+  /**
+   * Resolves to the bound port, or rejects with the OS error. Uses plaintext if `tls` is undefined.
+   */
   async listen({ host, port }: HostPort, tls: ListenerTls | undefined): Promise<number> {
     const server = tls
       ? this.#secureServer(tls)
@@ -90,14 +92,14 @@ export class Http2Port {
   /** Serves a plaintext connection that was accepted elsewhere. */
   take(socket: Socket): void {
     if (this.#isClosing || !this.#setup.gate.admit(socket)) socket.destroy();
-    else this.#sort(socket);
+    else this.#dispatch(socket);
   }
 
   /** Returns how many response bytes the peer of a connection has not read yet. */
   unsentBytes(name: string): number {
     const connection = this.#connections.get(name);
     if (connection === undefined) return this.#http1?.unsentBytes(name) ?? 0;
-    return connection.unsentBytes + this.#places.get(connection)!.reservedBytes;
+    return connection.unsentBytes + this.#callConnections.get(connection)!.reservedBytes;
   }
 
   /** Refuses new calls, waits up to `drainTimeoutMs` for those in flight, then aborts the rest. */
@@ -117,12 +119,12 @@ export class Http2Port {
       this.#onEmpty = resolve;
     });
     for (const connection of [...this.#connections.values()]) {
-      // What has not got as far as to make a call is waited for by nobody.
+      // Do not wait for connections that have not got far enough to make a call.
       if (connection.settingsAcked || connection.hasServed) connection.drain();
       else connection.destroy();
     }
     const served = new Set([...this.#connections.keys()]);
-    for (const socket of this.#unencrypted) {
+    for (const socket of this.#rawSockets) {
       const name = nameOf(socket);
       if (!served.has(name) && this.#http1?.has(name) !== true) socket.destroy();
     }
@@ -139,14 +141,14 @@ export class Http2Port {
         noDelay: true,
         handshakeTimeout: this.#setup.handshakeTimeoutMs,
       },
-      (socket: TLSSocket) => this.#sort(socket),
+      (socket: TLSSocket) => this.#dispatch(socket),
     );
     tls.onRenewal((context) => server.setSecureContext(context));
-    // Counted before the handshake, which costs more than anything else.
+    // Apply the connection limits before the TLS handshake, which is the expensive part.
     const { gate, metrics, events } = this.#setup;
     server.prependListener("connection", (socket: Socket) => {
-      this.#unencrypted.add(socket);
-      socket.once("close", () => this.#unencrypted.delete(socket));
+      this.#rawSockets.add(socket);
+      socket.once("close", () => this.#rawSockets.delete(socket));
       if (this.#isClosing || !gate.admit(socket)) process.nextTick(() => socket.destroy());
     });
     server.on("tlsClientError", (error: NodeJS.ErrnoException, socket) => {
@@ -158,8 +160,8 @@ export class Http2Port {
     return server;
   }
 
-  /** Finds out which protocol a connection speaks, if there is more than one. */
-  #sort(socket: Socket): void {
+  /** Detects the connection's protocol if the port serves more than one. */
+  #dispatch(socket: Socket): void {
     const http1 = this.#http1;
     if (http1 === undefined) return this.#serve(socket);
     this.#silent.add(socket);
@@ -176,27 +178,28 @@ export class Http2Port {
     const { metrics, events, requests, handshakeTimeoutMs, callsPerConnectionMax, ...bounds } =
       this.#setup;
     const name = nameOf(socket);
-    const place = { name, requests: requests.account(), lingering: 0, reservedBytes: 0 };
+    const callConnection = { name, requests: requests.account(), lingering: 0, reservedBytes: 0 };
     const connection = new ServerConnection(socket, {
       ...bounds,
       streamsMax: callsPerConnectionMax,
       onError: (error) => events.bug(name, error),
       onFlood: (reason) => events.flood(name, reason),
-      lingering: () => place.lingering,
+      lingering: () => callConnection.lingering,
       opened: (stream, headers) => {
-        const listener = this.#calls?.open(stream, headers, place);
-        if (stream.deadlineMs !== Number.POSITIVE_INFINITY) this.#tendLater(true);
+        const listener = this.#calls?.open(stream, headers, callConnection);
+        if (stream.deadlineMs !== Number.POSITIVE_INFINITY) this.#scheduleSweep(true);
         return listener;
       },
-      receivesMuch: () => this.#tendLater(true),
+      receivesMuch: () => this.#scheduleSweep(true),
       closed: () => {
         handshake.cancel();
-        if (this.#connections.get(place.name) === connection) this.#connections.delete(place.name);
+        if (this.#connections.get(callConnection.name) === connection)
+          this.#connections.delete(callConnection.name);
         this.#rest();
       },
     });
     const handshake = nodeClock.setTimer(handshakeTimeoutMs, () => {
-      // After a turn that took long, what has arrived meanwhile is read first.
+      // If the event loop was blocked, read any pending data before declaring a timeout.
       setImmediate(() => {
         if (connection.settingsAcked || socket.destroyed) return;
         metrics.handshakes += 1;
@@ -204,19 +207,19 @@ export class Http2Port {
       });
     });
     this.#connections.set(name, connection);
-    this.#places.set(connection, place);
-    this.#tendLater(false);
+    this.#callConnections.set(connection, callConnection);
+    this.#scheduleSweep(false);
   }
 
-  #tendLater(isUrgent: boolean): void {
+  #scheduleSweep(isUrgent: boolean): void {
     if (this.#timer !== undefined && (this.#isUrgent || !isUrgent)) return;
     this.#timer?.cancel();
     this.#isUrgent = isUrgent;
-    const delayMs = Math.min(isUrgent ? tendEveryMs : restMs, ...this.#boundsMs);
+    const delayMs = Math.min(isUrgent ? urgentSweepMs : idleSweepMs, ...this.#timeoutsMs);
     this.#timer = nodeClock.setTimer(delayMs, () => {
       this.#timer = undefined;
-      const goesOn = this.#upkeep.sweep(this.#connections.values());
-      if (this.#connections.size > 0) this.#tendLater(goesOn);
+      const needsUrgentSweep = this.#monitor.sweep(this.#connections.values());
+      if (this.#connections.size > 0) this.#scheduleSweep(needsUrgentSweep);
     });
   }
 

@@ -3,10 +3,10 @@ import type { RequestHeaders } from "@d-engine/rpc/http2";
 import { GRPC_ONLY, H2_CODE, type Http2Stream, type StreamListener } from "@d-engine/rpc/http2";
 import { type CallConnection, HttpExchange, type HttpSetup, PLAIN_TEXT } from "../http-exchange.js";
 
-/** Answers plain HTTP on a port that has no JSON gateway. */
+/** Responds to plain HTTP on a port that has no JSON gateway. */
 export const serveNoPages: ServeHttp = (call) => call.answer(404, PLAIN_TEXT, GRPC_ONLY);
 
-/** Answers plain HTTP that is addressed to a gRPC method. */
+/** Responds to a plain HTTP request for a gRPC method. */
 export const serveNotGrpc: ServeHttp = (call) => {
   const status = call.method === "POST" ? 415 : 405;
   call.answer(status, PLAIN_TEXT, "A gRPC call is a POST with content-type application/grpc.\n");

@@ -23,7 +23,7 @@ import { type AnsweredCall, callerGone, type ResponseBudget } from "../response-
 import { type ExchangeListener, GrpcExchange } from "./grpc-exchange.js";
 import { openPlainRequest, serveNoPages, serveNotGrpc } from "./plain-request.js";
 
-/** What every call is served with. */
+/** The dependencies shared by all calls. */
 export interface CallSetup {
   readonly callers: Pick<Callers, "of">;
   readonly room: ResponseBudget;
@@ -37,7 +37,7 @@ interface Method {
   readonly endOf: (error: unknown, path: string) => ServedEnd;
 }
 
-/** Finds out what serves a call, and serves it. */
+/** Routes each incoming call to its handler. */
 export class ServedCalls {
   readonly #setup: CallSetup;
   readonly #http: ServeHttp;
@@ -59,38 +59,43 @@ export class ServedCalls {
     }
   }
 
-  /** Takes up the request on a new stream. */
-  open(stream: Http2Stream, headers: RequestHeaders, place: CallConnection): StreamListener {
+  /** Starts serving the request on a new stream. */
+  open(
+    stream: Http2Stream,
+    headers: RequestHeaders,
+    callConnection: CallConnection,
+  ): StreamListener {
     const method = this.#methods.get(headers.path);
     if (!headers.isGrpc) {
       const serve = method === undefined ? this.#http : serveNotGrpc;
-      return openPlainRequest(stream, headers, { ...this.#setup, serve }, place);
+      return openPlainRequest(stream, headers, { ...this.#setup, serve }, callConnection);
     }
     const refusal = headers.isTooLarge ? headersTooLarge() : undefined;
     const { requestBytesMax } = this.#setup;
     const setup = {
       requestBytesMax,
-      requests: place.requests,
+      requests: callConnection.requests,
       isUnary: method?.unary !== undefined,
     };
     const exchange = (listener: ExchangeListener): GrpcExchange =>
       new GrpcExchange(stream, headers, setup, listener);
     if (refusal === undefined && method?.unary !== undefined) {
-      return new UnaryCall(exchange, method.unary, method.endOf, this.#setup, place).exchange;
+      return new UnaryCall(exchange, method.unary, method.endOf, this.#setup, callConnection)
+        .exchange;
     }
     if (refusal === undefined && method?.stream !== undefined) {
-      const call = new StreamCall(exchange, this.#setup, method.endOf, place);
+      const call = new StreamCall(exchange, this.#setup, method.endOf, callConnection);
       call.begin(method.stream);
       return call.exchange;
     }
-    const refused = exchange(nobody);
+    const refused = exchange(ignoringListener);
     const message = `this node has no method ${headers.path}`;
     refused.fail(endOf(refusal ?? new StatusError("UNIMPLEMENTED", message)));
     return refused;
   }
 }
 
-const nobody: ExchangeListener = {
+const ignoringListener: ExchangeListener = {
   received: () => undefined,
   inputEnded: () => undefined,
   garbled: () => undefined,
@@ -99,19 +104,19 @@ const nobody: ExchangeListener = {
 };
 
 function headersTooLarge(): StatusError {
-  return new StatusError("RESOURCE_EXHAUSTED", "the call has more headers than headerBytesMax");
+  return new StatusError("RESOURCE_EXHAUSTED", "the call's headers are larger than headerBytesMax");
 }
 
 type Open = (listener: ExchangeListener) => GrpcExchange;
 
-/** A call with one request and one answer. */
+/** A call with one request and one response. */
 class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
   readonly exchange: GrpcExchange;
   readonly caller: Caller;
   readonly #serve: ServeUnary;
   readonly #endOf: Method["endOf"];
   readonly #setup: CallSetup;
-  readonly #place: CallConnection;
+  readonly #connection: CallConnection;
   #request: Buffer | undefined;
   #abort: AbortController | undefined;
   #cancellation: Cancellation | undefined;
@@ -126,13 +131,13 @@ class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
     serve: ServeUnary,
     end: Method["endOf"],
     setup: CallSetup,
-    place: CallConnection,
+    callConnection: CallConnection,
   ) {
     this.exchange = open(this);
     this.#serve = serve;
     this.#endOf = end;
     this.#setup = setup;
-    this.#place = place;
+    this.#connection = callConnection;
     this.caller = setup.callers.of(this.headers);
   }
 
@@ -169,7 +174,7 @@ class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
   }
 
   get connection(): string {
-    return this.#place.name;
+    return this.#connection.name;
   }
 
   onOver(over: () => void): void {
@@ -185,7 +190,7 @@ class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
     if (this.#reservedBytes > 0) return;
     this.#setup.room.take(this, bytes);
     this.#reservedBytes = bytes;
-    this.#place.reservedBytes += bytes;
+    this.#connection.reservedBytes += bytes;
   }
 
   readonly greet = (headers?: CallHeaders): void => this.exchange.begin(headers);
@@ -212,7 +217,7 @@ class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
 
   broken(): void {
     this.#isBroken = true;
-    if (this.#isAtWork) this.#place.lingering += 1;
+    if (this.#isAtWork) this.#connection.lingering += 1;
     this.#abort?.abort(callerGone());
     this.#cancellation?.cancel(callerGone());
     this.#onOver?.();
@@ -231,26 +236,26 @@ class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
       this.#onOver?.();
       this.exchange.guard(() => this.exchange.fail(this.#endOf(error, this.path)));
     } finally {
-      this.#place.reservedBytes -= this.#reservedBytes;
+      this.#connection.reservedBytes -= this.#reservedBytes;
       this.#request = undefined;
       this.#isAtWork = false;
-      if (this.#isBroken) this.#place.lingering -= 1;
+      if (this.#isBroken) this.#connection.lingering -= 1;
     }
   }
 }
 
-/** A call in which messages go on. */
+/** A streaming call. */
 class StreamCall extends CarriedCall implements ExchangeListener {
   readonly exchange: GrpcExchange;
   readonly caller: Caller;
   readonly connection: string;
   readonly #endOf: Method["endOf"];
 
-  constructor(open: Open, setup: CallSetup, end: Method["endOf"], place: CallConnection) {
+  constructor(open: Open, setup: CallSetup, end: Method["endOf"], callConnection: CallConnection) {
     super();
     this.exchange = open(this);
     this.#endOf = end;
-    this.connection = place.name;
+    this.connection = callConnection.name;
     this.caller = setup.callers.of(this.headers);
   }
 
@@ -288,7 +293,7 @@ class StreamCall extends CarriedCall implements ExchangeListener {
     this.end(error);
   }
 
-  /** Earlier messages may have taken effect, so the call cannot be refused. */
+  /** Earlier messages may have taken effect, so abort the call instead of rejecting it. */
   evicted(): void {
     this.drop();
   }
@@ -312,5 +317,5 @@ class StreamCall extends CarriedCall implements ExchangeListener {
 }
 
 function notOne(got: string): StatusError {
-  return new StatusError("UNIMPLEMENTED", `this method takes one message, and got ${got}`);
+  return new StatusError("UNIMPLEMENTED", `this method takes one message, but got ${got}`);
 }
