@@ -91,9 +91,7 @@ export interface EngineSettings
   readonly joinAs: JoinAs;
   /** How long a node keeps trying to join before it gives up, in milliseconds. */
   readonly joinTimeoutMs: number;
-  /**
-   * Distinguishes clusters that have the same initial members. Must be the same on every member.
-   */
+  /** Distinguishes clusters with the same initial members. Must match on every member. */
   readonly clusterToken: string;
   /**
    * Ids of initial members that were permanently lost before the cluster formed, as an array or a

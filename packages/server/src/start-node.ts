@@ -42,10 +42,7 @@ export interface StartHooks {
   readonly logger?: Logger | undefined;
   /** Called several times a second while a long log is read and replayed. */
   readonly onProgress?: ((progress: RecoveryProgress) => void) | undefined;
-  /**
-   * Aborts startup, which then rejects with the signal's reason. Has no effect once the node has
-   * started.
-   */
+  /** Aborts startup, which rejects with the signal's reason. Ignored once the node is up. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -80,10 +77,7 @@ export interface StartNodeSetup<Result> extends StartSurroundings {
    * @defaultValue a new random id at each start
    */
   readonly joinInstanceId?: (() => Promise<string>) | undefined;
-  /**
-   * The data directory's absolute path, if any. Lets an initial member that lost its data rejoin
-   * with a new directory.
-   */
+  /** The data directory's absolute path. Lets an initial member that lost its data rejoin. */
   readonly directory?: string | undefined;
   /** A file system bound to `directory`. @defaultValue access by path */
   readonly fileSystem?: FileSystem | undefined;
@@ -234,9 +228,7 @@ async function openStorage<Result>(
   return await setup.storage.open(openOptions);
 }
 
-/**
- * Rejoins an empty initial member. On success, the storage is closed and its directory replaced.
- */
+/** Rejoins an empty initial member. On success, closes the storage and replaces its directory. */
 async function rejoinIfEmpty<Result>(
   { settings, directory, fileSystem, signal }: StartNodeSetup<Result>,
   storage: OpenedStorage,

@@ -30,9 +30,7 @@ export interface ContractServer extends AsyncDisposable {
   stop(): void;
 }
 
-/**
- * Serves `node` without our own services, and strips our own fields from requests and responses.
- */
+/** Serves `node` without our own services, stripping our own fields from all messages. */
 export async function startContractServer(
   node: LocalNode,
   listen?: string,

@@ -1,7 +1,6 @@
 import { Client, credentials, Metadata, type ServiceError, status } from "@grpc/grpc-js";
 
 export interface RawAnswer {
-  /** The name of the gRPC status. */
   readonly status: string;
   readonly details: string;
   readonly body: Buffer | undefined;

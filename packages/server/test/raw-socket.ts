@@ -40,7 +40,6 @@ export function headerBlock(headers: Readonly<Record<string, string>>): Buffer {
   return Buffer.concat(parts);
 }
 
-/** Encodes the headers of a gRPC call. */
 export function callHeaders(path: string, more: Readonly<Record<string, string>> = {}): Buffer {
   return headerBlock({
     ":method": "POST",

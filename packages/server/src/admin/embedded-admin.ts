@@ -45,10 +45,7 @@ export interface Actor {
   readonly token: string | undefined;
 }
 
-/**
- * Administers a cluster through a node in this process. Leader-only operations are forwarded to the
- * leader.
- */
+/** Administers a cluster through an in-process node, forwarding leader-only operations. */
 export class EmbeddedAdmin implements ClusterAdmin {
   readonly #node: LocalNode;
   readonly #admin: AdminNode;
@@ -58,10 +55,7 @@ export class EmbeddedAdmin implements ClusterAdmin {
   readonly #token: () => string | undefined;
   #remote: ClusterAdmin | undefined;
 
-  /**
-   * `timeoutMs` is the default call timeout. Without `actor`, calls run as the embedding program,
-   * which has full access.
-   */
+  /** Without `actor`, calls run as the embedding program, which has full access. */
   constructor(
     node: LocalNode,
     admin: AdminNode,

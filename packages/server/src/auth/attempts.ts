@@ -8,7 +8,6 @@ const namesMax = 1_024;
 /** Maximum password hashes running or queued, across all users. */
 const waitingMax = 64;
 
-/** Counters of login attempts. */
 export interface AuthMetrics {
   readonly authSucceeded: number;
   /** Logins rejected for a wrong user name or password. */

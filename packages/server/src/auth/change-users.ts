@@ -16,10 +16,7 @@ export interface UsersChanged {
   readonly token: string;
 }
 
-/**
- * Changes users or roles. Secrets are generated here; only hashes of passwords and tokens reach the
- * log.
- */
+/** Changes users or roles. Passwords and tokens are hashed before they reach the log. */
 export async function changeUsers(
   node: LocalNode,
   attempts: Attempts,

@@ -62,9 +62,7 @@ class EmbeddedAuthPort implements AuthPort {
     return Promise.resolve();
   }
 
-  /**
-   * Retries a rejected change via the peers. This is rare, so each call opens its own connection.
-   */
+  /** Retries a rejected change via the peers. Rare enough to open a connection per call. */
   async #forward(
     request: AuthRequest,
     options: CallOptions,

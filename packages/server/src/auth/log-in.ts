@@ -6,10 +6,7 @@ import type { Attempts } from "./attempts.js";
 import { PASSWORD_BYTES_MAX, passwordMatches } from "./password.js";
 import { signToken, type TokenPorts } from "./token.js";
 
-/**
- * Lifetime of a login token: long enough to make renewal cheap, short enough to limit the use of a
- * stolen token.
- */
+/** Login token lifetime: long enough for cheap renewal, short enough to limit theft. */
 export const TOKEN_LIFETIME_MS = 3_600_000;
 
 /** The dependencies and settings needed to issue tokens. */

@@ -29,7 +29,6 @@ export async function hashPassword(password: string): Promise<Uint8Array> {
   return Buffer.concat([head, salt, hash]);
 }
 
-/** Checks a password against a stored hash. */
 export async function passwordMatches(password: string, stored: Uint8Array): Promise<boolean> {
   const [storedVersion, log2 = 0, r = 0, p = 0] = stored;
   const bytes = Buffer.from(password);

@@ -5,10 +5,7 @@ import { signToken } from "./token.js";
 
 const lifetimeMs = 3_600_000;
 
-/**
- * Authenticates the embedding program to other members. The token is signed with the shared key in
- * the replicated state.
- */
+/** Authenticates the embedding program to peers, signing with the replicated token key. */
 export class ProgramToken {
   readonly #node: Pick<LocalNode, "auth" | "identity">;
   #made: { readonly of: AuthState; readonly untilMs: number; readonly token: string } | undefined;

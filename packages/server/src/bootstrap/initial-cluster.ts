@@ -10,10 +10,7 @@ import {
 } from "@d-engine/core";
 import { expandClusterPattern, isClusterPattern } from "./cluster-pattern.js";
 
-/**
- * The initial members of a cluster, as id → `host:port`. Peers and clients must be able to reach
- * each address.
- */
+/** A cluster's initial members, as id → `host:port` reachable by peers and clients. */
 export type InitialCluster = Readonly<Record<number, string>>;
 
 export interface BootstrapOptions {

@@ -114,9 +114,7 @@ export class DeadGuests {
     }
   }
 
-  /**
-   * Checks the pid when the socket probe is inconclusive. `undefined` if death cannot be proven.
-   */
+  /** Checks the pid after an inconclusive probe. `undefined` if death cannot be proven. */
   async #hasExited(guest: string, list: LeaseList, own: ListHeader): Promise<boolean | undefined> {
     if (list.pid === undefined) return undefined;
     if (list.pidNamespace === own.pidNamespace) return !processExists(list.pid, this.#system);

@@ -9,9 +9,7 @@ import { LocalPort } from "./local-port.js";
 
 /** The socket through which other processes reach an engine that has a data directory open. */
 export interface OpenLocalPort {
-  /**
-   * Drains calls in flight; never rejects. `isLocked`: whether this process still holds the lock.
-   */
+  /** Drains calls; never rejects. `isLocked`: whether this process still holds the lock. */
   close(isLocked: boolean): Promise<void>;
 }
 

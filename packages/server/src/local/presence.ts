@@ -90,10 +90,7 @@ export class Presence {
     }
   }
 
-  /**
-   * Replaces the socket, which `fs.cp` cannot copy, with a file that still leads the host to the
-   * leases.
-   */
+  /** `fs.cp` cannot copy sockets, so leave a plain file that leads the host to the leases. */
   #exit(): void {
     const { pinned } = this.#system;
     const socket = this.#guest + guestEnding;
@@ -120,9 +117,7 @@ export class Presence {
     }
   }
 
-  /**
-   * Best effort: if the write fails, as on a full disk, a dead holder's lease expires by its TTL.
-   */
+  /** Best effort: if the write fails (full disk), a dead holder's lease expires by its TTL. */
   #write(lines: number, write: () => void): void {
     if (this.#isClosed) return;
     this.#lines = undefined;

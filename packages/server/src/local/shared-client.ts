@@ -145,10 +145,7 @@ export class SharedClient extends EncodingClient {
     return this.#either((client) => client.getLeaderId(options));
   }
 
-  /**
-   * Always uses the socket, even in the host, so that a watch resumes at the next host without a
-   * gap.
-   */
+  /** Uses the socket even in the host, so a watch resumes at the next host without a gap. */
   watch(selection: KeySelection, options?: WatchOptions): Watch {
     this.#checkOpen();
     const { hosted } = this.#engine;
@@ -208,10 +205,7 @@ export class SharedClient extends EncodingClient {
     return this.#route(call, () => call(this.#guest));
   }
 
-  /**
-   * Calls the local engine if this process hosts. If it has closed and rejects the call, tries the
-   * next host.
-   */
+  /** Calls the local engine if hosting, or the next host if that engine has closed. */
   async #route<T>(
     here: (host: AbstractKvClient) => Promise<T>,
     elsewhere: () => Promise<T>,
@@ -280,9 +274,7 @@ export class SharedClient extends EncodingClient {
     });
   }
 
-  /**
-   * Adds the engine's failure to the error of an interrupted call, preserving the call's outcome.
-   */
+  /** Adds the engine's failure to an interrupted call's error, preserving its outcome. */
   #withFailure(error: unknown): unknown {
     const { failure } = this.#engine;
     if (failure === undefined || !isEngineError(error)) return error;

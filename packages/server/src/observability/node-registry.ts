@@ -40,7 +40,6 @@ export class NodeRegistry {
     return this.#registry.contentType;
   }
 
-  /** Renders all metrics. */
   async text(): Promise<string> {
     this.#reading = this.#read();
     return `${await this.#registry.metrics()}\n${await processMetrics().metrics()}`;

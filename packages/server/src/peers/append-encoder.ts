@@ -16,9 +16,7 @@ export class AppendEncoder {
   }
 }
 
-/**
- * A leader only appends within a term, so equal index and length mean equal entries (Raft §5.3).
- */
+/** A leader only appends in its term, so same index and length mean same entries (Raft §5.3). */
 function isSame(one: AppendEntries, other: AppendEntries): boolean {
   return (
     one.term === other.term &&

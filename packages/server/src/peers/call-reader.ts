@@ -21,10 +21,7 @@ export class CallReader {
     });
   }
 
-  /**
-   * Resolves to the next message, or to the call's final status. The stream is paused between
-   * reads.
-   */
+  /** Resolves to the next message or the final status. The stream pauses between reads. */
   async next(): Promise<Uint8Array | CallEnd> {
     for (;;) {
       const message = this.#waiting.shift();

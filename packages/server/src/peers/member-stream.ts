@@ -7,9 +7,7 @@ import {
   StatusError,
 } from "@d-engine/node";
 
-/**
- * Serves a stream to members only, and ends it as soon as the caller would no longer be admitted.
- */
+/** Serves a stream to members only, and ends it as soon as the caller is no longer admitted. */
 export function memberStream(
   admission: PeerAdmission,
   serve: (call: ServedCall, member: PeerIdentity) => ServedStream,

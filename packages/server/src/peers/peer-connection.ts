@@ -12,7 +12,6 @@ import { PEER_PATHS } from "./peer-methods.js";
 import { ReadIndexStream } from "./read-index-stream.js";
 
 export interface PeerConnectionOptions {
-  /** Opens a new connection to the peer. */
   readonly dial: () => CallChannel;
   /** Returns this node's current identity headers, which are sent with every call. */
   readonly headers: () => CallHeaders;
@@ -20,10 +19,7 @@ export interface PeerConnectionOptions {
   readonly refuse: (headers: ReceivedHeaders) => string | undefined;
   readonly onAppendResponse: (bytes: Uint8Array) => void;
   readonly onReadIndexResponse: (bytes: Uint8Array) => void;
-  /**
-   * Called once per closed connection; sent messages may have been lost. `wasGreeted` is true if
-   * the handshake had completed.
-   */
+  /** Called once per lost connection. `wasGreeted`: whether the handshake had completed. */
   readonly onLost: (reason: string, wasGreeted: boolean) => void;
   /** Called when the peer rejects this node. */
   readonly onRefused: (trailers: ReceivedHeaders) => void;
@@ -187,9 +183,7 @@ export class PeerConnection {
     return this.#heardMs;
   }
 
-  /**
-   * Detects a dead idle connection. No response is due on it, but keepalives should still arrive.
-   */
+  /** Detects a dead idle connection by the absence of keepalives. */
   #checkIdle(): void {
     const now = this.#options.nowMs();
     const silentMs = now - this.#lastHeardMs(now);

@@ -31,9 +31,7 @@ import { PEER_PATHS } from "./peer-methods.js";
 import { SnapshotCalls } from "./snapshot-calls.js";
 import { decodeSnapshotResponse } from "./snapshot-codec.js";
 
-/**
- * The messages that a node initiates. All others are responses and use the request's connection.
- */
+/** The messages that a node initiates. Responses return on the request's connection. */
 export type PeerRequest =
   | AppendEntries
   | InstallSnapshot
@@ -49,10 +47,7 @@ export interface PeerLinkListener {
   garbled(peer: NodeId, error: unknown): void;
   /** The peer responded and proved to be the expected member. */
   present(peer: NodeId): void;
-  /**
-   * Called once per closed connection; sent messages may have been lost. `wasGreeted` is true if
-   * the handshake had completed.
-   */
+  /** Called once per lost connection. `wasGreeted`: whether the handshake had completed. */
   lost(peer: NodeId, reason: string, wasGreeted: boolean): void;
   /** The peer rejected this node. */
   refused(peer: NodeId, trailers: ReceivedHeaders): void;
@@ -206,10 +201,7 @@ export class PeerLink {
     this.#listener.answered(this.#peer, answer);
   }
 
-  /**
-   * Flags side-channel heartbeat responses, whose match at index 0 says nothing about the log's
-   * end.
-   */
+  /** Flags side-channel heartbeat responses, whose match index of 0 is meaningless. */
   readonly #decodeHeartbeatResponse = (bytes: Uint8Array): AppendEntriesResponse => {
     const response = this.#decodeAppendResponse(bytes);
     const { result } = response;

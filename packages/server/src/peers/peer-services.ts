@@ -29,10 +29,7 @@ import { STREAM_SNAPSHOT_DEFAULTS, streamSnapshot } from "./stream-snapshot-call
 /** Describes how a unary RPC's request reaches the node and how its response is sent back. */
 interface UnaryRule {
   readonly decode: (bytes: Uint8Array) => Addressed<Message>;
-  /**
-   * Accept the call from a removed member. A removed leader hands over after its removal is
-   * applied.
-   */
+  /** Accepts calls from a removed member, since a removed leader still hands over. */
   readonly fromRemoved?: boolean;
   /** The response to wait for. If `undefined`, the call returns an empty response immediately. */
   readonly answer?: AnswerRule;
@@ -138,10 +135,7 @@ function streamAppendEntries(transport: PeerTransport): ServeStream {
   });
 }
 
-/**
- * Responds to each ReadIndex request once the core has a result. A broken stream's requests are
- * dropped.
- */
+/** Serves a stream of ReadIndex requests. Pending requests are dropped if the stream breaks. */
 function streamReadIndex(transport: PeerTransport): ServeStream {
   return memberStream(transport.admission, (call, member) => {
     sendIdentity(call, transport);

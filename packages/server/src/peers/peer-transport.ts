@@ -115,7 +115,6 @@ export class PeerTransport implements Transport {
     });
   }
 
-  /** This node's identity. */
   get identity(): PeerIdentity {
     return this.admission.identity;
   }

@@ -12,7 +12,6 @@ import { PEER_PATHS } from "./peer-methods.js";
 import { encodeInstallSnapshot } from "./snapshot-codec.js";
 
 export interface SnapshotCallsOptions {
-  /** Opens a new connection to the peer. */
   readonly dial: () => CallChannel;
   /** Returns this node's current identity headers, which are sent with every call. */
   readonly headers: () => CallHeaders;

@@ -13,9 +13,7 @@ import {
 import { decodeRequest, snapshotMetadata } from "@d-engine/node";
 import { create, fromBinary, storage, toBinary } from "@d-engine/proto";
 
-/**
- * A decoded `SnapshotChunk` message. Numbers are range-checked, but sizes are not validated yet.
- */
+/** A decoded `SnapshotChunk`. Numbers are range-checked, but sizes are not validated yet. */
 export interface ChunkFrame {
   readonly term: Term;
   readonly leaderId: NodeId;
@@ -117,7 +115,6 @@ export function decodeSnapshotResponse(
   };
 }
 
-/** Returns the number of chunks in a snapshot of this size. */
 export function chunkCount(bytes: number, chunkBytes: number): number {
   return Math.ceil(bytes / chunkBytes);
 }

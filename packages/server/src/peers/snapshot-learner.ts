@@ -27,9 +27,7 @@ export class SnapshotLearner implements ServedStream {
     call.setPaused(true);
   }
 
-  /**
-   * Resolves when the learner is done. Rejects if it disconnects, sends a bad ack or goes silent.
-   */
+  /** Resolves when the learner is done; rejects on a disconnect, bad ack or timeout. */
   drive(sending: SnapshotSender): Promise<void> {
     this.#sending = sending;
     const tooLong = new Error(`the learner has been silent for ${this.#silenceMs} ms`);

@@ -130,10 +130,7 @@ function send(call: OpenCall, ack: Ack): void {
   call.send(toBinary(storage.SnapshotAckSchema, create(storage.SnapshotAckSchema, ack)));
 }
 
-/**
- * Checks that the responding node belongs to this cluster. Any member may turn out to be the
- * leader.
- */
+/** Checks that the responder belongs to this cluster. Any member may be the leader. */
 function refuseAnswer(
   { identity, secret }: PullAttempt,
   headers: ReceivedHeaders,

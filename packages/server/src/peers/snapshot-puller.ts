@@ -16,9 +16,7 @@ import { type Dial, dialer } from "../wire/dial.js";
 import { type PullProgress, PullRefused, pullOnce } from "./snapshot-pull.js";
 
 export interface PullSnapshotOptions {
-  /**
-   * `host:port` of the leader, or of members that know it. Tried in rotation after each failure.
-   */
+  /** `host:port` of the leader or of members that know it, tried in rotation on failure. */
   readonly endpoints: readonly [string, ...string[]];
   /** @defaultValue plaintext gRPC */
   readonly dial?: Dial;

@@ -19,10 +19,7 @@ import { ignoringMachine } from "./custom-state.js";
 
 /** The in-memory state that a node would have after applying the log up to a given entry. */
 export interface LoadedState extends OfflineState {
-  /**
-   * Whether the membership is known. Without a snapshot, only the identity lists the initial
-   * members.
-   */
+  /** Whether the membership is known, which takes the identity file or a snapshot. */
   readonly knowsMembers: boolean;
   /** The members as of the last entry known to be committed. */
   readonly committedConfiguration: MembershipConfiguration;
@@ -79,9 +76,7 @@ function withoutChange(entry: Entry): Entry {
   return entry.payload.kind === "config" ? { ...entry, payload: { kind: "noop" } } : entry;
 }
 
-/**
- * A placeholder for a lost identity. It has one member, because a snapshot requires at least one.
- */
+/** A placeholder for a lost identity, with the one member that a snapshot requires. */
 const placeholderIdentity: NodeIdentity = {
   nodeId: 1 as NodeId,
   clusterId: "",

@@ -15,7 +15,6 @@ const pollEveryMs = 5_000;
 const warnBeforeMs = 14 * 24 * 3_600_000;
 const warnEveryMs = 24 * 3_600_000;
 
-/** TLS certificate metrics. */
 export interface SecurityMetrics {
   /** The certificate's expiry time in Unix milliseconds, or `Infinity` without TLS. */
   readonly certificateEndsMs: number;
@@ -25,9 +24,7 @@ export interface SecurityMetrics {
 
 /** Holds a node's TLS configuration and cluster secret, for inbound and outbound connections. */
 export class NodeSecurity {
-  /**
-   * The cluster secret. If `undefined`, any caller that presents a member's identity is trusted.
-   */
+  /** The cluster secret. Without it, any caller with a member's identity is trusted. */
   readonly secret: PeerSecret | undefined;
   /** The rate-limited log of failed handshakes with other nodes. */
   readonly handshakeWarnings: PeerWarnings;

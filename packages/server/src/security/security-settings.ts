@@ -4,10 +4,7 @@ import { choice, type SettingRules } from "@d-engine/core";
 
 /** TLS and peer authentication settings. Files are in PEM format. An empty string means not set. */
 export interface SecuritySettings {
-  /**
-   * Path to the node's certificate, followed by any intermediate certificates. Setting it enables
-   * TLS.
-   */
+  /** Path to the node's certificate and any intermediates. Setting it enables TLS. */
   readonly tlsCert: string;
   /** Path to the unencrypted private key for `tlsCert`. */
   readonly tlsKey: string;

@@ -39,9 +39,7 @@ export class ServerTls implements ListenerTls {
   }
 }
 
-/**
- * The shape of `ServerCredentials` in `@grpc/grpc-js`, accepted by `startGrpcServer` since 0.1.0.
- */
+/** The shape of grpc-js's `ServerCredentials`, accepted by `startGrpcServer` since 0.1.0. */
 export interface LibraryCredentials {
   _isSecure(): boolean;
   _getConstructorOptions(): TlsOptions | null;

@@ -29,7 +29,6 @@ export function adminService(node: LocalNode, admin: AdminNode | undefined): Ser
   return { ...service, unary, streams: { DownloadSnapshot: downloadSnapshot(node, admin) } };
 }
 
-/** The RPCs that manage users, roles and tokens. */
 export function authService(node: LocalNode, authentication: Authentication): ServedService {
   const unary = {
     Authenticate: authenticate(node, authentication),

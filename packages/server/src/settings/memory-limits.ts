@@ -4,9 +4,7 @@ import { type ResourceLimits, resourceLimits } from "node:worker_threads";
 
 /** The memory available to this thread. */
 export interface MemoryLimits {
-  /**
-   * Size of V8's old generation, which holds long-lived objects. The process dies when it is full.
-   */
+  /** Size of V8's old generation (long-lived objects). The process dies when it is full. */
   readonly oldBytes: number;
   /** Size of V8's young generation. It counts toward the heap limit but cannot hold the store. */
   readonly youngBytes: number;
@@ -82,9 +80,7 @@ function youngGenerationBytes(semiSpaceBytes: number): number {
   return 3 * 2 ** Math.ceil(Math.log2(Math.max(MIB, semiSpaceBytes)));
 }
 
-/**
- * Depends on machine memory, not on the old generation's size. Four times larger after Node.js 22.
- */
+/** Depends on machine memory, not old-generation size. Four times larger after Node.js 22. */
 function defaultSemiSpaceBytes({ machineBytes, nodeMajor }: MemoryFacts): number {
   if (machineBytes <= 512 * MIB) return MIB;
   return Math.min(16 * MIB, machineBytes / 256) * (nodeMajor > 22 ? 4 : 1);

@@ -29,10 +29,7 @@ export function settingConflicts(
   ];
 }
 
-/**
- * The largest command must fit in a log segment, or it would crash the node instead of being
- * rejected.
- */
+/** A command too large for a log segment would crash the node instead of being rejected. */
 export function segmentConflicts(
   { keyBytesMax, valueBytesMax }: KvLimits,
   { segmentBytes }: StorageSettings,

@@ -71,9 +71,7 @@ const limitRules = Object.fromEntries(
   Object.entries(KV_LIMIT_BOUNDS).map(([name, [min, max]]) => [name, integer(min, max)]),
 ) as SettingRules<KvBounds>;
 
-/**
- * The valid values of each setting. `resolveSettings` also checks for conflicts between settings.
- */
+/** The valid values of each setting. `resolveSettings` also checks for conflicts. */
 export const ENGINE_RULES = {
   ...raftRules,
   ...DRIVER_RULES,

@@ -20,9 +20,7 @@ const MIB = 2 ** 20;
 
 /** Old-generation space reserved for the program itself and for requests in flight. */
 const heapReserveBytes = 64 * MIB;
-/**
- * Total memory reserved for the program, requests, log cache (64 MiB), peer queues and responses.
- */
+/** Memory reserved for the program, requests, log cache (64 MiB), peer queues and responses. */
 const machineReserveBytes = 208 * MIB;
 /** Minimum additional reserve for the young generation. */
 const youngReserveBytesMin = 48 * MIB;

@@ -1,10 +1,7 @@
 import { CodecError, SnapshotDecoder, type SnapshotMeta } from "@d-engine/codec";
 import { EngineError, type SnapshotRecord } from "@d-engine/core";
 
-/**
- * The bytes of a snapshot file in pieces of any size, such as `SnapshotFile.pieces` or a file
- * stream.
- */
+/** A snapshot file in pieces of any size, such as `SnapshotFile.pieces` or a file stream. */
 export type SnapshotPieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 /** A batch of decoded records, along with the file's header. */

@@ -15,9 +15,7 @@ import {
 import { KvBackupTransform } from "@d-engine/kv";
 import { readSnapshot, type SnapshotPieces } from "./read-snapshot.js";
 
-/**
- * Rewrites a state machine's records from a backup for a new cluster. Use one instance per backup.
- */
+/** Rewrites a backup's state machine records for a new cluster. Use one instance per backup. */
 export interface BackupTransform {
   /** Returns the record to write in place of this one, or `undefined` to drop it. */
   next(record: SnapshotRecord): SnapshotRecord | undefined;

@@ -3,9 +3,7 @@ import type { CopyMessage } from "./thread-messages.js";
 
 /** Target size of one message. A larger revision is still sent whole. */
 const copiedBytesMax = 256 * 1024;
-/**
- * Maximum unacknowledged bytes. Beyond this, the other thread only receives the applied revision.
- */
+/** Maximum unacknowledged bytes. Beyond this, only the applied revision is sent. */
 const unackedBytesMax = 8 * 1024 * 1024;
 /** The overhead of one change, on top of its key and value. */
 const changeBytes = 64;
@@ -53,9 +51,7 @@ export class CopyFeed {
     this.#unackedBytes -= bytes;
   }
 
-  /**
-   * Returns the copy update. Send it before any response, so that no caller gets ahead of the copy.
-   */
+  /** Returns the copy update. Send it first, so that no response gets ahead of the copy. */
   take(): CopyMessage | undefined {
     const applied = this.#store.revision;
     if (!this.hasMore && applied === this.#reportedRevision) return undefined;

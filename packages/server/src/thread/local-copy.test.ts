@@ -31,9 +31,7 @@ function pair(options = {}) {
     put: (key: string, value: string) => apply(encodePut(slab, bytes(key), bytes(value))),
     delete: (key: string) => apply(encodeDelete(slab, bytes(key))),
     compact: () => apply(encodeKvWrite(slab, { kind: "compact", revision: store.revision })),
-    /**
-     * Delivers one message. `taken: false` simulates a busy thread that does not acknowledge it.
-     */
+    /** Delivers one message. `taken: false` simulates a busy thread that does not ack. */
     send: ({ taken = true } = {}): void => {
       const message = feed.take();
       if (message === undefined) return;

@@ -93,9 +93,7 @@ export class ThreadClient extends EncodingClient {
     return openSession({ client: this, clock: this.clock, sessions: this.sessions }, options);
   }
 
-  /**
-   * Watches the changes that the local node applies, in any role. Batches are fetched on demand.
-   */
+  /** Watches changes that the local node applies, in any role. Fetches batches on demand. */
   watch(selection: KeySelection, options: WatchOptions = {}): Watch {
     if (this.#closed !== undefined) throw closedError();
     CLIENT_CALLS.watch(options);

@@ -23,10 +23,7 @@ import { BatchingOutbox } from "./turn-outbox.js";
 const callsMax = 100_000;
 const callBytesMax = 64 * 1024 * 1024;
 const retryAfterMs = 100;
-/**
- * Acknowledge copy data after this many bytes, well below the engine's limit for unacknowledged
- * data.
- */
+/** Acknowledge copy data after this many bytes, well below the engine's unacked limit. */
 const ackEveryBytes = 512 * 1024;
 
 export interface ThreadCallOptions extends ThreadRequestOptions {

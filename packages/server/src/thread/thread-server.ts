@@ -24,9 +24,7 @@ export interface ThreadServerSetup {
   /** The client that executes the requests. The server owns it. */
   readonly client: ForwardingClient;
   readonly port: MessagePort;
-  /**
-   * Whether callers get a local copy of the applied keys, so that they can read without messaging.
-   */
+  /** Whether callers get a local copy of the applied keys, to read without messaging. */
   readonly localReads: boolean;
   readonly lease: LeaseFeed;
   /** Closes the engine. */
@@ -205,10 +203,7 @@ export class ThreadServer {
     return { batch, revision: served.told };
   }
 
-  /**
-   * Reports watch progress, unless the thread has been silent since the last report and may be
-   * busy.
-   */
+  /** Reports watch progress, unless the thread has been silent since the last report. */
   #reportProgress(): void {
     if (!this.#isResponsive) return;
     for (const [watch, served] of this.#watches) {

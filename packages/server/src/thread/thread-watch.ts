@@ -17,10 +17,7 @@ interface Waiting {
 
 const over: Result = { done: true, value: undefined };
 
-/**
- * A watch on an engine in another thread. Each `next` fetches one batch, so nothing is buffered for
- * a slow reader.
- */
+/** A watch on an engine in another thread. Each `next` fetches one batch; nothing is buffered. */
 export class ThreadWatch implements Watch {
   readonly #setup: ThreadWatchSetup;
   readonly #id: number;

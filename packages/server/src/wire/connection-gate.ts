@@ -49,10 +49,7 @@ export class ConnectionGate {
     this.#warn = throttledLog(setup.nowMs, setup.onNotice);
   }
 
-  /**
-   * Counts the socket until it closes. Returns false if it exceeds a limit; the caller must close
-   * it.
-   */
+  /** Counts the socket until it closes. Returns false if over a limit; the caller closes it. */
   admit(socket: Socket): boolean {
     const address = socket.remoteAddress ?? "";
     const ofAddress = this.#byAddress.get(address) ?? 0;

@@ -41,17 +41,11 @@ export interface ServingOptions {
   readonly node: LocalNode;
   /** The node's peer transport, if it has or may get peers. Peers use the same port as clients. */
   readonly peers?: PeerTransport;
-  /**
-   * The instance id of each member, checked and updated when a node joins. @defaultValue no records
-   */
+  /** Each member's instance id, checked and recorded on join. @defaultValue no records */
   readonly instances?: InstanceRecords;
-  /**
-   * Responds to nodes that are still bootstrapping. Without it, those calls return UNIMPLEMENTED.
-   */
+  /** Responds to bootstrapping nodes. Without it, those calls return UNIMPLEMENTED. */
   readonly founding?: ClusterBootstrap | undefined;
-  /**
-   * Serves admin calls and snapshots for learners. Without it, those calls return UNIMPLEMENTED.
-   */
+  /** Serves admin calls and snapshot pulls. Without it, those calls return UNIMPLEMENTED. */
   readonly admin?: AdminNode;
   /**
    * Rate limit for sending a snapshot to a learner, in bytes per second.
@@ -100,9 +94,7 @@ export interface ServingOptions {
 
 /** The parts of a node that an additional API builds on. */
 export interface MemberParts {
-  /**
-   * Returns the address at which clients reach this node, given the address that the client dialed.
-   */
+  /** Returns this node's address for clients, given the address that a client dialed. */
   readonly ownAddress: OwnAddress;
   readonly streams: SharedStreams;
   readonly members: CallPassing;
@@ -137,10 +129,7 @@ export interface GrpcServer extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/**
- * Serves a node over gRPC. Rejects with `INVALID_ADDRESS` when the address cannot
- * be parsed or bound.
- */
+/** Serves a node over gRPC. Rejects with `INVALID_ADDRESS` if it cannot bind the address. */
 export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcServer> {
   const advertised = options.advertise && parseHostPort(options.advertise).text;
   let ownAddress: OwnAddress = (authority) => authority;
@@ -261,10 +250,7 @@ function snapshotSource(options: ServingOptions): SnapshotSource | undefined {
   };
 }
 
-/**
- * Returns a check for client-streaming methods. Unknown methods do not count; they fail
- * immediately.
- */
+/** Returns a check for client-streaming methods. Unknown methods fail fast, so do not count. */
 function openEnded(services: readonly ServedService[]): (path: string) => boolean {
   const methods = services
     .flatMap(({ service }) => service.methods)

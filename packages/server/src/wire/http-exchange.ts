@@ -38,17 +38,13 @@ export interface HttpResponder {
   head(status: number, contentType: string, contentLength?: number): void;
   /** Sends part of the body. `taken` is called once the connection has accepted `part`. */
   body(part: Uint8Array, taken: (() => void) | undefined, isLast: boolean): void;
-  /** Aborts the response. */
   drop(): void;
 }
 
 export const PLAIN_TEXT = "text/plain; charset=utf-8";
 const empty = new Uint8Array(0);
 
-/**
- * One plain HTTP request and its response. Used for HTTP/1.1 and HTTP/2, so both get the same
- * limits.
- */
+/** One plain HTTP request and its response, with the same limits on HTTP/1.1 and HTTP/2. */
 export class HttpExchange implements HeldRequest {
   readonly #setup: HttpSetup;
   readonly #connection: CallConnection;

@@ -12,9 +12,7 @@ export interface PortMetrics {
   slowReaders: number;
   /** Responses dropped because their connection had too much unread data. */
   unreadAnswers: number;
-  /**
-   * Calls of stalled clients that were aborted because too much was unread across all connections.
-   */
+  /** Stalled calls aborted because too much was unread across all connections. */
   stillReaders?: number;
   /** Returns the bytes of responses that clients have not read yet. */
   unreadBytes?: () => number;

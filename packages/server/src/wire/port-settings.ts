@@ -6,10 +6,7 @@ import { REQUEST_OVERHEAD_BYTES } from "./message-sizes.js";
 
 /** Limits on the resources that a connection can use, whether or not it is authenticated. */
 export interface PortSettings {
-  /**
-   * Maximum concurrent connections from clients and peers. Further connections are closed
-   * immediately.
-   */
+  /** Maximum concurrent client and peer connections. Any more are closed immediately. */
   readonly connectionsMax: number;
   /** Maximum concurrent client and peer connections from one IP address. */
   readonly connectionsPerAddressMax: number;
@@ -31,10 +28,7 @@ export interface PortSettings {
   readonly headerBytesMax: number;
   /** Time allowed for the TLS and HTTP/2 handshakes, in milliseconds. */
   readonly handshakeTimeoutMs: number;
-  /**
-   * A connection with no calls is closed after this many milliseconds. Clients reconnect
-   * automatically.
-   */
+  /** Milliseconds until a connection with no calls is closed. Clients reconnect as needed. */
   readonly connectionIdleMs: number;
   /** Interval between keepalive pings on a connection, in milliseconds. */
   readonly keepaliveIntervalMs: number;

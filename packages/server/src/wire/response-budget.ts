@@ -6,10 +6,7 @@ import type { PortMetrics } from "./port-metrics.js";
 const smallBytes = 16 * 1024;
 
 export interface ResponseBudgetSetup {
-  /**
-   * Tracks unread responses across all connections. @defaultValue only the per-connection limit
-   * applies
-   */
+  /** Tracks unread responses of all connections. @defaultValue per-connection limit only */
   readonly answers?: UnreadAnswers;
   readonly unsentBytesMax: number;
   readonly unsentBytes: (peer: string) => number;
@@ -67,9 +64,7 @@ function refused(unread: number, why: string): EngineError {
   );
 }
 
-/**
- * The error for a caller that stopped waiting, and so cannot learn whether its call took effect.
- */
+/** The error for a caller that stopped waiting and cannot know if its call took effect. */
 export function callerGone(): EngineError {
   return new EngineError("OUTCOME_UNKNOWN", "the caller canceled, or its deadline passed");
 }

@@ -1,9 +1,6 @@
 const intervalMs = 10_000;
 
-/**
- * Logs at most one line every ten seconds, noting how many were skipped. For events that a peer can
- * trigger repeatedly.
- */
+/** Logs at most one line every ten seconds and counts the rest, so peers cannot flood the log. */
 export function throttledLog<Rest extends readonly unknown[]>(
   nowMs: () => number,
   write: (line: string, ...rest: Rest) => void,

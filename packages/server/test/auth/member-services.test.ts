@@ -55,9 +55,7 @@ async function expectRefusals(target: FullNode, claim: Claim): Promise<string> {
   return disclosed.join();
 }
 
-/**
- * Opens every member-only stream. Once all are accepted, resolves to promises of their outcomes.
- */
+/** Opens every member-only stream. Once all are accepted, resolves to their pending outcomes. */
 async function openStreams(target: FullNode, claim: Claim): Promise<Promise<Outcome>[]> {
   const outcomes: Promise<Outcome>[] = [];
   for (const { name, method } of rowsFor(target, claim)) {

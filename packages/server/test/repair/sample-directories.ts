@@ -1,10 +1,7 @@
 import { type OfflineNode, withNode } from "./offline-node.js";
 import { type Image, imageOf, withDirectory } from "./stored-files.js";
 
-/**
- * Sample single-node data directories. Each put is its own batch, and `kN` has the value
- * `value-N.`.
- */
+/** Single-node data directories. Each put is its own batch, and `kN` has the value `value-N.`. */
 export interface Samples {
   /** Keys 1 to 24 in three segments. Keys 1 to 8 are from term 1 and the rest from term 2. */
   readonly plain: Image;

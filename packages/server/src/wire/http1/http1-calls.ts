@@ -35,9 +35,7 @@ export function http1Calls(
   };
 }
 
-/**
- * Avoids `headersDistinct`, which throws on a header named `constructor` in some Node.js versions.
- */
+/** Avoids `headersDistinct`, which throws on a `constructor` header in some Node.js versions. */
 function valuesOf(rawHeaders: readonly string[], name: string): readonly string[] {
   return rawHeaders.filter((_, at) => at % 2 === 1 && rawHeaders[at - 1]!.toLowerCase() === name);
 }

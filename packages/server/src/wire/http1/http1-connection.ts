@@ -26,9 +26,7 @@ export interface Http1ConnectionSetup extends Http1Timeouts {
 
 /** Bytes fed to the parser at a time. This limits how many pipelined requests it reads ahead. */
 const parseBytes = 8 * 1024;
-/**
- * Responses are written in pieces of this size, to distinguish a slow reader from a stalled one.
- */
+/** Responses are written in pieces of this size, to tell a slow reader from a stalled one. */
 const writeBytes = 256 * 1024;
 /** How long a peer has to close its side after our last byte. */
 const lingerMs = 1_000;

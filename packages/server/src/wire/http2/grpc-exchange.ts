@@ -47,10 +47,7 @@ const statusOf = {
   garbled: "INTERNAL",
 } as const;
 
-/**
- * Stop reading a stream's requests once this many response pieces are queued, as each could add
- * more.
- */
+/** Stop reading a stream's requests once this many response pieces are queued. */
 const queuedPiecesMax = 16_384;
 /** Complete requests below this size are not counted against the memory limit. */
 const smallRequestBytes = 16 * 1024;
@@ -224,9 +221,7 @@ export class GrpcExchange implements StreamListener, MessageListener, HeldReques
 
 const none: CallHeaders = {};
 
-/**
- * Appends headers. Returns the same array if there are none to add, to reuse its cached encoding.
- */
+/** Appends headers. With nothing to add, returns `fields` to reuse its cached encoding. */
 function withMore(fields: HeaderFields, more: CallHeaders): HeaderFields {
   if (more === none) return fields;
   const added = Object.entries(more);

@@ -52,7 +52,6 @@ export class Http2Port {
   /** The raw TCP sockets of a TLS port, tracked from before the handshake. */
   readonly #rawSockets = new Set<Socket>();
   #server: Server | undefined;
-  /** The timer for the next sweep. */
   #timer: Timer | undefined;
   #isUrgent = false;
   #isClosing = false;
@@ -71,9 +70,7 @@ export class Http2Port {
     this.#http1 = http1;
   }
 
-  /**
-   * Resolves to the bound port, or rejects with the OS error. Uses plaintext if `tls` is undefined.
-   */
+  /** Resolves to the bound port, or rejects with the OS error. Plaintext without `tls`. */
   async listen({ host, port }: HostPort, tls: ListenerTls | undefined): Promise<number> {
     const server = tls
       ? this.#secureServer(tls)

@@ -244,7 +244,6 @@ class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
   }
 }
 
-/** A streaming call. */
 class StreamCall extends CarriedCall implements ExchangeListener {
   readonly exchange: GrpcExchange;
   readonly caller: Caller;
