@@ -12,7 +12,7 @@ import { AppliedConfiguration } from "./membership/applied-configuration.js";
 import { VirtualClock } from "./testing/virtual-clock.js";
 
 describe("ApplyPipeline", () => {
-  it("looks at the clock early, as a few entries may be much work (scenario 70)", async () => {
+  it("checks the clock early in a slice, because a few entries can be slow", async () => {
     const clock = new VirtualClock();
     const machine = slowMachine(clock, 4);
     const slices: number[] = [];
@@ -27,7 +27,7 @@ describe("ApplyPipeline", () => {
 });
 
 describe("ApplyPipeline.drop", () => {
-  it("forgets what waits, and goes on behind what has replaced it", async () => {
+  it("discards queued entries and resumes after the state that replaced them", async () => {
     const clock = new VirtualClock();
     const machine = slowMachine(clock, 1);
     const pipeline = pipelineOver(machine, clock, 1, () => undefined);
@@ -42,7 +42,7 @@ describe("ApplyPipeline.drop", () => {
   });
 });
 
-/** Every entry takes it some time. */
+/** A state machine that takes `entryMs` to apply each entry. */
 function slowMachine(clock: VirtualClock, entryMs: number) {
   const machine = {
     lastApplied: 0 as LogIndex,

@@ -9,35 +9,35 @@ import {
 import { Fifo } from "./fifo.js";
 import type { AppliedConfiguration } from "./membership/applied-configuration.js";
 
-/** Nothing is left; there is more; or the last part of a long entry was done. */
+/** Why a run of applies ended: the queue is empty, more remain, or a multi-part entry finished. */
 type StretchEnd = "all" | "more" | "long entry";
 
 export interface ApplyPipelineSetup<Result> {
   readonly stateMachine: StateMachine<Result>;
-  /** Follows the entries as they are applied. */
+  /** Tracks the configuration as entries are applied. */
   readonly configuration: AppliedConfiguration;
   readonly clock: Clock;
-  /** Longest time that applying keeps the event loop at a stretch. */
+  /** Longest time that one slice may block the event loop. */
   readonly sliceMs: number;
-  /** After each entry; `result` is `undefined` for an entry without a command. */
+  /** Called after each entry. `result` is `undefined` for an entry without a command. */
   readonly onEntry: (entry: Entry, result: Result | undefined) => void;
-  /** At the end of each slice: the state machine holds everything up to here. */
+  /** Called at the end of each slice with the last applied index. */
   readonly onSlice: (upTo: LogIndex) => void;
-  /** After each slice, also one within an entry: how long it has taken. */
+  /** Called with the duration of each slice, even one that ends in the middle of an entry. */
   readonly onWorked?: (tookMs: number) => void;
-  /** The state machine threw, which it must not: the node cannot go on. */
+  /** Called if the state machine throws, which is fatal for the node. */
   readonly onError: (error: unknown) => void;
-  /** Turns what applying an entry threw into the error for `onError`. @defaultValue no change */
+  /** Maps an error thrown by an apply to the error for `onError`. @defaultValue no change */
   readonly explain?: (index: LogIndex, error: unknown) => unknown;
 }
 
 /**
- * Feeds committed entries to the state machine, in log order. Normally at once; a long run is cut
- * into slices, between which the event loop turns and heartbeats go out. So is a long entry, if the
- * state machine applies it in parts; when it is done the slice ends, so that waiting reads get a turn
- * before the next one begins.
+ * Applies committed entries to the state machine in log order, normally right away. A long run is
+ * split into slices so that the event loop can send heartbeats in between. A long entry is split
+ * too, if the state machine applies it in parts. The slice ends when such an entry finishes, so
+ * that waiting reads run before the next entry starts.
  *
- * What waits here is held by the core's cache as well, which bounds it.
+ * The queue is bounded because the core's cache, which has a limit, holds the same entries.
  */
 export class ApplyPipeline<Result> {
   readonly #setup: ApplyPipelineSetup<Result>;
@@ -57,12 +57,12 @@ export class ApplyPipeline<Result> {
     return this.#setup.stateMachine.lastApplied;
   }
 
-  /** How often a run was cut to let the event loop turn. */
+  /** Number of times that applying paused to yield to the event loop. */
   get slices(): number {
     return this.#slices;
   }
 
-  /** Whether the state machine has done a part of an entry, and not the rest. */
+  /** Whether the state machine has applied only part of the current entry. */
   get isWithinEntry(): boolean {
     return this.#isWithinEntry;
   }
@@ -73,14 +73,14 @@ export class ApplyPipeline<Result> {
     if (!this.#sliceScheduled) this.#runSlice();
   }
 
-  /** Forgets what waits: the state was replaced by one that holds it already. */
+  /** Discards queued entries after a snapshot that includes them has replaced the state. */
   drop(): void {
     while (this.#runs.shift() !== undefined);
     this.#offset = 0;
     this.#isWithinEntry = false;
   }
 
-  /** After this nothing is applied any more. */
+  /** Stops applying entries permanently. */
   stop(): void {
     this.#stopped = true;
   }
@@ -93,7 +93,7 @@ export class ApplyPipeline<Result> {
     try {
       let end: StretchEnd;
       let stretch = stretchEntriesMin;
-      // At least one stretch a slice, so that a clock at its bound cannot stop all progress.
+      // Always apply at least once, so that a slice makes progress even if its time is already up.
       do {
         end = this.#applyStretch(stretch);
         stretch = Math.min(stretch * 2, stretchEntriesMax);
@@ -108,7 +108,7 @@ export class ApplyPipeline<Result> {
     if (this.lastApplied !== before) onSlice(this.lastApplied);
   }
 
-  /** Applies up to so many entries, fewer when one of them is long. */
+  /** Applies up to `entries` entries, stopping early at a multi-part entry. */
   #applyStretch(entries: number): StretchEnd {
     const { onEntry } = this.#setup;
     for (let left = entries; left > 0; left -= 1) {
@@ -149,7 +149,7 @@ export class ApplyPipeline<Result> {
   }
 }
 
-/** Applies one entry, or moves past it when it carries no command. Entries come without gaps. */
+/** Applies one entry, or skips it if it has no command. Entries must be contiguous. */
 export function applyEntry<Result>(
   stateMachine: StateMachine<Result>,
   configuration: AppliedConfiguration,
@@ -161,7 +161,7 @@ export function applyEntry<Result>(
   }
 }
 
-/** The same, or only a part of it: then it returns `APPLY_AGAIN`, and has to be called again. */
+/** Like `applyEntry`, but may apply only one part and return `APPLY_AGAIN` to be called again. */
 export function applyPart<Result>(
   stateMachine: StateMachine<Result>,
   configuration: AppliedConfiguration,
@@ -170,7 +170,9 @@ export function applyPart<Result>(
   const { index, payload } = entry;
   const { lastApplied } = stateMachine;
   if (index !== lastApplied + 1) {
-    throw new InvariantViolation(`entry ${index} after ${lastApplied} in the state machine`);
+    throw new InvariantViolation(
+      `cannot apply entry ${index}: the last applied entry is ${lastApplied}`,
+    );
   }
   if (payload.kind === "command") return stateMachine.apply(index, payload.command);
   const changed = configuration.follow(entry);
@@ -180,8 +182,8 @@ export function applyPart<Result>(
 }
 
 /**
- * Entries between two looks at the clock: well under a millisecond of plain writes at the most. A
- * slice begins with few, since one entry may expire a thousand keys.
+ * Entries applied between clock checks. The maximum is well under a millisecond of plain writes. A
+ * slice starts with the minimum, since one entry can expire a thousand keys.
  */
 const stretchEntriesMin = 2;
 const stretchEntriesMax = 64;

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { ClusterTime, type StampSource } from "./cluster-time.js";
 import { VirtualClock } from "./testing/virtual-clock.js";
 
-/** Commands of one byte are plain, of two they are stamped with the second. */
+/** One-byte commands have no timestamp; two-byte commands carry it in the second byte. */
 function sourceAt(lastStampMs: number): StampSource {
   return { lastStampMs, stampOf: (command) => command[1] };
 }
@@ -16,7 +16,7 @@ function stamped(...stamps: (number | undefined)[]): Entry[] {
   }));
 }
 
-/** A node that has recovered a state with this stamp. */
+/** Cluster time on a node that has recovered a state with this timestamp. */
 function timeAt(stampMs: number, clock = new VirtualClock()) {
   const time = new ClusterTime(clock, sourceAt(stampMs));
   time.restored();
@@ -24,7 +24,7 @@ function timeAt(stampMs: number, clock = new VirtualClock()) {
 }
 
 describe("ClusterTime", () => {
-  it("is the highest stamp and the time since it was received (R15)", async () => {
+  it("returns the highest timestamp plus the time since it was received", async () => {
     const { time, clock } = timeAt(0);
     await clock.advance(70);
     time.received(stamped(undefined, 100, 90), false);
@@ -34,13 +34,13 @@ describe("ClusterTime", () => {
     expect(time.nowMs()).toBe(150);
   });
 
-  it("begins above zero, so that every stamp shows", () => {
+  it("starts above zero, so that every timestamp is nonzero", () => {
     const { time } = timeAt(0);
     expect(time.nowMs()).toBe(1);
     expect(time.newestStampMs).toBe(0);
   });
 
-  it("goes on from the stamps of state and log after a restart, time while down left out", () => {
+  it("resumes from the stored timestamps after a restart, excluding downtime", () => {
     const { time, clock } = timeAt(40);
     time.restored(stamped(60, undefined, 50));
     expect(time.nowMs()).toBe(60);
@@ -48,7 +48,7 @@ describe("ClusterTime", () => {
     expect(time.nowMs()).toBe(70);
   });
 
-  it("goes on from an installed snapshot only if that knows another stamp", async () => {
+  it("resets to an installed snapshot only if its timestamp differs", async () => {
     const clock = new VirtualClock();
     const source = { ...sourceAt(0), lastStampMs: 50 };
     const time = new ClusterTime(clock, source);
@@ -63,7 +63,7 @@ describe("ClusterTime", () => {
     expect(time.nowMs()).toBe(120);
   });
 
-  it("never takes notice of the wall clock (scenario 41)", async () => {
+  it("ignores the wall clock", async () => {
     const { time, clock } = timeAt(50);
     clock.setWall(24 * 3_600_000);
     expect(time.nowMs()).toBe(50);
@@ -72,13 +72,13 @@ describe("ClusterTime", () => {
     expect(time.nowMs()).toBe(55);
   });
 
-  it("counts a pause of the node (scenario 64)", () => {
+  it("includes the time that the process was paused", () => {
     const { time, clock } = timeAt(50);
     clock.stall(7_000);
     expect(time.nowMs()).toBe(7_050);
   });
 
-  it("loses nothing to the way of its own stamps into the log while it leads (T2)", async () => {
+  it("loses no time on a leader between stamping and logging an entry", async () => {
     const { time, clock } = timeAt(1);
     for (let written = 0; written < 100; written += 1) {
       const stampMs = time.nowMs();
@@ -89,7 +89,7 @@ describe("ClusterTime", () => {
     expect(time.nowMs()).toBe(91);
   });
 
-  it("is corrected by each stamp of a leader, so that a fast clock gains for no longer", async () => {
+  it("resyncs to each leader timestamp, so that clock drift does not accumulate", async () => {
     const { time, clock } = timeAt(1);
     for (let second = 1; second <= 20; second += 1) {
       await clock.advance(20);
@@ -98,7 +98,7 @@ describe("ClusterTime", () => {
     }
   });
 
-  it("is not moved by a stamp below the highest one, of a leader that knew less", async () => {
+  it("ignores a timestamp below the highest one from a leader that was behind", async () => {
     const { time, clock } = timeAt(100);
     await clock.advance(10);
     time.received(stamped(99, 100), false);
@@ -107,7 +107,7 @@ describe("ClusterTime", () => {
   });
 
   it.each(["entries", "a snapshot"])(
-    "forgets a stamp that %s of another leader replaced (T1, R18)",
+    "discards a timestamp overwritten by %s from another leader",
     async (by) => {
       const clock = new VirtualClock();
       const source = { ...sourceAt(0), lastStampMs: 10 };
@@ -128,7 +128,7 @@ describe("ClusterTime", () => {
     },
   );
 
-  it("goes on without a jump when the node begins to lead (scenario 64)", async () => {
+  it("does not jump when the node becomes leader", async () => {
     const { time, clock } = timeAt(1);
     time.received(stamped(100), false);
     await clock.advance(30);
@@ -138,7 +138,7 @@ describe("ClusterTime", () => {
     expect(time.nowMs()).toBe(130);
   });
 
-  it("looks at no entry of a state machine without stamps", () => {
+  it("ignores entries if the state machine has no timestamps", () => {
     const time = new ClusterTime(new VirtualClock());
     time.restored(stamped(50));
     time.received(stamped(100), false);

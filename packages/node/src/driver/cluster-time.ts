@@ -1,73 +1,75 @@
 import type { Clock, Entry } from "@d-engine/core";
 
-/** Where stamps are found: in commands, and in the state that came of them. */
+/** Reads timestamps from commands and from the applied state. */
 export interface StampSource {
-  /** The stamp that a leader gave to this command of the log, if it did. */
+  /** Returns the timestamp that a leader put on this command, if any. */
   stampOf(command: Uint8Array): number | undefined;
-  /** The highest stamp in the state; 0 before the first. */
+  /** The highest timestamp in the state, or 0 if there is none. */
   readonly lastStampMs: number;
 }
 
-/** What a cluster without a single stamp begins at. */
+/** Cluster time before the first timestamp is logged. */
 const originMs = 1;
 
 /**
- * The time of the cluster (rule R15): the highest stamp in the log, plus the monotonic time since
- * it was received here. The leader writes stamps from it, and never below one in its log, so
- * deadlines survive a change of leader, restarts and pauses; a wall clock never counts, nor does
- * the time in which no node of the cluster runs.
+ * Cluster time is the highest timestamp in the log plus the monotonic time since this node received
+ * it. The leader stamps commands with it, never below a timestamp in its log, so deadlines survive
+ * leader changes, restarts and pauses. Wall clocks are never used, and time stops while the whole
+ * cluster is down (rule: cluster-time).
  *
- * While this node leads it stamps by its own reading, which then only grows: to begin anew at each
- * of its own stamps would lose the time between stamping and writing, thousands of times a second.
- * A follower begins anew at every higher stamp. So its clock may be fast or slow for the time
- * between two stamps only, and not for as long as the cluster runs.
+ * A leader does not resync to its own timestamps, because it would lose the time between stamping
+ * and writing thousands of times a second. A follower resyncs to every higher timestamp, so its
+ * clock drift accumulates only between two timestamps.
  *
- * A stamp may leave the log, overwritten by a leader whose time is behind because it was down. A node
- * that went on from such a stamp would, once elected, end the leases that this leader has just renewed.
- * So it also begins anew at the first stamp of another term, and at that of an installed snapshot.
- * Invariant: the time is never below the highest stamp.
+ * A timestamp can be overwritten by a new leader whose time is behind because it was down. A node
+ * that kept counting from the overwritten timestamp would, once elected, expire leases that this
+ * leader has just renewed. So a node also resyncs to the first timestamp of a different term, and
+ * to that of an installed snapshot. Invariant: cluster time is never below the highest timestamp.
  */
 export class ClusterTime {
   readonly clock: Clock;
   readonly #source: StampSource | undefined;
   #newestStampMs = 0;
-  /** Of the entry with that stamp; 0 if it is not known. */
+  /** Term of the entry with the newest timestamp, or 0 if unknown. */
   #stampTerm = 0;
-  /** The time of the cluster at `#baseAtMs` of the clock. */
+  /** Cluster time at the moment the local clock read `#baseAtMs`. */
   #baseMs = originMs;
   #baseAtMs: number;
 
-  /** Without a source no entry is looked at. */
+  /** Entries are ignored if there is no `source`. */
   constructor(clock: Clock, source?: StampSource) {
     this.clock = clock;
     this.#source = source;
     this.#baseAtMs = clock.nowMs();
   }
 
-  /** Whether there are stamps to be followed. */
+  /** Whether the state machine uses timestamps. */
   get follows(): boolean {
     return this.#source !== undefined;
   }
 
-  /** Whole milliseconds, at least the highest stamp in the log. */
+  /** Returns whole milliseconds, never less than the highest timestamp in the log. */
   nowMs(): number {
     return Math.floor(this.#baseMs + this.clock.nowMs() - this.#baseAtMs);
   }
 
-  /** The highest stamp in log and state; 0 when there is none. */
+  /** The highest timestamp in the log and state, or 0 if there is none. */
   get newestStampMs(): number {
     return this.#newestStampMs;
   }
 
-  /** The state was replayed or replaced; `behind` are the entries of the log that it lacks. */
-  restored(behind: readonly Entry[] = []): void {
+  /** Resyncs after the state is replayed or replaced. `unapplied` holds the unapplied log entries. */
+  restored(unapplied: readonly Entry[] = []): void {
     if (this.#source === undefined) return;
-    const stampMs = Math.max(this.#source.lastStampMs, highestStamp(this.#source, behind).stampMs);
+    const stampMs = Math.max(
+      this.#source.lastStampMs,
+      highestStamp(this.#source, unapplied).stampMs,
+    );
     this.#stampTerm = 0;
-    if (stampMs > 0 && stampMs !== this.#newestStampMs) this.#see(stampMs);
+    if (stampMs > 0 && stampMs !== this.#newestStampMs) this.#resync(stampMs);
   }
 
-  /** Entries are handed to the log; `own` when this node leads, and so has stamped them. */
+  /** Tracks appended entries. `own` is true if this node is the leader that stamped them. */
   received(entries: readonly Entry[], own: boolean): void {
     if (this.#source === undefined) return;
     const { stampMs, term } = highestStamp(this.#source, entries);
@@ -75,17 +77,17 @@ export class ClusterTime {
     if (stampMs <= (mayReplace ? this.#source.lastStampMs : this.#newestStampMs)) return;
     this.#stampTerm = term;
     if (own && stampMs <= this.nowMs()) this.#newestStampMs = stampMs;
-    else this.#see(stampMs);
+    else this.#resync(stampMs);
   }
 
-  #see(stampMs: number): void {
+  #resync(stampMs: number): void {
     this.#newestStampMs = stampMs;
     this.#baseMs = stampMs;
     this.#baseAtMs = this.clock.nowMs();
   }
 }
 
-/** With the term of its entry; 0 when none of the entries has one. */
+/** Returns the highest timestamp and its entry's term, or zeros if no entry has a timestamp. */
 function highestStamp(source: StampSource, entries: readonly Entry[]) {
   const highest = { stampMs: 0, term: 0 };
   for (const { payload, term } of entries) {

@@ -58,33 +58,33 @@ export interface CoreLoopSetup<Result> {
   readonly events: CoreLoopEvents<Result>;
 }
 
-/** What the loop reports. Called in the order of the core's effects, never from within each other. */
+/** Callbacks of the loop. They run in the order of the core's effects and are never nested. */
 export interface CoreLoopEvents<Result> {
   reply(reply: Reply): void;
   /** One entry was applied; `result` is `undefined` for an entry without a command. */
   entryApplied(entry: Entry, result: Result | undefined): void;
-  /** The state machine was at work for so long. */
+  /** Reports how long the state machine spent applying. */
   applyTook(tookMs: number): void;
-  /** The state machine holds everything up to here. */
+  /** All entries through `upTo` have been applied. */
   applied(upTo: LogIndex): void;
   roleChanged(change: RoleChange): void;
   snapshotWork(work: SnapshotWork): void;
-  /** A step and all its effects are done. */
+  /** Called after a step and all of its effects. */
   stepped(): void;
   room(available: boolean): void;
-  /** Another member says that the entry `by` took this node out of the cluster. */
+  /** Another member reports that entry `by` removed this node from the cluster. */
   removed(by: LogIndex): void;
-  /** The node can not go on. Nothing is reported afterwards. */
+  /** Reports a fatal error. No other callback follows. */
   failed(error: Error): void;
 }
 
 /**
- * Runs the core against its ports: one input at a time, each with the time at which it is taken up
- * (rule R1), and every effect at the moment at which it is allowed. What rests on the disk waits
- * here for the batch it rests on (I11).
+ * Connects the Raft core to the log, transport and state machine. Feeds it one input at a time,
+ * stamped with the time of processing (rule: monotonic-time), and performs each effect as soon as
+ * that is safe. A message that depends on a disk write is held until its batch is durable.
  */
 export class CoreLoop<Result> {
-  /** Takes an input up now, or after the one in hand. Ignored after `stop` or a failure. */
+  /** Processes an input now, or after the current one. Ignored after `stop` or a failure. */
   readonly post: (event: InputEvent) => void;
   readonly #setup: CoreLoopSetup<Result>;
   readonly #mailbox: Mailbox;
@@ -94,8 +94,8 @@ export class CoreLoop<Result> {
   #persisted = 0 as BatchId;
   /** The newest batch handed to the log. */
   #written = 0 as BatchId;
-  /** The newest commit index that the log was told of. */
-  #commitTold = 0 as LogIndex;
+  /** The newest commit index passed to the log. */
+  #reportedCommit = 0 as LogIndex;
   #stopped = false;
   readonly room = new DiskRoom();
   readonly latencies: Latencies;
@@ -123,13 +123,13 @@ export class CoreLoop<Result> {
       onSlice: (upTo) => this.#applied(upTo),
       onWorked: (tookMs) => events.applyTook(tookMs),
       onError: (error) => this.fail(error),
-      // The uncommitted end of the stored log is applied here, right after the start.
+      // The uncommitted tail of the stored log is applied here, just after startup.
       explain: (index, error) =>
         index <= log.recovered.last.index ? entryFailure(log, index, error) : error,
     });
   }
 
-  /** Listens to log and transport. Called once. */
+  /** Starts listening to the log and the transport. Call only once. */
   start(): void {
     const { node, log, transport, reachable, silence, counters, observer, events } = this.#setup;
     const { takingPart } = this.#setup;
@@ -157,12 +157,12 @@ export class CoreLoop<Result> {
     });
   }
 
-  /** An installed snapshot holds what waits to be applied: it must not happen twice. */
+  /** Drops queued entries that an installed snapshot includes, so they are not applied twice. */
   dropApplies(): void {
     this.#pipeline.drop();
   }
 
-  /** After this nothing is stepped, sent, applied or reported any more. */
+  /** Stops all stepping, sending, applying and reporting. */
   stop(): void {
     this.#stopped = true;
     this.#setup.lease?.ended();
@@ -170,7 +170,7 @@ export class CoreLoop<Result> {
     this.#pipeline.stop();
   }
 
-  /** Whether the log is at work on a batch. */
+  /** Whether a batch is being written to the log. */
   get writing(): boolean {
     return this.#written > this.#persisted;
   }
@@ -180,9 +180,7 @@ export class CoreLoop<Result> {
     return this.#pipeline.isWithinEntry;
   }
 
-  /**
-   * Whether another thread answers by a lease that ends: only ticks tell it that the machine has slept.
-   */
+  /** Whether another thread serves reads under an expiring lease. Only ticks detect a sleep. */
   get leaseIsWatched(): boolean {
     const { lease, node } = this.#setup;
     return lease?.isFollowed === true && Number.isFinite(node.leaseUntilMs);
@@ -200,23 +198,23 @@ export class CoreLoop<Result> {
     const { node, clock, reachable, silence, counters, events, lease } = this.#setup;
     counters.steps += 1;
     const effects = node.step(inputOf(event, clock.nowMs()));
-    // Before a follower hears of a commit, or of leadership that it may take.
+    // Update the lease before a follower learns of a commit or a leadership transfer.
     lease?.stepped(node);
     this.#perform(effects, event.kind === "propose");
     if (event.kind === "tick") {
       reachable.review();
       silence.review();
     }
-    if (node.commitIndex > this.#commitTold) this.#tellCommit(node.commitIndex);
+    if (node.commitIndex > this.#reportedCommit) this.#reportCommit(node.commitIndex);
     if (!this.#stopped) events.stepped();
   }
 
   #perform(effects: Effects, proposed: boolean): void {
     const { reachable, clock, counters, events } = this.#setup;
-    // Before anything is sent: a new member must be known to the transport.
+    // The transport must know a new member before anything is sent to it.
     if (effects.configuration !== undefined) reachable.update(effects.configuration);
     if (effects.append.length > 0) this.#logged(effects.append);
-    // Messages first: the way over the followers' disks is longer than that over our own.
+    // Send first: a round trip through the followers' disks takes longer than our own write.
     for (const envelope of effects.send) this.#send(envelope);
     if (effects.batch > this.#written) this.#write(effects, proposed);
     if (effects.sendAfterPersist.length > 0) {
@@ -228,7 +226,7 @@ export class CoreLoop<Result> {
       if (effects.roleChange.role !== "leader") this.latencies.deposed();
       events.roleChanged(effects.roleChange);
     }
-    // Before `apply`: an entry must have its waiters when it is applied.
+    // Reply before applying, so that an entry's waiters are registered when it is applied.
     for (const reply of effects.replies) events.reply(reply);
     if (effects.lostLog !== undefined) this.#setup.onLostLog?.(effects.lostLog);
     for (const request of effects.readLog) this.#readLog(request);
@@ -260,9 +258,9 @@ export class CoreLoop<Result> {
     log.write({ batch, hardState, reset, entries, commitIndex: node.commitIndex });
   }
 
-  /** So that a log that goes idle, or is closed, knows that its last entries are committed. */
-  #tellCommit(commitIndex: LogIndex): void {
-    this.#commitTold = commitIndex;
+  /** Lets the log record that its last entries are committed when it goes idle or closes. */
+  #reportCommit(commitIndex: LogIndex): void {
+    this.#reportedCommit = commitIndex;
     this.#setup.log.committed?.(commitIndex);
   }
 
@@ -291,17 +289,17 @@ export class CoreLoop<Result> {
     log.read(from, to, bytesMax).then(
       (entries) => this.post({ kind: "logRead", peer, from, entries }),
       (error: unknown) => {
-        // Purged meanwhile is expected, anything else is not; the peer can be served neither way.
+        // Only a concurrent purge is expected. In either case the peer cannot get these entries.
         counters.logReadFailures += 1;
         const expected = isEngineError(error, "INVALID_REQUEST");
-        const line = `entries from ${from} for node ${peer} cannot be read`;
+        const line = `failed to read entries from index ${from} for node ${peer}`;
         logger[expected ? "info" : "error"](line, { error });
         this.post({ kind: "logRead", peer, from, entries: undefined });
       },
     );
   }
 
-  /** Ends the loop, and reports why, unless it has ended before. */
+  /** Stops the loop and reports the error, unless the loop has already stopped. */
   fail(error: unknown): void {
     if (this.#stopped) return;
     this.stop();
@@ -309,7 +307,10 @@ export class CoreLoop<Result> {
   }
 }
 
-/** The frequent kinds are spelled out: V8 takes longer to spread objects of many shapes than the core takes for them. */
+/**
+ * Builds the frequent input kinds explicitly, because spreading objects of many shapes costs V8
+ * more time than the core needs to process them.
+ */
 function inputOf(event: InputEvent, nowMs: number): Input {
   switch (event.kind) {
     case "tick":

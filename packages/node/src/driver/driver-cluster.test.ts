@@ -6,7 +6,7 @@ import { type Cluster, startCluster } from "./testing/start-kv-node.js";
 
 const key = utf8("k");
 
-/** Cuts the leader off and lets the others elect one of them. */
+/** Partitions the leader and waits for the others to elect a new one. */
 async function deposeLeader(cluster: Cluster) {
   const old = cluster.leader();
   if (old === undefined) throw new Error("no leader to depose");
@@ -18,8 +18,8 @@ async function deposeLeader(cluster: Cluster) {
   return { old, nodeId, fresh: elected() ?? old };
 }
 
-describe("Drivers of three nodes", () => {
-  it("replicate a write to all before long, and to a majority before it is acknowledged", async () => {
+describe("Driver in a three-node cluster", () => {
+  it("replicates a write to a majority before acknowledging it, and to all nodes eventually", async () => {
     const { clock, nodes, leader } = await startCluster();
     const write = follow(leader()?.node.write(put("k", "1")) ?? Promise.reject(new Error()));
     await clock.advanceUntil(() => write().kind !== "pending");
@@ -32,7 +32,7 @@ describe("Drivers of three nodes", () => {
     expect(nodes.map(({ store }) => store.stateHash())).toEqual([hash, hash, hash]);
   });
 
-  it("do not acknowledge while followers have not synced (I7)", async () => {
+  it("does not acknowledge a write until followers have synced it", async () => {
     const { clock, nodes, leader } = await startCluster();
     for (const { storage, node } of nodes) storage.automatic = node.status().role === "leader";
     const write = follow(leader()?.node.write(put("k", "1")) ?? Promise.reject(new Error()));
@@ -43,7 +43,7 @@ describe("Drivers of three nodes", () => {
     expect(told(write())).toBe("resolved");
   });
 
-  it("send no answer that rests on a disk that failed, even when it recovers (scenario 55)", async () => {
+  it("sends no response that depends on a failed disk, even if the disk recovers", async () => {
     const { clock, network, nodes, leader } = await startCluster();
     const lead = leader();
     const [voter, other] = nodes.filter((each) => each !== lead);
@@ -61,7 +61,7 @@ describe("Drivers of three nodes", () => {
     expect(voter.node.driver.state).toBe("failed");
   });
 
-  it("refuse writes and lease reads on a follower, with a hint to the leader", async () => {
+  it("rejects writes and lease reads on a follower with a leader hint", async () => {
     const { clock, nodes, leader } = await startCluster();
     const follower = nodes.find(({ node }) => node.status().role === "follower");
     if (follower === undefined) throw new Error("no follower");
@@ -75,7 +75,7 @@ describe("Drivers of three nodes", () => {
     expect(await both).toMatchObject([{ reason: refused }, { reason: refused }]);
   });
 
-  it("serve linearizable reads on a follower, after the index of the leader (I10)", async () => {
+  it("serves linearizable reads on a follower using the leader's read index", async () => {
     const { clock, nodes, leader } = await startCluster();
     const write = follow(leader()?.node.write(put("k", "1")) ?? Promise.reject(new Error()));
     await clock.advanceUntil(() => write().kind !== "pending");
@@ -86,7 +86,7 @@ describe("Drivers of three nodes", () => {
     expect(standing.kind === "resolved" && standing.value.map(text)).toEqual(["1"]);
   });
 
-  it("end the writes of a deposed leader as failed once they are overwritten (scenario 24)", async () => {
+  it("fails the writes of a deposed leader once they are overwritten", async () => {
     const cluster = await startCluster({ requestTimeoutMs: 60_000 });
     const { clock } = cluster;
     const lead = cluster.leader();
@@ -109,7 +109,7 @@ describe("Drivers of three nodes", () => {
     expect(lead.store.get(utf8("b"))).toBeUndefined();
   });
 
-  it("end every write at its deadline when nobody overwrites it (L2)", async () => {
+  it("times out every pending write that is never overwritten", async () => {
     const cluster = await startCluster({ requestTimeoutMs: 400 });
     const lead = cluster.leader();
     if (lead === undefined) throw new Error("no leader");
@@ -124,7 +124,7 @@ describe("Drivers of three nodes", () => {
     expect(lead.node.driver.metrics()).toMatchObject({ pendingProposals: 0 });
   });
 
-  it("serve no lease and no linearizable read on a leader that is cut off (scenarios 7, 38)", async () => {
+  it("serves no lease or linearizable reads on a partitioned leader", async () => {
     const cluster = await startCluster();
     const { old, fresh } = await deposeLeader(cluster);
     const write = follow(fresh.node.write(put("k", "new")));
@@ -137,7 +137,7 @@ describe("Drivers of three nodes", () => {
     expect(stale.map((read) => read().kind)).toEqual(["rejected", "rejected"]);
   });
 
-  it("tell listeners who leads, once for each change", async () => {
+  it("notifies listeners once for each leader change", async () => {
     const cluster = await startCluster();
     const seen: (NodeId | undefined)[][] = cluster.nodes.map(() => []);
     for (const [at, { node }] of cluster.nodes.entries()) {

@@ -7,7 +7,7 @@ import {
   type Refusal,
 } from "@d-engine/core";
 
-/** The core's refusal as the caller sees it. */
+/** Converts a refusal from the core into the error that the caller sees. */
 export function refusalError(
   refusal: Refusal,
   leader: LeaderHint | undefined,
@@ -26,17 +26,17 @@ export function rateLimited(what: string, retryAfterMs: number): EngineError {
 export function diskFull(): EngineError {
   return new EngineError(
     "DISK_FULL",
-    "the disk is full, so there is no room for another log segment; reads still work, and writes will when there is room",
+    "the disk is full and has no room for another log segment; reads still work, and writes resume once space is freed",
   );
 }
 
-/** For calls that come when the node no longer serves. */
+/** The error for calls made after the node has stopped serving. */
 export function notServing(cause: Error | undefined): EngineError {
   if (cause === undefined) return new EngineError("CLOSED", "the engine is closing or closed");
   return stopped("the engine has stopped", cause);
 }
 
-/** For work without effect that a failing node gives up. */
+/** The error for requests that a failing node abandons before they had any effect. */
 export function stopped(what: string, cause: Error): EngineError {
   if (keepsCode(cause)) return new EngineError(cause.code, `${what}: ${cause.message}`, { cause });
   return new EngineError("STORAGE_IO_ERROR", `${what}: ${cause.message}`, {
@@ -45,7 +45,7 @@ export function stopped(what: string, cause: Error): EngineError {
   });
 }
 
-/** For writes that a failing node had proposed: they may be on the disk, or on other nodes. */
+/** The error for writes that a failing node had proposed, which may be on disk or replicated. */
 export function stoppedWhileProposed(cause: Error): EngineError {
   return new EngineError(
     keepsCode(cause) ? "OUTCOME_UNKNOWN" : "STORAGE_IO_ERROR",
@@ -66,11 +66,12 @@ const keptCodes: ReadonlySet<EngineErrorCode> = new Set([
   "CLUSTER_UNAVAILABLE",
 ] as const);
 
-/** Another start finds the way back into the cluster by itself, with a new directory. */
+/** The error for an outdated directory. On restart the node rejoins with a new directory. */
 export function outdatedDirectory(by: NodeId): EngineError {
   return new EngineError(
     "DATA_DIR_LOCKED",
-    `node ${by} has met a newer start of this data directory, which was copied, or set back to an earlier ` +
-      "state: the node stops; started again it joins the cluster with a new one, unless another runs",
+    `node ${by} has seen a newer incarnation of this data directory, so it was copied or ` +
+      "restored to an earlier state; stopping. On restart the node rejoins the cluster with " +
+      "a new directory, unless another copy is running",
   );
 }

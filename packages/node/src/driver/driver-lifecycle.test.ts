@@ -4,8 +4,8 @@ import { put, text, utf8 } from "./testing/commands.js";
 import { follow, told } from "./testing/outcome.js";
 import { startKvNode, startLeader } from "./testing/start-kv-node.js";
 
-describe("Driver after a failure of the disk (scenario 55)", () => {
-  it("acknowledges nothing any more, and tells what may have happened", async () => {
+describe("Driver after a disk failure", () => {
+  it("stops acknowledging writes and reports which outcomes are unknown", async () => {
     const { clock, node, storage } = await startLeader();
     storage.automatic = false;
     const durable = follow(node.write(put("a", "1")));
@@ -39,7 +39,7 @@ describe("Driver after a failure of the disk (scenario 55)", () => {
     expect(clock.pending).toBe(0);
   });
 
-  it("stops when the state machine throws, and acknowledges nothing from there on", async () => {
+  it("stops and acknowledges no more writes when the state machine throws", async () => {
     const { clock, node, store } = await startLeader();
     const apply = store.apply.bind(store);
     store.apply = (index, command) => {
@@ -56,7 +56,7 @@ describe("Driver after a failure of the disk (scenario 55)", () => {
     expect(await node.driver.closed).toMatchObject({ message: "apply is broken" });
   });
 
-  it("may be closed afterwards", async () => {
+  it("can still be closed", async () => {
     const { clock, node, storage } = await startLeader();
     storage.fail(new Error("EIO"));
     await clock.turn();
@@ -66,7 +66,7 @@ describe("Driver after a failure of the disk (scenario 55)", () => {
 });
 
 describe("Driver.close", () => {
-  it("finishes what was accepted, refuses what comes later, and releases everything", async () => {
+  it("finishes accepted calls, rejects new ones and releases all resources", async () => {
     const { clock, node, storage } = await startLeader();
     const queued = follow(node.write(put("a", "1")));
     const read = follow(node.read([utf8("a")]));
@@ -87,7 +87,7 @@ describe("Driver.close", () => {
     expect(await node.driver.closed).toBeUndefined();
   });
 
-  it("gives up after closeTimeoutMs and says what may have happened", async () => {
+  it("gives up after closeTimeoutMs and reports unknown outcomes", async () => {
     const { clock, node, storage } = await startLeader({ options: { closeTimeoutMs: 300 } });
     storage.automatic = false;
     const proposed = follow(node.write(put("a", "1")));
@@ -98,7 +98,7 @@ describe("Driver.close", () => {
     expect([told(proposed()), told(closing())]).toEqual(["OUTCOME_UNKNOWN unknown", "resolved"]);
   });
 
-  it("may be called twice, and while it is under way", async () => {
+  it("can be called repeatedly, even while closing", async () => {
     const { clock, node } = await startLeader();
     const closings = [follow(node.driver.close()), follow(node.driver.close())];
     await clock.turn();
@@ -126,7 +126,7 @@ describe("Driver.close", () => {
 });
 
 describe("Driver.start", () => {
-  it("finds every acknowledged write again after a crash", async () => {
+  it("recovers every acknowledged write after a crash", async () => {
     const first = await startLeader();
     const { clock, storage } = first;
     const acknowledged = follow(first.node.write(put("a", "1")));
@@ -143,7 +143,7 @@ describe("Driver.start", () => {
     expect(second.store.stateHash()).toEqual(first.store.stateHash());
   });
 
-  it("holds what was known to be committed before it serves eventual reads (rule R8)", async () => {
+  it("applies all entries known to be committed before serving eventual reads", async () => {
     const { clock, storage, node } = await startLeader();
     for (const value of ["1", "2"]) {
       const write = follow(node.write(put("k", value)));
@@ -151,16 +151,16 @@ describe("Driver.start", () => {
       expect(told(write())).toBe("resolved");
     }
     storage.crash();
-    // Three voters: nobody leads yet, so nothing more than the log knows can be applied.
+    // With three voters there is no leader yet, so only the log's commit index can be applied.
     const again = await startKvNode({ clock, storage });
-    // The commit of the second was known only to the batch after it, which was never written.
+    // The second write's commit would have been recorded in the next batch, which never came.
     expect(text(again.store.get(utf8("k")))).toBe("1");
     expect(again.node.status()).toMatchObject({ lastApplied: 2, lastLogIndex: 3 });
     await clock.advance(100);
     expect(text(again.store.get(utf8("k")))).toBe("2");
   });
 
-  it("goes on from its term and vote", async () => {
+  it("restores the term and vote", async () => {
     const { clock, storage, node } = await startLeader();
     const { term } = node.status();
     storage.crash();
@@ -168,7 +168,7 @@ describe("Driver.start", () => {
     expect(again.node.status().term).toBe(term + 1);
   });
 
-  it("refuses a state machine that is ahead of the log", async () => {
+  it("rejects a state machine that is ahead of the log", async () => {
     const { clock, storage, store } = await startLeader();
     storage.crash();
     store.skip((store.lastApplied + 1) as typeof store.lastApplied);
@@ -178,14 +178,14 @@ describe("Driver.start", () => {
     expect(storage.isOpen).toBe(false);
   });
 
-  it("refuses a storage that is in use", async () => {
+  it("rejects storage that is already in use", async () => {
     const { clock, storage } = await startLeader();
     await expect(startKvNode({ clock, storage })).rejects.toMatchObject({
       code: "DATA_DIR_LOCKED",
     });
   });
 
-  it("ends with the reason of an abort and releases the storage", async () => {
+  it("rejects with the abort reason and releases the storage", async () => {
     const { clock, storage } = await startLeader();
     storage.crash();
     const start = startKvNode({ clock, storage, signal: AbortSignal.abort("not now") });
@@ -194,8 +194,8 @@ describe("Driver.start", () => {
   });
 });
 
-describe("Driver and the clocks", () => {
-  it("notices that the wall clock was set, and stays quiet otherwise (scenario 41)", async () => {
+describe("Driver clock monitoring", () => {
+  it("counts a clock jump only when the wall clock is changed", async () => {
     const { clock, node } = await startLeader();
     await clock.advance(1_000);
     expect(node.driver.metrics().clockJumps).toBe(0);

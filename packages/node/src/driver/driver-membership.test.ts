@@ -31,12 +31,12 @@ const remove = (...ids: number[]): MembershipChange => ({
 const config = (change: MembershipChange): Payload => ({ kind: "config", change });
 const ids = ({ members }: MembershipConfiguration) => members.map(({ id }) => id);
 
-/** A transport whose other end is the test, as the leader of term 5. */
+/** A transport through which the test acts as the leader of term 5. */
 class FromLeader implements Transport {
   readonly members: (readonly Member[])[] = [];
   readonly sent: Message[] = [];
   closed = false;
-  greetings = 0;
+  handshakes = 0;
   #listener: TransportListener | undefined;
   #round = 0;
   #last = LOG_ORIGIN;
@@ -58,14 +58,14 @@ class FromLeader implements Transport {
   }
 
   greetMembers(): void {
-    this.greetings += 1;
+    this.handshakes += 1;
   }
 
-  tellRemoved(by: number): void {
+  reportRemoved(by: number): void {
     this.#listener?.removed?.(by as LogIndex);
   }
 
-  /** Appends behind what was appended last. */
+  /** Appends entries after the previously appended ones. */
   append(payloads: readonly Payload[], commit: number): void {
     const prev = this.#last;
     const term = 5 as Term;
@@ -100,8 +100,8 @@ async function startFollower(lines: string[] = []) {
   return { ...(await startKvNode({ transport, voters, logger })), transport, lines };
 }
 
-describe("Driver and the members", () => {
-  it("tells the transport of a new member before anything is sent to it", async () => {
+describe("Driver membership", () => {
+  it("registers a new member with the transport before sending to it", async () => {
     const { clock, transport } = await startFollower();
     expect(transport.reachable).toEqual([1, 2, 3, 4]);
     transport.append([NOOP, config(add(5))], 0);
@@ -110,7 +110,7 @@ describe("Driver and the members", () => {
     expect(transport.members.at(-1)?.at(-1)).toMatchObject({ id: 5, address: "n:5" });
   });
 
-  it("keeps the voters of the old half reachable until the joint configuration is left", async () => {
+  it("keeps outgoing voters reachable until the joint configuration ends", async () => {
     const { clock, transport } = await startFollower();
     transport.append([NOOP, config(remove(3, 4))], 1);
     await clock.advance(1);
@@ -120,7 +120,7 @@ describe("Driver and the members", () => {
     expect(transport.reachable).toEqual([1, 2]);
   });
 
-  it("publishes a configuration when it is applied, in order, in a turn of its own", async () => {
+  it("publishes applied configurations asynchronously and in order", async () => {
     const { clock, node, transport } = await startFollower();
     const heard: number[][] = [];
     const unsubscribe = node.driver.subscribeMembership((configuration) => {
@@ -143,7 +143,7 @@ describe("Driver and the members", () => {
     expect(node.status()).toMatchObject({ configurationVersion: 4 });
   });
 
-  it("refuses a change where it does not lead, and names the leader", async () => {
+  it("rejects a change on a follower with a leader hint", async () => {
     const { clock, node, transport } = await startFollower();
     transport.append([NOOP], 1);
     await clock.advance(1);
@@ -153,7 +153,7 @@ describe("Driver and the members", () => {
     });
   });
 
-  it("refuses a bad deadline, an aborted call and a closed node before the core is asked", async () => {
+  it("rejects an invalid timeout, an aborted call and a closed node before proposing", async () => {
     const { clock, node } = await startLeader();
     const { driver } = node;
     const bad = follow(driver.changeMembership(add(2), { timeoutMs: 0 }));
@@ -167,13 +167,13 @@ describe("Driver and the members", () => {
   });
 });
 
-it("does not count as alone by a configuration from before its own admission", async () => {
+it("does not consider itself the only member based on a configuration from before it joined", async () => {
   expect((await startKvNode()).node.isOnlyMember).toBe(true);
   expect((await startKvNode({ joinedAt: 3 })).node.isOnlyMember).toBe(false);
 });
 
 describe("Driver.changeMembership", () => {
-  it("resolves with the applied configuration, also while the disk has no room (R10)", async () => {
+  it("resolves with the applied configuration, even when the disk is full", async () => {
     const { clock, node, storage, store } = await startLeader();
     storage.room(false);
     const change = follow(node.driver.changeMembership(add(2), { version: 0 as LogIndex }));
@@ -184,7 +184,7 @@ describe("Driver.changeMembership", () => {
     expect(node.isOnlyMember).toBe(false);
   });
 
-  it("waits for the leave of a joint configuration", async () => {
+  it("waits until the joint configuration ends", async () => {
     const { clock, leader, nodes } = await startCluster();
     const [lead] = [leader()];
     const others = nodes.filter((each) => each !== lead).map(({ node }) => node.status().nodeId);
@@ -197,7 +197,7 @@ describe("Driver.changeMembership", () => {
     );
   });
 
-  it("is of unknown outcome when time is over after the proposal, and may still happen", async () => {
+  it("reports an unknown outcome on a timeout after proposing, and may still take effect", async () => {
     const { clock, node, storage } = await startLeader();
     storage.automatic = false;
     const change = follow(node.driver.changeMembership(add(2), { timeoutMs: 100 }));
@@ -208,7 +208,7 @@ describe("Driver.changeMembership", () => {
     expect(ids(node.driver.configuration)).toEqual([1, 2]);
   });
 
-  it("reports the core's refusals by their code", async () => {
+  it("reports refusals from the core with their error codes", async () => {
     const { clock, node } = await startLeader();
     const version = 7 as LogIndex;
     const calls = [
@@ -228,11 +228,11 @@ describe("Driver.changeMembership", () => {
 const { electionTimeoutMs } = RAFT_DEFAULTS;
 
 function never(): Promise<never> {
-  return Promise.reject(new Error("nobody leads"));
+  return Promise.reject(new Error("no leader"));
 }
 
-describe("A node that was removed", () => {
-  it("hands its leadership over first, and the others go on (scenario 29)", async () => {
+describe("a removed node", () => {
+  it("transfers leadership first, so the others keep serving", async () => {
     const { clock, leader, nodes } = await startCluster();
     const old = leader();
     const id = old?.node.status().nodeId ?? 0;
@@ -241,7 +241,7 @@ describe("A node that was removed", () => {
     expect(told(change())).toBe("resolved");
     expect(old?.node.driver.failure).toMatchObject({ code: "NODE_REMOVED" });
     const next = leader();
-    // Well before anybody's election timeout.
+    // This is well before any election timeout.
     expect(next).toBeDefined();
     const write = follow(next?.node.write(put("k", "1")) ?? never());
     await clock.advance(10);
@@ -249,7 +249,7 @@ describe("A node that was removed", () => {
     expect(nodes.filter(({ node }) => node.driver.state === "running")).toHaveLength(2);
   });
 
-  it("stops when the removal is applied, in one line that says what to do (scenario 29)", async () => {
+  it("stops when its removal is applied and logs one line with instructions", async () => {
     const { clock, node, transport, storage, lines } = await startFollower();
     transport.append([NOOP, config(remove(1))], 1);
     await clock.advance(1);
@@ -269,7 +269,7 @@ describe("A node that was removed", () => {
     ]);
   });
 
-  it("has its say in the old half of a joint configuration until that is left", async () => {
+  it("keeps running as an outgoing voter until the joint configuration ends", async () => {
     const { clock, node, transport } = await startFollower();
     transport.append([NOOP, config(remove(1, 3))], 2);
     await clock.advance(1);
@@ -279,37 +279,39 @@ describe("A node that was removed", () => {
     expect(node.driver.state).toBe("failed");
   });
 
-  it("shows itself to the members while no leader is heard, at a bounded pace", async () => {
+  it("contacts the members at a limited rate while it hears no leader", async () => {
     const { clock, transport } = await startFollower();
     await clock.advance(4 * electionTimeoutMs);
     transport.append([NOOP], 1);
     await clock.advance(4 * electionTimeoutMs);
-    expect(transport.greetings).toBe(0);
+    expect(transport.handshakes).toBe(0);
     await clock.advance(12 * electionTimeoutMs);
-    expect(transport.greetings).toBe(3);
+    expect(transport.handshakes).toBe(3);
   });
 
-  it("believes a member that says so, unless it knows better", async () => {
+  it("accepts a removal notice from a member unless the notice is stale", async () => {
     const transport = new FromLeader();
     const lines: string[] = [];
     const line = (text: string) => lines.push(text);
     const logger = { debug: line, info: line, warn: line, error: line };
     const { clock, node } = await startKvNode({ transport, voters, logger, joinedAt: 3 });
-    transport.tellRemoved(2); // of the node's predecessor, while the log is empty
+    transport.reportRemoved(2); // removal of the node's predecessor, received while the log is empty
     await clock.advance(50);
     const changes = [remove(1), add(1), add(5)];
     transport.append([NOOP, ...changes.map(config)], 4);
     await clock.advance(1);
-    for (const by of [3, 4]) transport.tellRemoved(by);
+    for (const by of [3, 4]) transport.reportRemoved(by);
     await clock.advance(50);
     expect(node.driver.state).toBe("running");
-    transport.tellRemoved(5);
+    transport.reportRemoved(5);
     await clock.advance(50);
     expect(node.driver.failure).toMatchObject({ code: "NODE_REMOVED" });
-    expect(lines).toContainEqual(expect.stringMatching(/by log entry 5, as another member says/));
+    expect(lines).toContainEqual(
+      expect.stringMatching(/by log entry 5, as reported by another member/),
+    );
   });
 
-  it("does not start again", async () => {
+  it("refuses to restart", async () => {
     const { clock, node, transport, storage } = await startFollower();
     transport.append([NOOP, config(remove(1))], 2);
     await clock.advance(1);
@@ -320,7 +322,7 @@ describe("A node that was removed", () => {
     expect(storage.isOpen).toBe(false);
   });
 
-  it("is not the one that was removed under its id before it joined", async () => {
+  it("ignores the removal of an earlier node with the same ID", async () => {
     const transport = new FromLeader();
     const { clock, node } = await startKvNode({ transport, voters, joinedAt: 3 });
     transport.append([NOOP, config(remove(1)), config(add(1))], 2);
@@ -335,7 +337,7 @@ describe("A node that was removed", () => {
   });
 });
 
-it("is not ready in the place of a voter before it can vote itself", async () => {
+it("is not ready as a replacement for a voter until it can vote", async () => {
   const transport = new FromLeader();
   const setup = { transport, voters: voters.slice(0, 3), joinedAt: 3 };
   const { clock, node } = await startKvNode(setup);
@@ -344,14 +346,14 @@ it("is not ready in the place of a voter before it can vote itself", async () =>
     await clock.advance(1);
     const { live, ready, reasons } = node.health();
     expect(live).toBe(true);
-    expect(reasons).toEqual(ready ? [] : ["it is catching up, and has no vote yet"]);
+    expect(reasons).toEqual(ready ? [] : ["the node is catching up and is not a voter yet"]);
     expect(node.driver.readyLeader.awaitsVote).toBe(!ready);
     return ready;
   };
   transport.append([NOOP], 1);
   expect(await isReadyAfter()).toBe(false);
   expect(await isReadyAfter(remove(1), add(1), add(5))).toBe(false);
-  // Another one was faster, and the voters are as many as before.
+  // Another learner was promoted first, which restores the number of voters.
   const promotion = { kind: "promoteLearner", nodeId: 5 as NodeId, status: "active" } as const;
   expect(await isReadyAfter(promotion)).toBe(true);
   const { readyLeader } = node.driver;

@@ -7,7 +7,7 @@ import { LeaderSilence } from "./leadership/leader-silence.js";
 import { LeaderTracker } from "./leadership/leader-tracker.js";
 import { Leadership, leaderHintOf } from "./leadership/leadership.js";
 import { Lifecycle } from "./lifecycle.js";
-import { type BootstrapGate, TAKES_PART } from "./membership/bootstrap-gate.js";
+import { type BootstrapGate, OPEN_GATE } from "./membership/bootstrap-gate.js";
 import { MemberPlaces } from "./membership/member-places.js";
 import { Membership } from "./membership/membership.js";
 import { ReachableMembers } from "./membership/reachable-members.js";
@@ -20,8 +20,8 @@ import { Snapshots } from "./snapshots/snapshots.js";
 import { TickFeed } from "./tick-feed.js";
 
 /**
- * What a node is made of, and what each part is handed. Nothing runs yet: `loop.start` and
- * `lifecycle.run` begin. What happens then goes through `events`.
+ * Constructs and wires the components of a node. Nothing runs until `loop.start` and
+ * `lifecycle.run` are called. After that, the components communicate through `events`.
  */
 export class DriverParts<Result> {
   readonly leader = new LeaderTracker();
@@ -45,7 +45,7 @@ export class DriverParts<Result> {
 
   constructor(setup: DriverSetup<Result>, recovered: Recovered) {
     const { clock, raftOptions, options, transport, storage, logger = silentLogger } = setup;
-    const { takingPart = TAKES_PART } = setup;
+    const { takingPart = OPEN_GATE } = setup;
     const { electionTimeoutMs, heartbeatIntervalMs } = raftOptions;
     const { identity, log } = storage;
     const { configuration, replayed, tail } = recovered;
@@ -121,7 +121,7 @@ export class DriverParts<Result> {
     });
   }
 
-  /** What calls are refused with at this moment, if they are. */
+  /** The error that calls are currently rejected with, if any. */
   get refusal(): Error | undefined {
     return this.lifecycle.refusal ?? this.takingPart.refusal;
   }

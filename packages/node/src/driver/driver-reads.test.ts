@@ -7,7 +7,7 @@ import { VirtualClock } from "./testing/virtual-clock.js";
 
 const key = utf8("k");
 
-/** A node that leads, but whose noop is not durable yet. */
+/** Starts a leader whose noop is not durable yet. */
 async function startUnready(): Promise<RunningKvNode> {
   const clock = new VirtualClock();
   const storage = new ManualStorage(clock);
@@ -19,7 +19,7 @@ async function startUnready(): Promise<RunningKvNode> {
 }
 
 describe("Driver.read", () => {
-  it("serves an eventual read at once, from what is applied", async () => {
+  it("serves an eventual read immediately from the applied state", async () => {
     const { clock, node, storage } = await startLeader();
     const first = follow(node.write(put("k", "1")));
     await clock.advance(1);
@@ -39,7 +39,7 @@ describe("Driver.read", () => {
     ]);
   });
 
-  it("lets a linearizable read see every write acknowledged before it (I10)", async () => {
+  it("shows a linearizable read every write acknowledged before it", async () => {
     const { clock, node } = await startLeader();
     const seen: unknown[] = [];
     const done = (async () => {
@@ -54,7 +54,7 @@ describe("Driver.read", () => {
     expect(seen).toEqual(Array.from({ length: 20 }, (_, at) => String(at + 1)));
   });
 
-  it("gathers the linearizable reads of one turn into one request to the core", async () => {
+  it("batches the linearizable reads of one event-loop iteration into one core request", async () => {
     const { clock, node } = await startLeader();
     await clock.advance(1);
     const { steps } = node.driver.metrics();
@@ -64,7 +64,7 @@ describe("Driver.read", () => {
     expect(node.driver.metrics().steps).toBe(steps + 1);
   });
 
-  it("does not serve a linearizable read while the noop of the term is not durable (scenario 37)", async () => {
+  it("delays a linearizable read until the term's noop is durable", async () => {
     const { clock, node, storage } = await startUnready();
     const read = follow(node.read([key]));
     await clock.advance(100);
@@ -75,7 +75,7 @@ describe("Driver.read", () => {
     expect(told(read())).toBe("resolved");
   });
 
-  it("reads the value before it looks at the clock for a lease (R1, scenario 38)", async () => {
+  it("reads the value before checking the lease against the clock", async () => {
     const { clock, node } = await startLeader();
     const order: string[] = [];
     const nowMs = clock.nowMs.bind(clock);
@@ -99,7 +99,7 @@ describe("Driver.read", () => {
     expect(node.driver.metrics()).toMatchObject({ readsLease: 1, leaseFallbacks: 0 });
   });
 
-  it("answers by no lease after the machine slept, also before a tick has noticed", async () => {
+  it("serves no lease read after the machine slept, even before the next tick", async () => {
     const { clock, node } = await startLeader();
     await clock.advance(1_000);
     clock.setWall(3_600_000);
@@ -109,7 +109,7 @@ describe("Driver.read", () => {
     expect(node.driver.metrics()).toMatchObject({ readsLease: 0, leaseFallbacks: 1 });
   });
 
-  it("takes the linearizable way when a leader holds no lease, and reads again", async () => {
+  it("falls back to a linearizable read when the leader has no lease", async () => {
     const { clock, node, storage } = await startUnready();
     let calls = 0;
     const read = follow(
@@ -133,7 +133,7 @@ describe("Driver.read", () => {
     { consistency: "lease", expected: "NOT_LEADER rejected" },
     { consistency: "linearizable", expected: "CLUSTER_UNAVAILABLE rejected" },
     { consistency: "eventual", expected: "resolved" },
-  ] as const)("answers a $consistency read without a leader: $expected", async (sample) => {
+  ] as const)("handles a $consistency read without a leader: $expected", async (sample) => {
     const { clock, node } = await startKvNode({ voters: ["a:1", "b:2", "c:3"] });
     const read = follow(node.read([key], { consistency: sample.consistency }));
     await clock.turn();
@@ -141,9 +141,9 @@ describe("Driver.read", () => {
   });
 
   it.each([
-    { name: "an unknown consistency", options: { consistency: "strong" as "lease" } },
-    { name: "a consistency of another type", options: { consistency: 1 as unknown as "lease" } },
-  ])("refuses $name", async ({ options }) => {
+    { name: "an unknown consistency level", options: { consistency: "strong" as "lease" } },
+    { name: "a non-string consistency level", options: { consistency: 1 as unknown as "lease" } },
+  ])("rejects $name", async ({ options }) => {
     const { clock, node } = await startLeader();
     const read = follow(node.read([key], options));
     await clock.turn();
@@ -153,7 +153,7 @@ describe("Driver.read", () => {
   it.each([
     { name: "an empty key", bytes: new Uint8Array(0) },
     { name: "an oversized key", bytes: new Uint8Array(4097) },
-  ])("refuses $name at every level", async ({ bytes }) => {
+  ])("rejects $name at every consistency level", async ({ bytes }) => {
     const { clock, node } = await startLeader();
     const reads = (["linearizable", "lease", "eventual"] as const).map((consistency) =>
       follow(node.read([bytes], { consistency })),
@@ -166,7 +166,7 @@ describe("Driver.read", () => {
     ]);
   });
 
-  it("is linearizable by default, and by defaultConsistency otherwise", async () => {
+  it("uses defaultConsistency, or linearizable if that is not set", async () => {
     const plain = await startLeader();
     const eventual = await startLeader({ options: { defaultConsistency: "eventual" } });
     const reads = [plain, eventual].map(({ node }) => follow(node.read([key])));
@@ -177,7 +177,7 @@ describe("Driver.read", () => {
     expect(eventual.node.driver.metrics().readsEventual).toBe(1);
   });
 
-  it("refuses another level than the default when allowClientOverride is off", async () => {
+  it("rejects a non-default consistency level when allowClientOverride is off", async () => {
     const { clock, node } = await startLeader({ options: { allowClientOverride: false } });
     const reads = (["linearizable", undefined, "eventual"] as const).map((consistency) =>
       follow(node.read([key], { consistency })),
@@ -190,7 +190,7 @@ describe("Driver.read", () => {
     ]);
   });
 
-  it("refuses more than pendingReadsMax reads with RATE_LIMITED", async () => {
+  it("rejects reads beyond pendingReadsMax with RATE_LIMITED", async () => {
     const { clock, node } = await startLeader({ options: { pendingReadsMax: 2 } });
     const reads = [1, 2, 3].map(() => follow(node.read([key])));
     await clock.turn();
@@ -202,7 +202,7 @@ describe("Driver.read", () => {
     expect(node.driver.metrics()).toMatchObject({ rateLimited: 1, pendingReads: 0 });
   });
 
-  it("ends a read at its deadline, and by the reason of an abort", async () => {
+  it("rejects a read at its deadline, or with the abort reason", async () => {
     const { clock, node } = await startUnready();
     const abort = new AbortController();
     const reads = [
@@ -219,7 +219,7 @@ describe("Driver.read", () => {
     expect(node.driver.metrics().pendingReads).toBe(0);
   });
 
-  it("gives one view of several keys", async () => {
+  it("reads several keys from one consistent view", async () => {
     const { clock, node } = await startLeader();
     const write = follow(node.write(put("a", "1")));
     await clock.advance(1);

@@ -22,7 +22,7 @@ const add = (id: number): MembershipChange => ({
   status: "promotable",
 });
 
-/** A disk on which this node wrote these changes, one entry each, and knows some as committed. */
+/** Creates a log with one entry per change, of which the first `committed` are committed. */
 async function diskWith(changes: readonly MembershipChange[], committed: number) {
   const clock = new VirtualClock();
   const storage = new ManualStorage(clock);
@@ -58,7 +58,7 @@ async function diskWith(changes: readonly MembershipChange[], committed: number)
 const ids = ({ members }: MembershipConfiguration) => members.map(({ id }) => id);
 
 describe("recover", () => {
-  it("follows the membership changes that are applied, and hands the rest to the core", async () => {
+  it("applies committed membership changes and passes the rest to the core", async () => {
     const disk = await diskWith([add(2), add(3)], 1);
     const { node } = await startKvNode(disk);
     expect(ids(node.driver.configuration)).toEqual([1, 2]);
@@ -67,7 +67,7 @@ describe("recover", () => {
     expect(ids(node.driver.configuration)).toEqual([1, 2, 3]);
   });
 
-  it("tells the state machine of the members as of each entry, after the entry", async () => {
+  it("notifies the state machine of the members after each configuration entry", async () => {
     const disk = await diskWith([add(2), add(3)], 2);
     const store = new KvStateMachine();
     const told: [number, number[]][] = [];
@@ -81,7 +81,7 @@ describe("recover", () => {
     ]);
   });
 
-  it("tells of damage that is found in a turn in which earlier entries are applied", async () => {
+  it("reports corruption found while earlier entries are still being applied", async () => {
     const { clock, storage } = await diskWith([add(2), add(3)], 2);
     const open = storage.open.bind(storage);
     storage.open = async (options) => {
@@ -94,7 +94,7 @@ describe("recover", () => {
           : Promise.reject(new EngineError("DATA_CORRUPTION", "entry 2 is damaged"));
       return opened;
     };
-    // Each look at the clock finds that the turn has taken long enough.
+    // Make every clock check find that the time slice is used up.
     const nowMs = clock.nowMs.bind(clock);
     let workedMs = 0;
     clock.nowMs = () => {
@@ -102,13 +102,13 @@ describe("recover", () => {
       return nowMs() + workedMs;
     };
     const started = startKvNode({ clock, storage }).catch((error: unknown) => error);
-    // What nobody has taken by then would end the process.
+    // An unhandled rejection would crash the process at this point.
     await new Promise((resolve) => setImmediate(resolve));
     await clock.turn();
     expect(await started).toMatchObject({ code: "DATA_CORRUPTION" });
   });
 
-  it("does not mistake a lack of memory for damage", async () => {
+  it("does not report running out of memory as corruption", async () => {
     const disk = await diskWith([add(2)], 1);
     const error = new RangeError("Array buffer allocation failed");
     const store = Object.assign(new KvStateMachine(), {
@@ -119,7 +119,7 @@ describe("recover", () => {
     await expect(startKvNode({ ...disk, store })).rejects.toBe(error);
   });
 
-  it("follows changes that a state machine of its own durability holds already", async () => {
+  it("tracks membership changes that a persistent state machine has already applied", async () => {
     const disk = await diskWith([add(2), add(3)], 2);
     const store = new KvStateMachine();
     store.skip(1 as LogIndex);

@@ -19,55 +19,55 @@ import type { DriverOptions } from "./options.js";
 import type { LeaseFeed } from "./reads/lease-feed.js";
 import type { Recovered } from "./recovery/recovery.js";
 
-/** What a node runs on. */
+/** The dependencies and settings of a driver. */
 export interface DriverSetup<Result> {
-  /** Owned by the driver from the call of `start` on, also when that fails. */
+  /** Owned by the driver once `start` is called, even if `start` fails. */
   readonly storage: OpenedStorage;
   readonly stateMachine: StateMachine<Result>;
-  /** Of a state machine whose commands are stamped with the time of the cluster (rule R15). */
+  /** Set if the state machine's commands are stamped with cluster time. */
   readonly stamps?: StampSource | undefined;
   readonly transport: Transport;
-  /** Where members are that have moved since they were added. @defaultValue none has */
+  /** Recorded addresses of members that moved after being added. @defaultValue none */
   readonly places?: PlaceRecords | undefined;
-  /** What members say of it before that is recorded. @defaultValue nothing */
+  /** Addresses that members have announced but that are not recorded yet. @defaultValue none */
   readonly announcedPlaces?: AnnouncedPlaces | undefined;
-  /** @defaultValue nothing keeps the node from taking part */
+  /** @defaultValue the node participates immediately */
   readonly takingPart?: BootstrapGate | undefined;
-  /** Told of the entries that recovery has found behind what is applied, and of all that are appended. */
+  /** Called with the unapplied entries found by recovery, and with every appended entry. */
   readonly onLogged?: ((entries: readonly Entry[]) => void) | undefined;
   readonly clock: Clock;
-  /** CPU time of the process in milliseconds: tells a turn that works from a process that is kept waiting. */
+  /** Process CPU time in milliseconds, to distinguish a busy event loop from a starved process. */
   readonly cpuMs?: (() => number) | undefined;
   readonly random: Random;
-  /** CRC-32 as zlib has it, as an unsigned number. */
+  /** Computes an unsigned, zlib-compatible CRC-32. */
   readonly crc32: (data: Uint8Array) => number;
   readonly raftOptions: RaftOptions;
   readonly options: DriverOptions;
   /**
-   * Bytes of the largest command that is taken in: what fits into a segment of the log, and into a
-   * request to a follower.
-   * @defaultValue no bound
+   * Maximum command size in bytes. A command must fit in a log segment and in one request to a
+   * follower.
+   * @defaultValue unlimited
    */
   readonly commandBytesMax?: number | undefined;
   /**
-   * Whether the node leaves history, log and snapshots as they are, because it does not have the settings
-   * of the store's owner. Leases still expire.
+   * Disables history compaction, log purging and snapshots, for a node that lacks the settings of
+   * the store's owner. Leases still expire.
    * @defaultValue false
    */
   readonly skipsMaintenance?: boolean | undefined;
-  /** Told of a follower whose log lacks what it had acknowledged. */
+  /** Called when a follower's log is missing entries that it had acknowledged. */
   readonly onLostLog?: ((peer: NodeId) => void) | undefined;
-  /** Told every now and then while no leader is heard for long. */
+  /** Called periodically during a long period without contact from a leader. */
   readonly onLeaderSilence?: (() => void) | undefined;
   readonly logger?: Logger | undefined;
   readonly observer?: DriverObserver | undefined;
   readonly lease?: LeaseFeed | undefined;
   readonly onProgress?: ((progress: RecoveryProgress) => void) | undefined;
-  /** Ends a start that is still under way; `start` rejects with its reason. */
+  /** Aborts startup. `start` rejects with the abort reason. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The core of a node, as it goes on from what recovery found. */
+/** Creates the Raft core from the recovered state. */
 export function nodeOf<Result>(setup: DriverSetup<Result>, recovered: Recovered): RaftNode {
   const { storage, raftOptions: options, clock, random, places } = setup;
   return new RaftNode({

@@ -10,11 +10,11 @@ import { VirtualClock } from "./testing/virtual-clock.js";
 
 describe("Driver", () => {
   it.each(["linearizable", "lease", "eventual"] as const)(
-    "goes on leading while a thousand expensive %s reads wait",
+    "keeps leadership while a thousand expensive %s reads are queued",
     async (consistency) => {
       const { clock, leader } = await startCluster();
       const node = leader()?.node;
-      if (node === undefined) throw new Error("nobody leads");
+      if (node === undefined) throw new Error("no leader");
       const { term } = node.status();
       const served: number[] = [];
       const reads = Array.from({ length: 1_000 }, (_, at) => {
@@ -55,7 +55,7 @@ class SlowStore extends KvStateMachine {
 
 const deleteAll = kv({ kind: "deleteRange", key: utf8("k/"), rangeEnd: utf8("k0") });
 
-/** A node with 3,000 keys that is in the middle of deleting them. */
+/** Starts a node that is halfway through deleting 3,000 keys. */
 async function startDeleting() {
   const clock = new VirtualClock();
   const storage = new ManualStorage(clock);
@@ -72,8 +72,8 @@ async function startDeleting() {
   return { ...running, storage, store, events, deleted, before: { revision, lastApplied } };
 }
 
-describe("Driver, in the middle of a large command", () => {
-  it("lets reads wait, tells watches nothing, and shows the state before it", async () => {
+describe("Driver in the middle of a large command", () => {
+  it("delays reads and watch events, and reports the status from before the command", async () => {
     const { clock, node, store, events, deleted, before } = await startDeleting();
     const reads = (["linearizable", "lease", "eventual"] as const).map((consistency) =>
       follow(node.read([utf8("k/1")], { consistency })),
@@ -94,13 +94,13 @@ describe("Driver, in the middle of a large command", () => {
     expect(new Set(events.map(({ revision }) => revision))).toEqual(new Set([before.revision + 1]));
   });
 
-  it("makes snapshots of the state before it", async () => {
+  it("snapshots the state from before the command", async () => {
     const { clock, node, before } = await startDeleting();
     const label = await resolved(clock, node.driver.saveSnapshot());
     expect(label.lastIncluded.index).toBe(before.lastApplied);
   });
 
-  it("does all of it after a crash", async () => {
+  it("applies the whole command after a crash", async () => {
     const { clock, storage } = await startDeleting();
     storage.crash();
     const { store, node } = await startLeader({ clock, storage });

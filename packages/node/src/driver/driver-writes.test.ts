@@ -4,7 +4,7 @@ import { follow, told } from "./testing/outcome.js";
 import { startKvNode, startLeader } from "./testing/start-kv-node.js";
 
 describe("Driver.propose", () => {
-  it("acknowledges a write only when its batch is durable (I7)", async () => {
+  it("acknowledges a write only when its batch is durable", async () => {
     const { clock, node, storage } = await startLeader();
     storage.automatic = false;
     const write = follow(node.write(put("a", "1")));
@@ -19,7 +19,7 @@ describe("Driver.propose", () => {
     });
   });
 
-  it("acknowledges by batch: an earlier sync says nothing about a later write", async () => {
+  it("acknowledges each write only when its own batch is synced", async () => {
     const { clock, node, storage } = await startLeader();
     storage.automatic = false;
     const first = follow(node.write(put("a", "1")));
@@ -35,7 +35,7 @@ describe("Driver.propose", () => {
     expect(told(second())).toBe("resolved");
   });
 
-  it("writes what arrives in one turn as one batch, in the order of the calls", async () => {
+  it("writes the calls of one event-loop iteration as one batch, in call order", async () => {
     const { clock, node, storage, store } = await startLeader();
     const before = node.driver.metrics().batchesWritten;
     const writes = ["x", "y", "z"].map((value) => follow(node.write(put("k", value))));
@@ -51,7 +51,7 @@ describe("Driver.propose", () => {
     ]);
   });
 
-  it("splits a burst at proposalEntriesMax and acknowledges all of it", async () => {
+  it("splits a burst at proposalEntriesMax and acknowledges every write", async () => {
     const { clock, node } = await startLeader({ options: { proposalEntriesMax: 4 } });
     const before = node.driver.metrics().batchesWritten;
     const writes = Array.from({ length: 10 }, (_, at) => follow(node.write(put(`k${at}`, "v"))));
@@ -75,7 +75,7 @@ describe("Driver.propose", () => {
     ]);
   });
 
-  it("refuses a node without a leader by name, and the write has no effect", async () => {
+  it("rejects a write with NOT_LEADER when there is no leader", async () => {
     const { clock, node } = await startKvNode({ voters: ["a:1", "b:2", "c:3"] });
     const write = follow(node.write(put("a", "1")));
     await clock.turn();
@@ -84,12 +84,12 @@ describe("Driver.propose", () => {
   });
 
   it.each([
-    { name: "no bytes at all", command: new Uint8Array(0) },
-    { name: "bytes that are no command", command: Uint8Array.of(0xff, 0xff, 0xff) },
+    { name: "an empty command", command: new Uint8Array(0) },
+    { name: "a malformed command", command: Uint8Array.of(0xff, 0xff, 0xff) },
     { name: "an empty key", command: put("", "v") },
     { name: "an oversized key", command: put("k".repeat(4097), "v") },
     { name: "an oversized value", command: put("k", "v".repeat(1024 * 1024 + 1)) },
-  ])("refuses $name with INVALID_REQUEST and serves on (rule R14)", async ({ command }) => {
+  ])("rejects $name with INVALID_REQUEST and keeps serving", async ({ command }) => {
     const { clock, node, storage } = await startLeader();
     const bad = follow(node.write(command));
     const good = follow(node.write(put("k", "v")));
@@ -101,16 +101,16 @@ describe("Driver.propose", () => {
 });
 
 describe("Driver deadlines", () => {
-  it("rejects before proposing: the write has no effect", async () => {
+  it("rejects a write that times out before it is proposed, with no effect", async () => {
     const { clock, node, storage } = await startLeader();
     const write = follow(node.write(put("a", "1"), { timeoutMs: 5 }));
-    clock.stall(50); // the event loop is busy, so the turn that proposes comes late
+    clock.stall(50); // the event loop is busy, so the proposal is delayed
     await clock.advance(100);
     expect(told(write())).toBe("CLUSTER_UNAVAILABLE rejected");
     expect(storage.durable).toHaveLength(1);
   });
 
-  it("says OUTCOME_UNKNOWN after proposing, and the write may still happen (C2)", async () => {
+  it("reports OUTCOME_UNKNOWN on a timeout after proposing, and may still apply the write", async () => {
     const { clock, node, storage, store } = await startLeader();
     storage.automatic = false;
     const write = follow(node.write(put("a", "1"), { timeoutMs: 50 }));
@@ -123,7 +123,7 @@ describe("Driver deadlines", () => {
     expect(text(store.get(utf8("a")))).toBe("1");
   });
 
-  it("gives up after requestTimeoutMs when the call names no time", async () => {
+  it("times out after requestTimeoutMs when the call has no timeout", async () => {
     const { clock, node, storage } = await startLeader({ options: { requestTimeoutMs: 200 } });
     storage.automatic = false;
     const write = follow(node.write(put("a", "1")));
@@ -133,7 +133,7 @@ describe("Driver deadlines", () => {
     expect(told(write())).toBe("OUTCOME_UNKNOWN unknown");
   });
 
-  it("rejects with the reason of an abort, before and after proposing", async () => {
+  it("rejects with the abort reason, both before and after proposing", async () => {
     const { clock, node, storage } = await startLeader();
     storage.automatic = false;
     const before = new AbortController();
@@ -154,12 +154,12 @@ describe("Driver deadlines", () => {
     ]);
     storage.sync();
     await clock.turn();
-    // Only what the core had seen could still happen.
+    // Only the write that reached the core could still take effect.
     expect(node.store.keys).toBe(1);
     expect(node.driver.metrics().pendingProposals).toBe(0);
   });
 
-  it.each([0, -1, Number.NaN])("refuses a timeout of %s ms", async (timeoutMs) => {
+  it.each([0, -1, Number.NaN])("rejects a timeout of %s ms", async (timeoutMs) => {
     const { clock, node } = await startLeader();
     const write = follow(node.write(put("a", "1"), { timeoutMs }));
     await clock.turn();
@@ -167,8 +167,8 @@ describe("Driver deadlines", () => {
   });
 });
 
-describe("Driver bounds", () => {
-  it("refuses more than pendingProposalsMax writes with RATE_LIMITED and a time to retry", async () => {
+describe("Driver limits", () => {
+  it("rejects writes beyond pendingProposalsMax with RATE_LIMITED and a retry delay", async () => {
     const options = { pendingProposalsMax: 2, retryAfterMs: 70 };
     const { clock, node, storage } = await startLeader({ options });
     storage.automatic = false;
@@ -191,7 +191,7 @@ describe("Driver bounds", () => {
     expect(told(next())).toBe("resolved");
   });
 
-  it("refuses more than pendingProposalBytesMax bytes, but never a lone large write", async () => {
+  it("rejects writes beyond pendingProposalBytesMax, but never a single large write", async () => {
     const { clock, node, storage } = await startLeader({
       options: { pendingProposalBytesMax: 100 },
     });
@@ -207,7 +207,7 @@ describe("Driver bounds", () => {
     expect(node.driver.metrics().pendingProposalBytes).toBe(0);
   });
 
-  it("refuses writes with DISK_FULL while the log has no room, serves reads, and recovers", async () => {
+  it("rejects writes but serves reads while the disk is full, then recovers", async () => {
     const { clock, node, storage } = await startLeader();
     const kept = follow(node.write(put("a", "1")));
     await clock.advance(1);
@@ -227,7 +227,7 @@ describe("Driver bounds", () => {
     expect(node.driver.metrics().diskFull).toBe(1);
   });
 
-  it("refuses with DISK_FULL what was queued when the room went", async () => {
+  it("rejects queued writes with DISK_FULL when the disk fills up", async () => {
     const { clock, node, storage } = await startLeader();
     const queued = follow(node.write(put("a", "1")));
     storage.room(false);
@@ -236,7 +236,7 @@ describe("Driver bounds", () => {
     expect(storage.durable).toHaveLength(1);
   });
 
-  it("applies a long run in slices, so that the event loop turns in between", async () => {
+  it("applies many entries in slices, yielding to the event loop in between", async () => {
     const { clock, node, store } = await startLeader({ options: { applySliceMs: 1 } });
     const apply = store.apply.bind(store);
     store.apply = (index, command) => {

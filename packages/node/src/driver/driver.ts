@@ -37,23 +37,23 @@ import type { TickFeed } from "./tick-feed.js";
 import type { Admission } from "./writes/admission-control.js";
 
 /**
- * A running node: the core, its log, its state machine and its callers. Knows its surroundings by
- * ports alone, so that what is simulated is what ships.
+ * A running node: the Raft core with its log, state machine and pending calls. All I/O goes through
+ * interfaces, so the simulator runs the same code as production.
  *
- * A write resolves when its entry is durable on a majority and applied here. Whatever rejects with
- * outcome `rejected` has no effect, now or later.
+ * A write resolves once its entry is durable on a majority and applied locally. A call that fails
+ * with outcome `rejected` has no effect, now or later.
  *
- * What it is made of stands in `DriverParts`; how a write comes back to its caller, in `NodeEvents`.
+ * `DriverParts` wires the components, and `NodeEvents` routes results back to callers.
  *
- * @typeParam Result what the state machine answers to one command
+ * @typeParam Result the state machine's result for one command
  */
 export class Driver<Result> {
   readonly identity: NodeIdentity;
   readonly options: DriverOptions;
   readonly leader: LeaderTracker;
-  /** What `waitReady` waits for. */
+  /** The leader state that `waitReady` waits for. */
   readonly readyLeader: ReadyLeader;
-  /** The time by which stamps are made (rule R15). */
+  /** The cluster time used to stamp commands. */
   readonly time: ClusterTime;
   readonly ticks: TickFeed;
   readonly latencies: Latencies;
@@ -69,8 +69,8 @@ export class Driver<Result> {
   #closing: Promise<void> | undefined;
 
   /**
-   * Replays the log into the state machine and starts the node. Resolves when eventual reads can
-   * be served; who leads is told by `leader`.
+   * Replays the log into the state machine and starts the node. Resolves once eventual reads can be
+   * served. Use `leader` to find out when there is a leader.
    *
    * @throws EngineError `DATA_CORRUPTION`, `VERSION_MISMATCH`, `STORAGE_IO_ERROR`
    */
@@ -120,46 +120,46 @@ export class Driver<Result> {
     return this.#lifecycle.state;
   }
 
-  /** Whether calls are taken in. */
+  /** Whether the node accepts calls. */
   get serving(): boolean {
     return this.#lifecycle.state === "running";
   }
 
-  /** Throws `CLOSED`, the failure of the node, or what else calls are refused with now. */
+  /** Throws if the node is rejecting calls, for example because it has closed or failed. */
   checkServing(): void {
     const { refusal } = this.#parts;
     if (refusal !== undefined) throw refusal;
   }
 
-  /** What keeps a running node from serving, in one line; `undefined` when nothing does. */
+  /** A one-line reason why a running node cannot serve yet, or `undefined` if it can. */
   get waitsFor(): string | undefined {
     return this.#parts.takingPart.refusal?.message;
   }
 
-  /** Whether no call is under way. */
+  /** Whether no call is in flight. */
   get isIdle(): boolean {
     return this.#requests.idle;
   }
 
-  /** Resolves when every call that was accepted before has ended. Never rejects. */
+  /** Resolves when all calls accepted so far have settled. Never rejects. */
   settled(): Promise<void> {
     return this.#requests.settled();
   }
 
-  /** Resolves when the node has ended, with the error that ended it, if any. Never rejects. */
+  /** Resolves when the node has stopped, with the error that stopped it, if any. Never rejects. */
   get closed(): Promise<Error | undefined> {
     return this.#lifecycle.closed;
   }
 
-  /** What ended the node, if it failed. */
+  /** The error that stopped the node, if it failed. */
   get failure(): Error | undefined {
     return this.#lifecycle.failure;
   }
 
   /**
-   * Proposes one command; resolves with what `finish` makes of its result once it is committed and
-   * applied here. The bytes belong to the log from now on. Writes of one caller are applied in the
-   * order of their calls. Aborting rejects with the signal's reason: the write may still happen.
+   * Proposes a command and resolves with `finish(result)` once it is committed and applied locally.
+   * The log takes ownership of the bytes. A caller's writes are applied in call order. Aborting
+   * rejects with the signal's reason, but the write may still take effect.
    */
   propose<T>(
     command: Uint8Array,
@@ -170,13 +170,13 @@ export class Driver<Result> {
     if (takingPart.takesCommands || !node.isLeader) {
       return this.#requests.propose(command, finish, options);
     }
-    return this.#whenFounded(options).then((rest) => {
+    return this.#whenBootstrapped(options).then((rest) => {
       return this.#requests.propose(command, finish, rest);
     });
   }
 
-  /** Resolves to the same options, with what is left of the time. */
-  async #whenFounded(options: ProposalOptions | undefined): Promise<ProposalOptions> {
+  /** Waits for cluster bootstrap, then returns the options with the remaining timeout. */
+  async #whenBootstrapped(options: ProposalOptions | undefined): Promise<ProposalOptions> {
     const { clock } = this.time;
     const timeoutMs = options?.timeoutMs ?? this.options.requestTimeoutMs;
     const deadlineMs = clock.nowMs() + timeoutMs;
@@ -185,29 +185,30 @@ export class Driver<Result> {
     return { ...options, timeoutMs: Math.max(1, deadlineMs - clock.nowMs()) };
   }
 
-  /** Writes a command of the node's own, which is not validated; rejects like `propose`. */
+  /** Proposes an internal command without validating it. Rejects like `propose`. */
   proposeSystem(command: Uint8Array, admission: Admission = "normal"): Promise<void> {
     return this.#requests.proposeSystem(command, admission);
   }
 
   /**
-   * Hands leadership to another voter (thesis §3.10). Proposals that come meanwhile are refused
-   * `LEADER_CHANGED`. Resolves when the target leads.
+   * Transfers leadership to another voter (Raft thesis §3.10) and resolves once the target leads.
+   * Proposals made during the transfer are rejected with `LEADER_CHANGED`.
    *
-   * @throws EngineError `NOT_LEADER`, `INVALID_REQUEST` when the target is no other voter,
-   *   `CLUSTER_UNAVAILABLE` when it did not take over within an election timeout
+   * @throws EngineError `NOT_LEADER`; `INVALID_REQUEST` if the target is not another voter;
+   *   `CLUSTER_UNAVAILABLE` if it does not take over within an election timeout
    */
   transferLeadership(target: NodeId): Promise<void> {
     return this.#requests.transfer(target);
   }
 
   /**
-   * Changes the members (rule R12). Resolves with the configuration that came of it when that is
-   * committed and applied here, and no joint one any more.
+   * Changes the membership. Resolves with the resulting configuration once it is committed, applied
+   * locally and no longer joint.
    *
    * @throws EngineError `NOT_LEADER`, `CHANGE_IN_PROGRESS`, `VERSION_CONFLICT`,
-   *   `LEARNER_NOT_READY`, `QUORUM_AT_RISK`, `INVALID_REQUEST`: no effect; `PROPOSE_FAILED` when
-   *   another leader overwrote it; `OUTCOME_UNKNOWN` when it was proposed and not heard of in time
+   *   `LEARNER_NOT_READY`, `QUORUM_AT_RISK` or `INVALID_REQUEST`, with no effect; `PROPOSE_FAILED`
+   *   if another leader overwrote the change; `OUTCOME_UNKNOWN` if it timed out after being
+   *   proposed
    */
   changeMembership(
     change: MembershipChange,
@@ -216,54 +217,54 @@ export class Driver<Result> {
     return this.#requests.changeMembership(change, options);
   }
 
-  /** Calls `listener` with each configuration as it is applied here, until the answer is called. */
+  /** Calls `listener` with each locally applied configuration. Returns an unsubscribe function. */
   subscribeMembership(listener: MembershipListener): () => void {
     return this.#parts.membership.feed.subscribe(listener);
   }
 
   /**
-   * Calls `serve` once, at a moment at which what it sees is as fresh as `consistency` asks, and
-   * resolves with its value. `serve` must be synchronous; what would keep the event loop for long
-   * returns a `LongRead` of a view, which goes on in later turns.
+   * Calls `serve` once the state is as fresh as `consistency` requires, and resolves with its
+   * result. `serve` must be synchronous. For work that would block the event loop, it returns a
+   * `LongRead` over a view, which continues in later event-loop iterations.
    */
   read<T>(serve: Serve<T>, options?: DriverReadOptions): Promise<T> {
     return this.#requests.read(serve, options, false);
   }
 
   /**
-   * The same when the event loop has time for it: many that ask at once do not keep it from anything
-   * else. `serve` may be called after this has returned, at every level.
+   * Like `read`, but scheduled so that many concurrent reads cannot starve the event loop. At every
+   * consistency level, `serve` may be called after this method returns.
    */
   readInTurn<T>(serve: Serve<T>, options?: DriverReadOptions): Promise<T> {
     return this.#requests.read(serve, options, true);
   }
 
-  /** A read answered at this moment; `undefined` when it asks for a lease, and none holds here. */
+  /** Serves a read immediately. Returns `undefined` for a lease read without a valid lease. */
   readAtOnce<T>(level: LocalLevel, serve: Serve<T>): Promise<T> | undefined {
     return this.#requests.readAtOnce(level, serve);
   }
 
-  /** The members as of the entry applied last: a committed configuration. */
+  /** The committed configuration as of the last applied entry. */
   get configuration(): MembershipConfiguration {
     const { places, membership } = this.#parts;
     return places.shown(membership.applied.current);
   }
 
-  /** Whether the applied configuration has no other member. Every embedded call asks, so no address is looked up. */
+  /** Whether this is the only member. Runs on every embedded call, so it skips addresses. */
   get isOnlyMember(): boolean {
     const { logId, members } = this.#parts.membership.applied.current;
     const { nodeId, joinedAt } = this.identity;
-    // Before its admission it may know only of a predecessor under its id, who was alone.
+    // A configuration from before this node joined may list only a predecessor with the same ID.
     return logId.index >= joinedAt && members.length === 1 && members[0]?.id === nodeId;
   }
 
-  /** The members in effect, committed or not, where the log has them. */
+  /** The members in effect, committed or not, with the addresses recorded in the log. */
   get recordedMembers(): readonly Member[] {
     const { places, node } = this.#parts;
     return places.recorded(node.configuration).members;
   }
 
-  /** Whether this node leads and its noop is applied, so that it may stamp and expire (rule R15). */
+  /** Whether this node is leader and has applied its noop, so it may stamp and expire leases. */
   get leads(): boolean {
     return this.leader.current?.leaderId === this.identity.nodeId;
   }
@@ -275,7 +276,7 @@ export class Driver<Result> {
     return configuration === status.configuration ? status : { ...status, configuration };
   }
 
-  /** On a leader, the learners that could vote at once, the best choice first. */
+  /** On a leader, the learners that are ready for promotion, best first. */
   get readyLearners(): readonly NodeId[] {
     return this.#parts.node.readyLearners;
   }
@@ -285,11 +286,11 @@ export class Driver<Result> {
   }
 
   /**
-   * Writes a snapshot of at least what is applied now; resolves when it is durable. Calls that come
-   * together share one. Aborting ends the wait, not the snapshot.
+   * Saves a snapshot that includes everything applied so far, and resolves when it is durable.
+   * Concurrent calls share one snapshot. Aborting cancels the wait but not the snapshot.
    *
-   * @throws EngineError `DISK_FULL`, `STORAGE_IO_ERROR`, `CLOSED`, `UNIMPLEMENTED` when storage or
-   *   state machine have no snapshots, `INVALID_REQUEST` while nothing is applied
+   * @throws EngineError `DISK_FULL`, `STORAGE_IO_ERROR` or `CLOSED`; `UNIMPLEMENTED` if the storage
+   *   or state machine does not support snapshots; `INVALID_REQUEST` if nothing is applied yet
    */
   async saveSnapshot(options: Pick<DeadlineOptions, "signal"> = {}): Promise<SnapshotLabel> {
     this.checkServing();
@@ -297,13 +298,13 @@ export class Driver<Result> {
     return abortable(this.#parts.snapshots.save(), options.signal);
   }
 
-  /** Opens the newest snapshot, or one made as by `saveSnapshot`; it stays until it is closed. */
+  /** Opens the newest snapshot, saving one if needed. The file is retained until it is closed. */
   async openSnapshot(): Promise<SnapshotFile> {
     this.checkServing();
     return this.#parts.snapshots.open();
   }
 
-  /** Of the newest complete snapshot; `undefined` when there is none. */
+  /** The label of the newest complete snapshot, or `undefined` if there is none. */
   get newestSnapshot(): SnapshotLabel | undefined {
     return this.#parts.snapshots.newest;
   }
@@ -312,7 +313,7 @@ export class Driver<Result> {
     return this.#log.bytes;
   }
 
-  /** Where the leader is, as far as this node knows. */
+  /** Returns the leader's ID and address, if known. */
   leaderHint(): LeaderHint | undefined {
     return leaderHintOf(this.#parts.node, this.#parts.places);
   }
@@ -328,10 +329,10 @@ export class Driver<Result> {
   }
 
   /**
-   * Hands leadership on if this node leads others, so that they need no election timeout. Then
-   * stops intake, lets what was accepted finish within `closeTimeoutMs`, seals the log and
-   * releases the storage. What does not finish in time rejects: `CLOSED` when it was never
-   * proposed, `OUTCOME_UNKNOWN` otherwise. Idempotent, also after a failure.
+   * Closes the node. A leader first transfers leadership, so the others need not wait for an
+   * election timeout. The node then stops accepting calls, gives pending ones `closeTimeoutMs` to
+   * finish, seals the log and releases the storage. Unfinished calls reject with `CLOSED` if they
+   * were never proposed, and with `OUTCOME_UNKNOWN` otherwise. Idempotent, even after a failure.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { Fifo } from "./fifo.js";
 
 describe("Fifo", () => {
-  it("behaves as an array does", () => {
+  it("behaves like an array", () => {
     const step = fc.oneof(
       fc.integer().map((value) => ({ kind: "push", value }) as const),
       fc.constant({ kind: "shift" } as const),

@@ -1,9 +1,9 @@
 /**
- * A first-in first-out queue in a ring, whose `shift` stays cheap however long it grows, and which does
- * not allocate while it is filled and emptied in turns. Not bounded itself.
+ * An unbounded FIFO queue backed by a ring buffer. `shift` is cheap at any length, and repeatedly
+ * filling and draining the queue does not allocate.
  */
 export class Fifo<T> {
-  /** As many places as a power of two. */
+  /** The length is always a power of two. */
   #ring: (T | undefined)[] = new Array(slotsMin).fill(undefined);
   #head = 0;
   #length = 0;
@@ -18,12 +18,12 @@ export class Fifo<T> {
     this.#length += 1;
   }
 
-  /** The oldest item, or `undefined` when there is none. */
+  /** Returns the oldest item, or `undefined` if the queue is empty. */
   peek(): T | undefined {
     return this.#ring[this.#head];
   }
 
-  /** The newest item, or `undefined` when there is none. */
+  /** Returns the newest item, or `undefined` if the queue is empty. */
   peekLast(): T | undefined {
     return this.#length === 0 ? undefined : this.#ring[this.#slot(this.#length - 1)];
   }
@@ -34,7 +34,7 @@ export class Fifo<T> {
     this.#ring[this.#head] = undefined;
     this.#head = this.#slot(1);
     this.#length -= 1;
-    // What a burst needed is given back.
+    // Shrink the ring after a burst.
     if (this.#length * 4 < this.#ring.length && this.#ring.length > slotsKept) {
       this.#resize(this.#ring.length / 2);
     }
@@ -53,7 +53,7 @@ export class Fifo<T> {
     for (let at = 0; at < this.#length; at += 1) yield this.#ring[this.#slot(at)] as T;
   }
 
-  /** The place of the item `at` places behind the oldest. */
+  /** Returns the ring index of the item at offset `at` from the oldest. */
   #slot(at: number): number {
     return (this.#head + at) & (this.#ring.length - 1);
   }
@@ -67,5 +67,5 @@ export class Fifo<T> {
 }
 
 const slotsMin = 16;
-/** A ring of up to so many places stays as it is. */
+/** Rings up to this size never shrink. */
 const slotsKept = 256;

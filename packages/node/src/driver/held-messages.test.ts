@@ -7,7 +7,7 @@ function envelope(to: number): Envelope {
 }
 
 describe("HeldMessages", () => {
-  it("releases what rests on a durable batch, in order, and nothing else (I11)", () => {
+  it("releases only the messages whose batch is durable, in order", () => {
     const held = new HeldMessages(10);
     const sent: number[] = [];
     const release = (batch: number) => held.release(batch as BatchId, ({ to }) => sent.push(to));
@@ -22,7 +22,7 @@ describe("HeldMessages", () => {
     expect(held.count).toBe(0);
   });
 
-  it("drops and counts what is beyond its bound", () => {
+  it("drops and counts messages beyond its limit", () => {
     const held = new HeldMessages(2);
     held.hold(1 as BatchId, [envelope(1)]);
     held.hold(2 as BatchId, [envelope(2), envelope(3)]);

@@ -7,9 +7,8 @@ interface Held {
 }
 
 /**
- * Messages that may leave only when a batch is durable (I11). They leave in the order in which
- * they were held. Holds a bounded number: beyond it the newest are dropped and counted, which
- * the protocol bears as it bears a lossy network.
+ * Holds messages until the batch they depend on is durable, then releases them in order. Beyond the
+ * limit, new messages are dropped and counted, which Raft tolerates like network loss.
  */
 export class HeldMessages {
   readonly #max: number;
@@ -25,7 +24,7 @@ export class HeldMessages {
     return this.#count;
   }
 
-  /** Messages given up because too many were waiting. */
+  /** Number of messages dropped because too many were held. */
   get dropped(): number {
     return this.#dropped;
   }
@@ -39,7 +38,7 @@ export class HeldMessages {
     this.#held.push({ batch, envelopes });
   }
 
-  /** Sends everything that rests on `persisted` or an earlier batch. */
+  /** Sends all messages that depend on batch `persisted` or an earlier one. */
   release(persisted: BatchId, send: (envelope: Envelope) => void): void {
     for (let next = this.#held.peek(); next !== undefined; next = this.#held.peek()) {
       if (next.batch > persisted) return;

@@ -3,26 +3,26 @@ import { invariant, type OpenedStorage, type Transport } from "@d-engine/core";
 import { notServing } from "./driver-errors.js";
 import { Ticker, type TickerSetup } from "./ticker.js";
 
-/** Where a node stands between its start and its end. */
+/** The lifecycle state of a node. */
 export type NodeState = "starting" | "running" | "closing" | "closed" | "failed";
 
 export interface LifecycleSetup extends TickerSetup {
   readonly transport: Transport;
   readonly storage: OpenedStorage;
-  /** Ends what uses the storage by itself. */
+  /** Stops background work that uses the storage. */
   readonly quiesce: () => Promise<void>;
   readonly logger: Logger;
   readonly closeTimeoutMs: number;
-  /** Whether nobody waits for anything. */
+  /** Whether no call is pending. */
   readonly idle: () => boolean;
 }
 
 /**
- * The states of a node, and the release of what it holds, which happens exactly once whatever
- * ends it: starting → running → closing → closed, or failed from any of them.
+ * Tracks the node state and releases its resources exactly once, however it stops. The states are
+ * starting → running → closing → closed, and any of them can lead to failed.
  */
 export class Lifecycle {
-  /** Resolves when everything is released, with the error that ended the node, if any. */
+  /** Resolves once all resources are released, with the error that stopped the node, if any. */
   readonly closed: Promise<Error | undefined>;
   readonly #setup: LifecycleSetup;
   readonly #ticker: Ticker;
@@ -48,43 +48,43 @@ export class Lifecycle {
     return this.#failure;
   }
 
-  /** What calls are refused with at this moment, if they are. */
+  /** The error that calls are currently rejected with, if any. */
   get refusal(): Error | undefined {
     return this.#state === "running" ? undefined : notServing(this.#failure);
   }
 
-  /** The first tick comes at once. */
+  /** Enters the running state and ticks immediately. */
   run(): void {
-    invariant(this.#state === "starting", () => `a ${this.#state} node cannot start`);
+    invariant(this.#state === "starting", () => `cannot start a node in state ${this.#state}`);
     this.#state = "running";
     this.#ticker.tick();
   }
 
-  /** Accepted work has until `closeTimeoutMs` from now. */
+  /** Starts closing. Pending calls get `closeTimeoutMs` to finish. */
   beginClose(): void {
-    invariant(this.#state === "running", () => `a ${this.#state} node cannot begin to close`);
+    invariant(this.#state === "running", () => `cannot close a node in state ${this.#state}`);
     this.#state = "closing";
     this.#closeBeforeMs = this.#setup.clock.nowMs() + this.#setup.closeTimeoutMs;
     this.#ticker.review();
   }
 
-  /** As `Ticker.review`. */
+  /** See `Ticker.review`. */
   reviewTick(): void {
     this.#ticker.review();
   }
 
-  /** Closing, and either nothing is left to do or there is no time for it. */
+  /** Whether the node is closing and is either idle or out of time. */
   get readyToEnd(): boolean {
     if (this.#state !== "closing" || this.#releasing) return false;
     return this.#setup.idle() || this.#setup.clock.nowMs() >= this.#closeBeforeMs;
   }
 
-  /** Releases everything after a close. */
+  /** Releases all resources after a close. */
   end(): void {
     void this.#release();
   }
 
-  /** Releases everything after a failure; the node never serves again. */
+  /** Releases all resources after a failure. The node never serves again. */
   fail(error: Error): void {
     this.#failure ??= error;
     this.#state = "failed";
@@ -108,7 +108,7 @@ export class Lifecycle {
       await close();
     } catch (error) {
       const failure = error instanceof Error ? error : new Error(String(error));
-      this.#setup.logger.error(`${what} did not close: ${failure.message}`, { error });
+      this.#setup.logger.error(`failed to close ${what}: ${failure.message}`, { error });
       this.#failure ??= failure;
     }
   }

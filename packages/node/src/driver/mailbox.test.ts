@@ -11,7 +11,7 @@ function peerOf(event: InputEvent): number {
 }
 
 describe("Mailbox", () => {
-  it("handles one event at a time, in order, also those that handling causes", () => {
+  it("handles events one at a time and in order, including those posted by a handler", () => {
     const log: string[] = [];
     const mailbox = new Mailbox((event) => {
       const peer = peerOf(event);
@@ -26,7 +26,7 @@ describe("Mailbox", () => {
     expect(log).toEqual(["begin 1", "end 1", "begin 2", "end 2", "begin 3", "end 3"]);
   });
 
-  it("handles nothing after a throw, which it reports once", () => {
+  it("stops after a handler throws, and reports the error once", () => {
     const handled: number[] = [];
     const failures: unknown[] = [];
     const mailbox = new Mailbox(
@@ -43,7 +43,7 @@ describe("Mailbox", () => {
     expect(failures).toEqual(["Error: half done"]);
   });
 
-  it("handles nothing after close, not even what waits", () => {
+  it("handles no events after close, even queued ones", () => {
     const handled: number[] = [];
     const mailbox = new Mailbox((event) => {
       handled.push(peerOf(event));

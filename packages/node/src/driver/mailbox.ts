@@ -2,11 +2,11 @@ import type { InputEvent } from "@d-engine/core";
 import { Fifo } from "./fifo.js";
 
 /**
- * Hands events over one at a time: one that arrives while another is being handled waits for its
- * turn, so that the core is never entered twice. A throw while handling is reported once and
- * closes the mailbox, since whatever threw may be half done.
+ * Delivers events one at a time so that the core is never reentered. An event posted while another
+ * is being handled is queued. If a handler throws, the error is reported once and the mailbox
+ * closes, because the handler's work may be half done.
  *
- * Bounded by construction: it only fills while a handler runs, with what that handler causes.
+ * The queue needs no limit, as it holds only the events posted during a running handler.
  */
 export class Mailbox {
   readonly #handle: (event: InputEvent) => void;
@@ -20,19 +20,19 @@ export class Mailbox {
     this.#failed = failed;
   }
 
-  /** Handles the event now, or right after the one in hand. Ignored once closed. */
+  /** Handles the event now, or after the current one. Ignored once closed. */
   readonly post = (event: InputEvent): void => {
     if (this.#closed) return;
     if (this.#busy) this.#events.push(event);
     else this.#handleAll(event);
   };
 
-  /** After this nothing is handled any more, not even what waits. */
+  /** Stops handling events, including queued ones. */
   close(): void {
     this.#closed = true;
   }
 
-  /** This one, and what it causes. */
+  /** Handles `first` and all the events that it triggers. */
   #handleAll(first: InputEvent): void {
     this.#busy = true;
     try {

@@ -3,19 +3,18 @@ import type { CoreLoopEvents } from "./core-loop.js";
 import type { DriverParts } from "./driver-parts.js";
 
 /**
- * What happens in a running node, and which of its parts hear of it: steps of the core, ticks, and
- * the end.
+ * Routes core steps, ticks and shutdown to the components of a running node.
  *
- * Here a write comes back. `Requests.propose` queued it, and `Requests.flush` posted it to the core,
- * which put it into the log. What follows, in this order:
- * 1. `reply` tells its place in the log, or why it was refused.
- * 2. `entryApplied` brings what the state machine made of it, once a majority has it. With that
+ * After `Requests.propose` has queued a write and `Requests.flush` has posted it to the core, its
+ * result returns in two steps:
+ * 1. `reply` reports its log index, or why it was rejected.
+ * 2. `entryApplied` delivers the state machine's result once the entry is committed, and
  *    `ProposalQueue.applied` resolves the caller's promise.
  */
 export class NodeEvents<Result> implements CoreLoopEvents<Result> {
   readonly #parts: DriverParts<Result>;
 
-  /** The parts may still be in the making: they are looked at when something happens. */
+  /** `parts` may still be under construction, so it is accessed only when an event occurs. */
   constructor(parts: DriverParts<Result>) {
     this.#parts = parts;
   }
@@ -41,7 +40,7 @@ export class NodeEvents<Result> implements CoreLoopEvents<Result> {
     this.#parts.requests.applied(upTo);
   }
 
-  /** The state was replaced by a snapshot: it holds every entry up to here. */
+  /** Called after a snapshot that includes all entries through `upTo` has replaced the state. */
   installed(upTo: LogIndex): void {
     const { time, membership, requests } = this.#parts;
     time.restored();
@@ -79,12 +78,12 @@ export class NodeEvents<Result> implements CoreLoopEvents<Result> {
 
   failed(error: Error): void {
     const { logger, lifecycle } = this.#parts;
-    logger.error(`the node stops: ${error.message}`, { error });
+    logger.error(`stopping the node: ${error.message}`, { error });
     lifecycle.fail(error);
     this.#endCalls(error);
   }
 
-  /** Time has passed, `lateMs` more than was meant to. */
+  /** Handles a tick that arrived `lateMs` late. */
   tick(lateMs: number): void {
     const { loop, lifecycle, condition, requests, snapshots, ticks, takingPart } = this.#parts;
     if (takingPart.refusal === undefined) loop.post({ kind: "tick" });
@@ -95,21 +94,21 @@ export class NodeEvents<Result> implements CoreLoopEvents<Result> {
     this.endIfDone();
   }
 
-  /** When a tick has something to do; whoever waits for an answer may have to be told that it is late. */
+  /** When the next tick is needed. Pending calls need every tick so that they can time out. */
   get tickDueMs(): number {
     const { lifecycle, requests, node, loop, ticks } = this.#parts;
-    const isAtWork = lifecycle.state !== "running" || !requests.idle || loop.leaseIsWatched;
-    return isAtWork ? Number.NEGATIVE_INFINITY : Math.min(node.tickDueMs, ticks.dueMs);
+    const isBusy = lifecycle.state !== "running" || !requests.idle || loop.leaseIsWatched;
+    return isBusy ? Number.NEGATIVE_INFINITY : Math.min(node.tickDueMs, ticks.dueMs);
   }
 
   clockJumped(byMs: number): void {
     const { counters, logger, loop } = this.#parts;
     counters.clockJumps += 1;
-    logger.warn(`wall clock moved ${Math.round(byMs)} ms against the monotonic clock`);
+    logger.warn(`wall clock jumped ${Math.round(byMs)} ms relative to the monotonic clock`);
     loop.post({ kind: "clockJump" });
   }
 
-  /** Ends a node that was asked to close, when nobody waits any more or the time for it is over. */
+  /** Finishes closing once no call is pending or the close timeout has expired. */
   endIfDone(): void {
     const { lifecycle, loop } = this.#parts;
     if (!lifecycle.readyToEnd) return;

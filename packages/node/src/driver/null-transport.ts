@@ -1,13 +1,10 @@
 import type { Envelope, Transport } from "@d-engine/core";
 
-/**
- * The transport of a node without peers. It has nobody to deliver to: what is sent is counted and
- * dropped, which is within what a transport may do.
- */
+/** The transport for a node without peers. It counts and drops all messages. */
 export class NullTransport implements Transport {
   #dropped = 0;
 
-  /** Messages that had nowhere to go. */
+  /** Number of messages dropped. */
   get dropped(): number {
     return this.#dropped;
   }
@@ -21,10 +18,10 @@ export class NullTransport implements Transport {
   }
 
   setMembers(): void {
-    // Whoever they are, there is no way to them.
+    // No member is reachable through this transport.
   }
 
   async close(): Promise<void> {
-    // Holds nothing.
+    // Nothing to release.
   }
 }

@@ -1,20 +1,20 @@
 import type { RoleChange, SnapshotLabel } from "@d-engine/core";
 
 /**
- * What seldom happens to a node, for programs that watch it from outside. Calls are made in the
- * middle of the work: they must not throw and must not block.
+ * Receives infrequent node events for external monitoring. Methods are called synchronously and
+ * must not throw or block.
  */
 export interface DriverObserver {
   roleChanged(change: RoleChange): void;
-  /** Of the node's own state, durable now. */
+  /** Called when a local snapshot has become durable. */
   snapshotMade(label: SnapshotLabel, tookMs: number): void;
-  /** Of another node: it is the state of this one now. */
+  /** Called when a snapshot from another node has replaced the local state. */
   snapshotInstalled(label: SnapshotLabel): void;
-  /** The log took `SLOW_WRITE_MS` or longer for a batch. */
+  /** Called when writing a batch took `SLOW_WRITE_MS` or longer. */
   slowWrite(tookMs: number): void;
-  /** Whether the disk has room for another segment of the log. */
+  /** Reports whether the disk has space for another log segment. */
   diskRoom(available: boolean): void;
 }
 
-/** Ten times what a disk should take, and a tenth of an election timeout. */
+/** Ten times a normal disk write, and a tenth of an election timeout. */
 export const SLOW_WRITE_MS = 100;

@@ -1,69 +1,70 @@
 import type { Consistency } from "@d-engine/client";
 
-/** Bounds and policies of the driver. Times in milliseconds, sizes in bytes. */
+/** Limits and policies of the driver. Times are in milliseconds and sizes in bytes. */
 export interface DriverOptions {
-  /** How long a call waits when it does not say so itself. */
+  /** Timeout for calls that do not specify one. */
   readonly requestTimeoutMs: number;
-  /** How long `close` lets accepted work finish before it ends it. */
+  /** How long `close` waits for pending calls before failing them. */
   readonly closeTimeoutMs: number;
-  /** Most writes that wait at once, queued or in the log; more are refused `RATE_LIMITED`. */
+  /** Maximum number of pending writes, queued or in the log. More fail with `RATE_LIMITED`. */
   readonly pendingProposalsMax: number;
-  /** Most bytes of commands that wait at once; beyond it `RATE_LIMITED`. */
+  /** Maximum total size of pending writes. More fail with `RATE_LIMITED`. */
   readonly pendingProposalBytesMax: number;
-  /** Most commands in one proposal to the core. */
+  /** Maximum number of commands in one proposal to the core. */
   readonly proposalEntriesMax: number;
-  /** Most bytes in one proposal to the core; a single larger command still goes alone. */
+  /** Maximum size of one proposal to the core. A larger command is proposed on its own. */
   readonly proposalBytesMax: number;
   /**
-   * So many commands are proposed at once when the log is idle, before the turn ends. A busy leader holds a
-   * smaller number back until earlier commands are committed, and then for up to one commit time more.
+   * Batch size at which commands are proposed immediately if the log is idle, without waiting for
+   * the event-loop iteration to end. A busy leader holds smaller batches until earlier commands
+   * commit, and then for up to one more commit time.
    */
   readonly eagerEntries: number;
-  /** Most reads that wait at once; more are refused `RATE_LIMITED`. */
+  /** Maximum number of pending reads. More fail with `RATE_LIMITED`. */
   readonly pendingReadsMax: number;
-  /** Most read-index requests that are unanswered at once; later reads gather meanwhile. */
+  /** Maximum number of read-index requests in flight. Later reads are batched in the meantime. */
   readonly readRequestsMax: number;
-  /** What `RATE_LIMITED` tells callers to wait. */
+  /** The retry delay that `RATE_LIMITED` errors suggest. */
   readonly retryAfterMs: number;
-  /** Longest time that applying entries keeps the event loop at a stretch. */
+  /** Longest time that applying entries may block the event loop. */
   readonly applySliceMs: number;
-  /** Most messages held back for a disk that is slow; beyond it the newest are dropped. */
+  /** Maximum number of messages held while waiting for the disk. Further ones are dropped. */
   readonly heldMessagesMax: number;
-  /** Bytes of entries applied since the last snapshot that bring about the next one. */
+  /** Take a snapshot after applying this many bytes of entries since the last one. */
   readonly snapshotLogBytes: number;
-  /** Entries applied since the last snapshot that bring about the next one. */
+  /** Take a snapshot after applying this many entries since the last one. */
   readonly snapshotEntries: number;
-  /** Bytes of the log that stay behind a snapshot, for followers that are slow or were away. */
+  /** Bytes of log kept before a snapshot's index, for followers that are slow or were down. */
   readonly logTailBytes: number;
   /**
-   * Size of the log at which first the tail is given up, and then writes are refused
-   * `RATE_LIMITED` until a newer snapshot has made room.
+   * Log size limit. On reaching it, the node first drops the retained tail, then rejects writes
+   * with `RATE_LIMITED` until a newer snapshot frees space.
    */
   readonly logBytesMax: number;
-  /** Size of the pieces in which a snapshot is sent. */
+  /** Size of the chunks in which a snapshot is sent. */
   readonly snapshotChunkBytes: number;
-  /** Most pieces in one message, and so in memory for one peer. */
+  /** Maximum number of chunks in one message, and therefore in memory per peer. */
   readonly snapshotWindowChunks: number;
-  /** Most snapshots that are sent at once; further peers wait. */
+  /** Maximum number of concurrent snapshot transfers. Other peers wait. */
   readonly snapshotTransfersMax: number;
-  /** Most bytes of snapshots that are sent in a second, to all peers together; 0: no limit. */
+  /** Total snapshot bandwidth to all peers, in bytes per second. 0 means unlimited. */
   readonly snapshotBytesPerSecond: number;
-  /** Difference between wall and monotonic clock, from one tick to the next, that voids leases. */
+  /** Drift between the wall and monotonic clocks within one tick that voids leader leases. */
   readonly clockJumpMs: number;
   /**
-   * How long the leader keeps what was overwritten or deleted, for reads and watches of the past,
-   * unless there is too much of it; 0: as long as there is not.
+   * How long the leader keeps overwritten and deleted values for historical reads and watches,
+   * subject to the history size limit. With 0, only the size limit applies.
    */
   readonly historyRetentionMs: number;
-  /** The level of a read that names none. */
+  /** The consistency level of reads that do not specify one. */
   readonly defaultConsistency: Consistency;
-  /** Whether a read may name another level than the default; if not, it is refused. */
+  /** Whether a read may request a non-default consistency level. If false, such reads fail. */
   readonly allowClientOverride: boolean;
 }
 
 /**
- * Linearizable reads are the default: the safe level costs nothing on a single node and one shared
- * round on a cluster, and who wants less can say so.
+ * Reads default to linearizable, because the safe level is free on a single node and costs one
+ * shared round in a cluster. Callers can opt into a weaker level.
  */
 export const DRIVER_DEFAULTS: DriverOptions = Object.freeze({
   requestTimeoutMs: 5_000,

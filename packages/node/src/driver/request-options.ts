@@ -2,21 +2,21 @@ import type { Consistency } from "@d-engine/client";
 import type { CancelSignal, LogIndex } from "@d-engine/core";
 
 export interface DeadlineOptions {
-  /** An `AbortSignal`, or as much of one as is needed. */
+  /** An `AbortSignal`, or a compatible subset of one. */
   readonly signal?: CancelSignal | undefined;
-  /** Milliseconds from now. */
+  /** Timeout in milliseconds. */
   readonly timeoutMs?: number | undefined;
 }
 
 export interface MembershipChangeOptions extends DeadlineOptions {
   /**
-   * The index of the configuration entry that the caller has seen: with another one in effect the
-   * change is refused with `VERSION_CONFLICT`. `undefined` takes any.
+   * The expected configuration version (the index of its entry). The change fails with
+   * `VERSION_CONFLICT` if another one is in effect. `undefined` accepts any version.
    */
   readonly version?: LogIndex | undefined;
 }
 
 export interface DriverReadOptions extends DeadlineOptions {
-  /** `undefined`: the node's default policy. */
+  /** Defaults to the node's `defaultConsistency`. */
   readonly consistency?: Consistency | undefined;
 }

@@ -34,26 +34,30 @@ import type {
   DriverReadOptions,
   MembershipChangeOptions,
 } from "./request-options.js";
-import { type Admission, AdmissionControl, type IntakeSetup } from "./writes/admission-control.js";
+import {
+  type Admission,
+  AdmissionControl,
+  type AdmissionControlSetup,
+} from "./writes/admission-control.js";
 import { BatchLinger } from "./writes/batch-linger.js";
 import { isManyReaders } from "./writes/proposal-pace.js";
 import { type ProposalOutcomes, ProposalQueue } from "./writes/proposal-queue.js";
 
-export interface RequestsSetup<Result> extends IntakeSetup {
+export interface RequestsSetup<Result> extends AdmissionControlSetup {
   readonly node: RaftNode;
   readonly stateMachine: StateMachine<Result>;
-  /** As of the entry applied last. */
+  /** The configuration as of the last applied entry. */
   readonly configuration: AppliedConfiguration;
   readonly clock: Clock;
   readonly latencies: Latencies;
   readonly post: (event: InputEvent) => void;
-  /** Whether the log is at work on a batch. */
+  /** Whether a batch is being written to the log. */
   readonly writing: () => boolean;
   /** Whether the state machine is in the middle of a command. */
   readonly applying: () => boolean;
   readonly leaderHint: () => LeaderHint | undefined;
   readonly clocks: ClockWatch;
-  /** Somebody waits for a turn or a tick, without the core. */
+  /** Called when a call is left waiting for an event-loop iteration or a tick, outside the core. */
   readonly joined: () => void;
 }
 
@@ -63,27 +67,27 @@ export interface ProposalOptions extends DeadlineOptions {
 }
 
 /**
- * The callers of a node: checks what comes in, gathers it for the core, and ends every call, by a
- * result, a refusal, its deadline or the end of the node. Every call ends exactly once (C2, L2).
+ * Manages a node's pending calls: validates them, batches them for the core, and settles each
+ * exactly once with a result, a rejection, a timeout or a shutdown error.
  *
- * What arrives within one turn of the event loop goes to the core together. The writes of a busy cluster
- * gather for longer (`BatchLinger`), for two ticks at most.
+ * Calls made within one event-loop iteration go to the core together. A busy cluster batches writes
+ * for longer (`BatchLinger`), up to two ticks.
  */
 export class Requests<Result> {
   readonly #setup: RequestsSetup<Result>;
-  readonly #intake: AdmissionControl;
+  readonly #admission: AdmissionControl;
   readonly #proposals: ProposalQueue<Result>;
-  readonly #gathering: BatchLinger;
+  readonly #linger: BatchLinger;
   readonly #reads: Reads;
   readonly #transfers = new Transfers();
   readonly #changes = new MembershipChanges();
   #lastRequestId = 0;
   #flushScheduled = false;
-  /** Many waited for the last round, so it pays to ask for the next with all reads of the turn. */
+  /** The last round had many reads, so it pays to batch a whole iteration's reads for the next. */
   #hasManyReaders = false;
   readonly #flushTurn = (): void => {
     this.#flushScheduled = false;
-    if (!this.#mayGather()) return this.flush();
+    if (!this.#mayLinger()) return this.flush();
     this.#setup.joined();
     this.#askForReads();
   };
@@ -97,23 +101,23 @@ export class Requests<Result> {
       ended: (tookMs, count) => latencies.write.observe(tookMs, count),
     };
     this.#proposals = new ProposalQueue({ entriesMax, bytesMax }, timer);
-    this.#gathering = new BatchLinger({
+    this.#linger = new BatchLinger({
       ...setup,
       queued: () => this.#proposals.openEntries,
       unanswered: () => this.#proposals.gauge.count,
       onExpired: () => this.flush(),
     });
-    this.#intake = new AdmissionControl(setup, this.#proposals.gauge);
+    this.#admission = new AdmissionControl(setup, this.#proposals.gauge);
     this.#reads = new Reads({ ...setup, gathered: () => this.#scheduleReads() });
   }
 
-  /** Whether nobody waits for anything. */
+  /** Whether no call is pending. */
   get idle(): boolean {
     const { gauge } = this.#changes;
     return this.#proposals.gauge.count + this.#reads.gauge.count + gauge.count === 0;
   }
 
-  /** Resolves when every call that waits now has ended. */
+  /** Resolves when all currently pending calls have settled. */
   async settled(): Promise<void> {
     const waiting = [this.#proposals, this.#reads, this.#changes];
     await Promise.allSettled(waiting.flatMap((queue) => queue.promises()));
@@ -135,14 +139,14 @@ export class Requests<Result> {
       pendingProposalBytes: bytes,
       pendingReads: this.#reads.gauge.count,
       readSlices: this.#reads.slices,
-      gatheringsExpired: this.#gathering.expired,
+      gatheringsExpired: this.#linger.expired,
     };
   }
 
-  /** Writes a command of the node's own, which no state machine of users has to accept. */
+  /** Proposes an internal command, skipping the state machine's validation. */
   proposeSystem(command: Uint8Array, admission: Admission): Promise<void> {
     try {
-      this.#intake.check(command.length, admission);
+      this.#admission.check(command.length, admission);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -150,17 +154,17 @@ export class Requests<Result> {
     return this.#enqueue(command, nothing, deadlineMs, undefined);
   }
 
-  /** Hands leadership over; resolves when the target leads, rejects when it does not in time. */
+  /** Transfers leadership. Resolves when the target leads, and rejects on timeout. */
   transfer(target: NodeId): Promise<void> {
     const refusal = this.#setup.notServing();
     if (refusal !== undefined) return Promise.reject(refusal);
-    if (this.#gathering.isOn) this.flush();
+    if (this.#linger.isOn) this.flush();
     return this.#transfers.start(this.issueId(), target, this.#setup.post);
   }
 
   /**
-   * Proposes a change of the members. A disk that is nearly full does not hinder it: what may free
-   * the cluster from a full node must not need room there (rule R10).
+   * Proposes a membership change. This is allowed on a nearly full disk, because the change may be
+   * what removes the full node from the cluster (rule: disk-full).
    */
   changeMembership(
     change: MembershipChange,
@@ -186,7 +190,7 @@ export class Requests<Result> {
   ): Promise<T> {
     let deadlineMs: number;
     try {
-      this.#intake.check(command.length, options?.admission ?? "normal");
+      this.#admission.check(command.length, options?.admission ?? "normal");
       this.#setup.stateMachine.validate(command);
       deadlineMs = this.#setup.clock.nowMs() + this.#timeoutMs(options);
     } catch (error) {
@@ -195,25 +199,29 @@ export class Requests<Result> {
     return this.#enqueue(command, finish, deadlineMs, options?.signal);
   }
 
-  /** As `Driver.read`, or if it is `patient` as `Driver.readInTurn`. */
-  read<T>(serve: Serve<T>, options: DriverReadOptions | undefined, patient: boolean): Promise<T> {
+  /** Implements `Driver.read`, or `Driver.readInTurn` if `deferrable` is true. */
+  read<T>(
+    serve: Serve<T>,
+    options: DriverReadOptions | undefined,
+    deferrable: boolean,
+  ): Promise<T> {
     try {
-      return this.#reads.read(serve, options, this.#timeoutMs(options), patient);
+      return this.#reads.read(serve, options, this.#timeoutMs(options), deferrable);
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
-  /** As `Driver.readAtOnce`. */
+  /** See `Driver.readAtOnce`. */
   readAtOnce<T>(level: LocalLevel, serve: Serve<T>): Promise<T> | undefined {
     return this.#reads.readAtOnce(level, serve);
   }
 
-  /** Hands over to the core what has gathered. */
+  /** Submits the batched writes and reads to the core. */
   flush(): void {
     const { post, clock } = this.#setup;
-    this.#gathering.end();
-    // After a stall of the event loop: what nobody waits for any more is better not proposed.
+    this.#linger.end();
+    // Do not propose writes that timed out during an event-loop stall.
     this.#proposals.expireQueued(clock.nowMs());
     while (this.#proposals.hasQueued) {
       const requestId = this.issueId();
@@ -223,9 +231,9 @@ export class Requests<Result> {
     this.#askForReads();
   }
 
-  /** The core has made a step, which may have committed what the queued writes wait for. */
+  /** Called after each core step, which may have committed what the queued writes wait for. */
   stepped(): void {
-    if (this.#gathering.isOn && !this.#mayGather()) this.#scheduleFlush();
+    if (this.#linger.isOn && !this.#mayLinger()) this.#scheduleFlush();
   }
 
   reply(reply: Reply): void {
@@ -262,30 +270,30 @@ export class Requests<Result> {
     this.#reads.applied(upTo);
   }
 
-  /** A snapshot replaced the state: nobody will hear of the entries up to `upTo` one by one. */
+  /** Called after a snapshot install. Entries through `upTo` will not be applied individually. */
   installed(upTo: LogIndex): void {
     this.#proposals.skipped(upTo);
     this.#changes.skipped(upTo);
     this.applied(upTo);
   }
 
-  /** Whether new writes are refused has changed with the room on the disk (rule R10). */
+  /** Called when free disk space changes. Fails queued writes if writes are now rejected. */
   room(refusesWrites: boolean): void {
     if (refusesWrites) this.#proposals.failQueued(diskFull());
   }
 
-  /** Ends the calls whose time is over, and the gathering of writes. */
+  /** Expires overdue calls and limits how long writes linger. */
   tick(): void {
-    this.#gathering.tick();
+    this.#linger.tick();
     const nowMs = this.#setup.clock.nowMs();
     this.#proposals.expire(nowMs);
     this.#reads.expire(nowMs);
     this.#changes.expire(nowMs);
   }
 
-  /** Ends every call: `cause` is the failure of the node, `undefined` a close that ran out. */
+  /** Fails all calls. `cause` is the node's failure, or `undefined` if closing timed out. */
   failAll(cause: Error | undefined): void {
-    this.#gathering.end();
+    this.#linger.end();
     this.#transfers.failAll(notServing(cause));
     if (cause !== undefined) {
       const unproposed = stopped("the engine stopped before the call took effect", cause);
@@ -320,7 +328,7 @@ export class Requests<Result> {
     return waiter.promise as Promise<T>;
   }
 
-  /** How long the call may take. Throws the reason of a signal that is aborted already. */
+  /** Returns the call's timeout. Throws the abort reason if the signal is already aborted. */
   #timeoutMs(options: DeadlineOptions | undefined): number {
     options?.signal?.throwIfAborted();
     return checkTimeout(options?.timeoutMs ?? this.#setup.options.requestTimeoutMs);
@@ -340,18 +348,18 @@ export class Requests<Result> {
   }
 
   /**
-   * At the end of the turn, with everything that it brings. A large burst begins earlier while the
-   * log is idle, so that the disk works while the rest is still being called and encoded.
+   * Schedules a flush at the end of this event-loop iteration. A large burst is flushed early if
+   * the log is idle, so the disk can work while the remaining calls are encoded.
    */
   #flushSoon(): void {
     const { options, writing } = this.#setup;
     if (this.#proposals.openEntries >= options.eagerEntries && !writing()) this.flush();
-    else if (!this.#gathering.isOn || !this.#mayGather()) this.#scheduleFlush();
+    else if (!this.#linger.isOn || !this.#mayLinger()) this.#scheduleFlush();
   }
 
-  #mayGather(): boolean {
+  #mayLinger(): boolean {
     const { eagerEntries } = this.#setup.options;
-    return this.#proposals.hasFewerThan(eagerEntries) && this.#gathering.holds();
+    return this.#proposals.hasFewerThan(eagerEntries) && this.#linger.holds();
   }
 
   #askForReads(): void {
@@ -370,14 +378,14 @@ export class Requests<Result> {
     if (this.#flushScheduled) return;
     this.#flushScheduled = true;
     const { clock, writing } = this.#setup;
-    // An idle log begins as soon as all have called who were answered together: a turn of the event
-    // loop is a part of what a lone caller waits for.
+    // With an idle log, flush as soon as the callers that were just resolved have called again.
+    // Waiting a full event-loop iteration would add to a single caller's latency.
     const isBusy = writing() || (this.#hasManyReaders && this.#reads.wantsIndex);
     if (clock.soon === undefined || isBusy) clock.defer(this.#flushTurn);
     else clock.soon(this.#flushTurn);
   }
 
-  /** An id that no other request of this node has. */
+  /** Returns a request ID that is unique on this node. */
   issueId(): RequestId {
     this.#lastRequestId += 1;
     return this.#lastRequestId as RequestId;
@@ -385,5 +393,5 @@ export class Requests<Result> {
 }
 
 function nothing(): void {
-  // A command of the system has no result.
+  // System commands have no result.
 }

@@ -5,14 +5,11 @@ interface Listener {
 
 const never = (): number => Number.POSITIVE_INFINITY;
 
-/** Who wants to see time pass, at least every 250 ms, while the node takes calls in. */
+/** Notifies subscribers of ticks, at least every 250 ms while the node is serving. */
 export class TickFeed {
   readonly #listeners = new Set<Listener>();
 
-  /**
-   * `dueMs` says when `tick` has something to do that cannot wait for so long. The returned function
-   * ends it.
-   */
+  /** Subscribes `tick` and returns an unsubscribe function. `dueMs` can request an earlier tick. */
   subscribe(tick: () => void, dueMs = never): () => void {
     const listener = { tick, dueMs };
     this.#listeners.add(listener);
@@ -21,7 +18,7 @@ export class TickFeed {
     };
   }
 
-  /** The earliest of all. */
+  /** The earliest time at which any subscriber needs a tick. */
   get dueMs(): number {
     let earliestMs = Number.POSITIVE_INFINITY;
     for (const { dueMs } of this.#listeners) earliestMs = Math.min(earliestMs, dueMs());

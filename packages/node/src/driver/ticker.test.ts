@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { VirtualClock } from "./testing/virtual-clock.js";
 import { Ticker } from "./ticker.js";
 
-/** A ticker of a node with the usual settings, whose next work is due at `dueMs`. */
+/** Creates a ticker with default settings whose next work is due at `dueMs`. */
 function newTicker() {
   const clock = new VirtualClock();
   const startMs = clock.nowMs();
@@ -27,13 +27,13 @@ function newTicker() {
 }
 
 describe("Ticker", () => {
-  it("ticks four times a second while there is nothing to do", async () => {
+  it("ticks four times a second while idle", async () => {
     const { clock, ticks } = newTicker();
     await clock.advance(1_000);
     expect(ticks).toEqual([0, 250, 500, 750, 1_000]);
   });
 
-  it("ticks ten times in a heartbeat interval while there is something", async () => {
+  it("ticks ten times per heartbeat interval while busy", async () => {
     const bench = newTicker();
     bench.dueMs = 0;
     bench.ticker.review();
@@ -41,7 +41,7 @@ describe("Ticker", () => {
     expect(bench.ticks).toEqual([0, 10, 20, 30, 40]);
   });
 
-  it("ticks when there will be something, and not before", async () => {
+  it("ticks when work becomes due, not earlier", async () => {
     const bench = newTicker();
     bench.dueMs = bench.startMs + 99;
     bench.ticker.review();
@@ -51,14 +51,14 @@ describe("Ticker", () => {
     expect(bench.ticks).toEqual([0, 100]);
   });
 
-  it("waits a little longer for what is due right behind the latest tick", async () => {
+  it("merges a regular tick with work that is due just after it", async () => {
     const bench = newTicker();
     bench.dueMs = bench.startMs + 505;
     await bench.clock.advance(510);
     expect(bench.ticks).toEqual([0, 250, 506]);
   });
 
-  it("does not put a tick off because something else happens", async () => {
+  it("does not postpone a tick when other events occur", async () => {
     const bench = newTicker();
     bench.dueMs = bench.startMs + 99;
     bench.ticker.review();
@@ -69,14 +69,14 @@ describe("Ticker", () => {
     expect(bench.ticks).toEqual([0, 100]);
   });
 
-  it("tells how late a tick is, whenever it was to come", async () => {
+  it("reports how late each tick is", async () => {
     const bench = newTicker();
     bench.clock.stall(300);
     await bench.clock.advance(0);
     expect(bench.late).toEqual([0, 50]);
   });
 
-  it("is silent once it was stopped, also by the tick itself", async () => {
+  it("does not tick after stop", async () => {
     const bench = newTicker();
     bench.ticker.stop();
     bench.ticker.review();

@@ -5,34 +5,34 @@ export interface TickerSetup {
   readonly clocks: ClockWatch;
   readonly heartbeatIntervalMs: number;
   readonly electionTimeoutMs: number;
-  /** How late it is: for so long something else kept the event loop. */
+  /** Called on each tick with the time by which a busy event loop delayed it. */
   readonly onTick: (lateMs: number) => void;
-  /** Before the tick that notices it. */
+  /** Called just before the tick that detects the jump. */
   readonly onClockJump: (byMs: number) => void;
-  /** When there is something to do in a tick; in the past when there is already. */
+  /** Returns when the next tick is needed. A time in the past means now. */
   readonly tickDueMs: () => number;
 }
 
-/** A node that has something to do is shown the time so often within a heartbeat interval, */
+/** Ticks per heartbeat interval while the node is busy. */
 const ticksPerHeartbeat = 10;
-/** and any other so often within an election timeout, */
+/** Ticks per election timeout while the node is idle. */
 const ticksPerElection = 4;
-/** but no less often than this: what is kept until then may be late by so much. */
-const restMsMax = 250;
-/** Timers go by whole milliseconds, and may end one too early: that would cost a tick for nothing. */
+/** Longest interval between idle ticks, and so the maximum delay of periodic work. */
+const idleMsMax = 250;
+/** Timers have millisecond resolution and can fire 1 ms early, which would waste a tick. */
 const earlyMsMax = 1;
 
 /**
- * Lets the node see time pass, and notices when the clocks disagree: ten times in a heartbeat interval
- * while there is something to do, otherwise when there will be, and at least every 250 ms. To wake up
- * a process costs more than all that an idle node does then.
+ * Drives the node's timers and detects clock jumps. Ticks ten times per heartbeat interval while
+ * busy, and otherwise when work is due, but at least every 250 ms. Idle ticks are rare because
+ * waking the process costs more than the work that an idle node does.
  */
 export class Ticker {
   readonly #setup: TickerSetup;
   #timer: Timer | undefined;
   #plannedMs: number;
-  /** The next tick is later than it could be. */
-  #rests = false;
+  /** Whether the next tick is on the slower idle schedule. */
+  #isIdle = false;
   #stopped = false;
 
   constructor(setup: TickerSetup) {
@@ -40,7 +40,7 @@ export class Ticker {
     this.#plannedMs = setup.clock.nowMs();
   }
 
-  /** Ticks now, and from now on. */
+  /** Ticks now and schedules the next tick. */
   tick(): void {
     const { clock, clocks, onTick, onClockJump } = this.#setup;
     const nowMs = clock.nowMs();
@@ -54,9 +54,9 @@ export class Ticker {
     }
   }
 
-  /** Something has happened that may want a tick sooner. */
+  /** Brings the next tick forward if work has become due sooner. */
   review(): void {
-    if (!this.#rests || this.#setup.tickDueMs() + earlyMsMax >= this.#plannedMs) return;
+    if (!this.#isIdle || this.#setup.tickDueMs() + earlyMsMax >= this.#plannedMs) return;
     this.#plan(this.#setup.clock.nowMs());
   }
 
@@ -69,11 +69,11 @@ export class Ticker {
     if (this.#stopped) return;
     const { clock, heartbeatIntervalMs, electionTimeoutMs, tickDueMs } = this.#setup;
     const shortestMs = heartbeatIntervalMs / ticksPerHeartbeat;
-    const latestMs = sinceMs + Math.min(electionTimeoutMs / ticksPerElection, restMsMax);
+    const latestMs = sinceMs + Math.min(electionTimeoutMs / ticksPerElection, idleMsMax);
     const dueMs = tickDueMs();
-    this.#rests = dueMs > sinceMs + shortestMs;
-    if (!this.#rests) this.#plannedMs = sinceMs + shortestMs;
-    // What is due right behind the latest tick, as a heartbeat often is, wants no other one before it.
+    this.#isIdle = dueMs > sinceMs + shortestMs;
+    if (!this.#isIdle) this.#plannedMs = sinceMs + shortestMs;
+    // If work such as a heartbeat is due just after the regular tick, one tick serves both.
     else this.#plannedMs = dueMs > latestMs + shortestMs ? latestMs : dueMs + earlyMsMax;
     this.#timer?.cancel();
     this.#timer = clock.setTimer(Math.max(0, this.#plannedMs - clock.nowMs()), () => this.tick());

@@ -1,24 +1,24 @@
 import type { Clock } from "@d-engine/core";
 
-/** So much of a turn passes before anybody asks whether it is still the same one. */
+/** Time that may pass before the budget starts tracking the end of the current iteration. */
 const unnoticedMs = 2;
-/** Reads of one turn; it bounds them too where a clock stands still within a turn. */
+/** Maximum reads per iteration. This also limits reads when the clock is frozen. */
 const readsMax = 10_000;
 
 /**
- * Tells when a turn of the event loop has spent enough time on answering reads. What is answered from
- * memory needs no turn of its own: without a bound, callers that ask in a loop, or a thousand at once,
- * would keep heartbeats and timers from running until the node has lost its leadership.
+ * Limits the time that one event-loop iteration spends serving reads. Reads from memory never
+ * yield, so without a limit, a tight loop or a thousand concurrent callers would starve heartbeats
+ * and timers until the node lost its leadership.
  *
- * A port bounds the time for taking up requests in the same way.
+ * Servers use the same mechanism to limit the time spent accepting requests.
  *
- * To know that a turn is over costs a callback. So that a lone cheap read does not pay for one, it is
- * asked for once in some milliseconds only.
+ * Detecting the end of an iteration costs a callback. It is scheduled only every few milliseconds,
+ * so that a single cheap read does not pay for it.
  */
 export class TurnBudget {
   readonly #clock: Clock;
   readonly #sliceMs: number;
-  /** Whether the end of this turn will be noticed. */
+  /** Whether a callback is scheduled to detect the end of this iteration. */
   #isWatched = false;
   #sinceMs = Number.NEGATIVE_INFINITY;
   #reads = 0;
@@ -28,7 +28,7 @@ export class TurnBudget {
     this.#sliceMs = sliceMs;
   }
 
-  /** To be asked before each read: whether it has to wait for the next turn. */
+  /** Call before each read. Returns true if the read must wait for the next iteration. */
   isSpent(): boolean {
     const nowMs = this.#clock.nowMs();
     this.#reads += 1;

@@ -6,7 +6,7 @@ describe("Waiter", () => {
   it.each([
     { name: "completed", end: (waiter: Waiter<number>) => waiter.complete(1) },
     { name: "failed", end: (waiter: Waiter<number>) => waiter.fail(new Error("no")) },
-  ])("lets go of its signal and its bytes when it is $name", async ({ end }) => {
+  ])("releases its abort listener and byte count when $name", async ({ end }) => {
     const gauge = new Gauge();
     const { signal } = new AbortController();
     const waiter = new Waiter<number>(gauge, 7, 1_000, String, signal);
@@ -19,14 +19,14 @@ describe("Waiter", () => {
     expect(gauge).toMatchObject({ count: 0, bytes: 0 });
   });
 
-  it("ends as it ended first", async () => {
+  it("keeps its first outcome", async () => {
     const waiter = new Waiter<number>(new Gauge(), 0, 1_000, (input) => input * 2, undefined);
     waiter.complete(4);
     waiter.fail(new Error("too late"));
     expect(await waiter.promise).toBe(8);
   });
 
-  it("rejects when what makes the value throws", async () => {
+  it("rejects when the finish callback throws", async () => {
     const thrower = () => {
       throw new Error("broken");
     };

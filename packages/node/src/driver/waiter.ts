@@ -1,20 +1,20 @@
 import type { CancelSignal } from "@d-engine/core";
 
-/** How much is being waited for, kept by the waiters themselves as they open and close. */
+/** The number and size of pending calls. Waiters update it as they open and close. */
 export class Gauge {
   count = 0;
   bytes = 0;
 }
 
 /**
- * One caller's promise. It closes exactly once: completed, failed, or aborted by its signal,
- * whatever comes first; later endings are ignored. One object a call, so it is kept small.
+ * One caller's promise. It settles exactly once, by completion, failure or abort, whichever comes
+ * first. Every call allocates one, so keep it small.
  *
- * @typeParam In what completing takes, before `finish` makes the caller's value of it
+ * @typeParam In the input to `complete`, which `finish` converts to the caller's value
  */
 export class Waiter<In> {
   readonly promise: Promise<unknown>;
-  /** When the call gives up, on the driver's clock. */
+  /** The call's deadline on the driver's clock. */
   readonly deadlineMs: number;
   readonly #gauge: Gauge;
   readonly #bytes: number;
@@ -25,7 +25,7 @@ export class Waiter<In> {
   #signal: CancelSignal | undefined;
   #onAbort: (() => void) | undefined;
 
-  /** `bytes` is what the call holds in memory, counted in `gauge` until it closes. */
+  /** `bytes` is the memory that the call holds. It is counted in `gauge` until the call settles. */
   constructor(
     gauge: Gauge,
     bytes: number,
@@ -83,9 +83,8 @@ export class Waiter<In> {
 }
 
 /**
- * Fails every open waiter whose deadline has come, and returns the earliest deadline among those
- * that stay: infinity when none does. They share one error, so that a mass expiry costs one stack
- * trace, not thousands.
+ * Fails all overdue waiters and returns the earliest remaining deadline, or infinity. They share
+ * one error, so a mass expiry costs one stack trace instead of thousands.
  */
 export function expireWaiters<In>(
   waiters: readonly (Waiter<In> | undefined)[],

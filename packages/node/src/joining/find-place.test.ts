@@ -15,7 +15,7 @@ const members = [1, 2, 3].map((id) => ({
   status: "active" as const,
 }));
 
-/** Node 1 is empty; the others greet it as told, and `refuse` says what their leader answers. */
+/** Sets up an empty node 1. Peers return `greetings`, and `refuse` controls the leader. */
 function newcomer(
   greetings: Readonly<Record<number, Partial<Greeting>>>,
   changes: Partial<PlaceSetup> = {},
@@ -112,12 +112,12 @@ function newcomer(
 const replaced = { standing: "replaced", knownAs: lost } as const;
 
 describe("findPlace", () => {
-  it("has nothing to look for where the others are new, or nobody answers", async () => {
+  it("does not join if the other members are new or unreachable", async () => {
     expect(await newcomer({ 2: {}, 3: {} }).place).toBeUndefined();
     expect(await newcomer({}).place).toBeUndefined();
   });
 
-  it("asks first, draws an instance id, and takes the place of the lost directory with it", async () => {
+  it("does a dry run, then replaces the lost directory using a new instance ID", async () => {
     const { place, asked } = newcomer({ 3: replaced });
     expect((await place)?.identity).toMatchObject({ instanceId: drawn, joinedAt: 9 });
     expect(asked.map(({ onlyAsks, instanceId }) => [onlyAsks, instanceId])).toEqual([
@@ -127,39 +127,39 @@ describe("findPlace", () => {
     expect(asked[1]).toMatchObject({ replacesInstanceId: lost, hasLostDirectory: true });
   });
 
-  it("leaves a lost directory to an operator when it may not replace it", async () => {
+  it("does not replace a lost directory when mayReplace is false", async () => {
     const { place, asked } = newcomer({ 3: replaced }, { mayReplace: false });
     expect(await place).toBeUndefined();
     expect(asked).toEqual([]);
   });
 
-  it("joins where its id was added anew, whatever it may", async () => {
+  it("joins if its ID was re-added, regardless of mayReplace", async () => {
     const { place } = newcomer({ 3: { mustJoin: true } }, { mayReplace: false });
     expect((await place)?.identity.joinedAt).toBe(9);
   });
 
-  it("believes whoever has applied most", async () => {
+  it("trusts the member with the highest applied index", async () => {
     const behind = { ...replaced, lastApplied: 4 as LogIndex };
     const { place } = newcomer({ 2: behind, 3: { mustJoin: true } }, { mayReplace: false });
     expect((await place)?.identity.joinedAt).toBe(9);
   });
 
-  it("looks for the others where the settings have them now", async () => {
+  it("contacts the members at their currently configured addresses", async () => {
     const addresses = [2, 3].map((id) => ({ id: id as NodeId, address: `moved-${id}:1` }));
     const { place, called } = newcomer({ 3: replaced }, { addresses });
     expect((await place)?.identity.joinedAt).toBe(9);
-    // The leader has said itself where it is.
+    // The leader reported its own address.
     expect([...called].sort()).toEqual(["moved-2:1", "moved-3:1", "node-3:1"]);
   });
 
-  it("waits as long as the leader refuses for now, says why once, and slows down", async () => {
+  it("retries temporary refusals with backoff and logs the reason once", async () => {
     const { place, clock, asked, warned, outside } = newcomer({ 3: replaced });
     outside.refuse = () => "wait a little";
     await clock.advance(60_000);
     expect(warned).toEqual([
       expect.stringMatching(/^this node is empty, and waits .*wait a little/),
     ]);
-    // Two endpoints each time.
+    // Each attempt tries two endpoints.
     expect(asked.length).toBeGreaterThan(40);
     expect(asked.length).toBeLessThan(80);
     outside.refuse = () => undefined;
@@ -167,7 +167,7 @@ describe("findPlace", () => {
     expect((await place)?.identity.joinedAt).toBe(9);
   });
 
-  it("takes a refusal for final when it has lasted", async () => {
+  it("keeps retrying if a permanent refusal lasts only briefly", async () => {
     const { place, clock, outside } = newcomer({ 3: replaced });
     outside.refuse = () => "never";
     outside.refusedWith = CALL_STATUS.INVALID_ARGUMENT;
@@ -177,7 +177,7 @@ describe("findPlace", () => {
     expect((await place)?.identity.joinedAt).toBe(9);
   });
 
-  it("ends with the leader's reason where waiting does not help", async () => {
+  it("fails with the leader's reason if a permanent refusal persists", async () => {
     const { place, clock, outside } = newcomer({ 3: replaced });
     const ended = expect(place).rejects.toMatchObject({
       code: "NODE_REPLACED",
@@ -189,7 +189,7 @@ describe("findPlace", () => {
     await ended;
   });
 
-  it("recognizes its own masked instance id after a crash during the join", async () => {
+  it("recognizes its own masked instance ID after a crash during the join", async () => {
     const pending = {
       known: async () => drawn,
       draw: async () => drawn,
@@ -200,7 +200,7 @@ describe("findPlace", () => {
     expect((await place)?.identity.instanceId).toBe(drawn);
   });
 
-  it("goes on after a crash when its place was made free already", async () => {
+  it("resumes after a crash when its member slot has already been freed", async () => {
     const removed = { standing: "removed", knownAs: lost } as const;
     expect(await newcomer({ 3: removed }, { mayReplace: false }).place).toBeUndefined();
     const pending = {

@@ -11,7 +11,7 @@ import {
   sleep,
   type Term,
 } from "@d-engine/core";
-import { firstOthers } from "../members/first-others.js";
+import { otherInitialMembers } from "../members/first-others.js";
 import { maskedInstanceId } from "../members/instance-mask.js";
 import {
   decodeGreeting,
@@ -25,27 +25,28 @@ import type { Connect } from "./join-caller.js";
 import { type Attempt, attemptToJoin, type Joined, type Joining } from "./join-cluster.js";
 
 /**
- * The instance id with which an empty node joins, from the moment on at which the leader would take it in. After
- * a crash on the way the node is the same again, and knows that its place may already be free for it.
+ * The instance ID that an empty node joins with, saved once the leader is willing to admit it.
+ * After a crash mid-join, the node keeps this identity and knows that its member slot may already
+ * have been freed.
  */
 export interface PendingInstance {
-  /** `undefined` before it was drawn. */
+  /** Returns the saved ID, or `undefined` if none has been generated. */
   known(): Promise<string | undefined>;
-  /** Resolves when it is durable. */
+  /** Generates an ID and resolves once it is durable. */
   draw(): Promise<string>;
   forget(): Promise<void>;
 }
 
 export interface PlaceSetup {
-  /** Of the empty directory. */
+  /** The identity of the empty data directory. */
   readonly identity: NodeIdentity;
   readonly start: DirectoryStart | undefined;
   readonly term: Term;
-  /** `host:port` under which the cluster is to reach this node. */
+  /** The `host:port` that this node advertises to the cluster. */
   readonly address: string;
-  /** Where the settings of this start have the others, if not where the data directory does. */
+  /** Peer addresses from the current settings, which override those in the data directory. */
   readonly addresses?: readonly GivenAddress[] | undefined;
-  /** Whether it may take the place of a directory that was lost. */
+  /** Whether the node may replace a lost data directory. */
   readonly mayReplace: boolean;
   readonly pending: PendingInstance;
   readonly greet: Greet;
@@ -58,32 +59,32 @@ export interface PlaceSetup {
 
 const pauseFirstMs = 100;
 const pauseMaxMs = 2_000;
-/** A silent voter that gives way to a learner is no member for a moment, before it is one again (rule F6). */
+/** Grace period for refusals. A silent voter being replaced is briefly not a member at all. */
 const refusedForMs = 5_000;
-/** A leader that lives has changed the members by then, or asks to be asked again. */
+/** Within this time, a live leader has changed the membership or asked for a retry. */
 const attemptMs = 12_000;
 
 /**
- * Asks the other first members what they know of this node, whose log is empty. Where the cluster has data and
- * the node has to join, it waits until the leader takes it in, however long that is. Resolves to `undefined` when
- * there is nothing to join: the node starts as it is, and greets the others again (`ClusterBootstrap`).
+ * Asks the other initial members about this node, whose log is empty. If the cluster has data and
+ * the node must join, waits indefinitely for the leader to admit it. Resolves to `undefined` if
+ * there is nothing to join, and the node then starts normally (`ClusterBootstrap`).
  *
- * @throws EngineError `NODE_REPLACED` when the leader refuses it for a reason that does not pass by itself
+ * @throws EngineError `NODE_REPLACED` if the leader refuses the node permanently
  */
 export async function findPlace(setup: PlaceSetup): Promise<Joined | undefined> {
   const { clock, logger, signal, pending } = setup;
-  let place: Place | undefined;
-  let told = "";
+  let slot: MemberSlot | undefined;
+  let lastLogged = "";
   let refusedSinceMs: number | undefined;
   const backoff = new Backoff({ firstMs: pauseFirstMs, maxMs: pauseMaxMs });
   for (;;) {
     const pauseMs = backoff.nextMs();
     signal?.throwIfAborted();
-    const newest = await newestGreeting(setup);
+    const newest = await newestHandshake(setup);
     const instanceId = await pending.known();
-    if (newest !== undefined) place = placeFor(setup, newest, instanceId);
-    if (place === undefined) return undefined;
-    const attempt = await attemptToTake(setup, place, instanceId);
+    if (newest !== undefined) slot = slotFor(setup, newest, instanceId);
+    if (slot === undefined) return undefined;
+    const attempt = await attemptToClaim(setup, slot, instanceId);
     if (attempt.kind !== "refused") refusedSinceMs = undefined;
     else {
       refusedSinceMs ??= clock.nowMs();
@@ -97,63 +98,63 @@ export async function findPlace(setup: PlaceSetup): Promise<Joined | undefined> 
       await pending.draw();
       continue;
     }
-    if (attempt.why !== told) {
+    if (attempt.why !== lastLogged) {
       logger.warn(`this node is empty, and waits to be taken in by its cluster: ${attempt.why}`);
-      told = attempt.why;
+      lastLogged = attempt.why;
     }
     await sleep(clock, pauseMs, { signal, ref: false });
   }
 }
 
-/** For a reason that does not pass by itself. */
+/** A refusal that retrying will not fix. */
 interface Refused {
   readonly kind: "refused";
   readonly why: string;
 }
 
-/** What an empty node may ask the leader for. */
-interface Place {
-  /** The directory that the node had before, as far as any is recorded. */
+/** The member slot that an empty node can request from the leader. */
+interface MemberSlot {
+  /** The instance ID of the node's previous directory, if one is recorded. */
   readonly replaces: string | undefined;
 }
 
-function placeFor(
+function slotFor(
   { mayReplace }: PlaceSetup,
   { standing, mustJoin, knownAs }: Greeting,
   pending: string | undefined,
-): Place | undefined {
-  const place = { replaces: knownAs };
+): MemberSlot | undefined {
+  const slot = { replaces: knownAs };
   const hasJoined =
     pending !== undefined && (knownAs === pending || knownAs === maskedInstanceId(pending));
   switch (standing) {
     case "replaced":
-      return mayReplace || hasJoined ? place : undefined;
+      return mayReplace || hasJoined ? slot : undefined;
     case "removed":
-      // Perhaps in favor of another member, or for this very node: the leader knows.
-      return mayReplace ? place : undefined;
+      // The removal may have been for another member or for this node. Only the leader knows.
+      return mayReplace ? slot : undefined;
     case "known":
     case "unknown":
-      return mustJoin ? place : undefined;
+      return mustJoin ? slot : undefined;
     default:
       return undefined;
   }
 }
 
-async function attemptToTake(
+async function attemptToClaim(
   setup: PlaceSetup,
-  { replaces }: Place,
+  { replaces }: MemberSlot,
   pending: string | undefined,
 ): Promise<Attempt | Refused> {
   const { identity, address, addresses, clock, logger, signal, connect, secret } = setup;
   const { nodeId, clusterId, instanceId } = identity;
   const joining: Joining = {
-    endpoints: firstOthers(identity, addresses).map((member) => member.address),
+    endpoints: otherInitialMembers(identity, addresses).map((member) => member.address),
     nodeId,
     address,
     joinAs: "promotable",
     instanceId: pending ?? instanceId,
     replaces,
-    // Its own directory, which is as empty, a member may have met already.
+    // A member may already have recorded this same empty directory, which is not a lost one.
     hasLostDirectory: replaces !== instanceId,
     onlyAsks: pending === undefined,
     cluster: { id: clusterId },
@@ -167,20 +168,20 @@ async function attemptToTake(
   }
 }
 
-/** Whatever else a leader refuses with may be over when all members run the same version and settings. */
+/** Other refusals may clear up once all members run the same version and settings. */
 const final: ReadonlySet<EngineErrorCode> = new Set([
   "INVALID_REQUEST",
   "INVALID_ADDRESS",
 ] as const);
 
-/** What the member says that has applied most, of those that answer and prove to be members. */
-async function newestGreeting(setup: PlaceSetup): Promise<Greeting | undefined> {
+/** Returns the handshake response of the verified member with the highest applied index. */
+async function newestHandshake(setup: PlaceSetup): Promise<Greeting | undefined> {
   const { identity, addresses, start, term, greet, secret } = setup;
   const { clusterId, nodeId, instanceId } = identity;
   const headers = secret?.sign({}, identity) ?? {};
   const from = { clusterId, nodeId, instanceId, hasData: false, start, term };
   const request = encodeGreetRequest(from);
-  const answers = firstOthers(identity, addresses).map(async ({ id, address }) => {
+  const answers = otherInitialMembers(identity, addresses).map(async ({ id, address }) => {
     const heard = await greet(address, request, headers);
     const greeting = typeof heard === "string" ? undefined : decodeGreeting(heard.body);
     if (typeof heard === "string" || greeting === undefined) return undefined;

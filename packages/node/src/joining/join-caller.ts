@@ -9,7 +9,7 @@ import { cluster, type DescMethod, fromBinary, type MessageShape } from "@d-engi
 import { type CallChannel, pathOf, type ReceivedHeaders } from "@d-engine/rpc";
 import type { PeerProof, Proven } from "../members/peer-proof.js";
 
-/** Opens a connection to the node at `host:port`, for one call. */
+/** Opens a connection to the node at `host:port` for a single call. */
 export type Connect = (address: string) => CallChannel | Promise<CallChannel>;
 
 export type JoinAnswer<Body> =
@@ -20,17 +20,17 @@ export interface CallNodeOptions {
   readonly connect: Connect;
   readonly timeoutMs: number;
   readonly signal: CancelSignal | undefined;
-  /** Who asks, as far as it can be proven. */
+  /** The caller's identity, which `secret` signs. */
   readonly who: Proven;
-  /** What that is proven by; `undefined`: nothing is. */
+  /** Proves that the caller knows the cluster secret. `undefined` if there is no secret. */
   readonly secret: PeerProof | undefined;
-  /** The cluster that is meant; that of the first node that says so, if it is not known yet. */
+  /** The target cluster. If unknown, it is set from the first response that names one. */
   readonly cluster: { id: string | undefined };
 }
 
 type Method = "discoverLeader" | "joinCluster";
 
-/** Makes one call of a node that does not belong to the cluster yet. */
+/** Makes one call on behalf of a node that is not a member yet. */
 export async function callNode<Name extends Method>(
   address: string,
   name: Name,
@@ -66,7 +66,7 @@ function answerOf(address: string, method: DescMethod, bytes: Uint8Array): JoinA
   try {
     return { kind: "answered", body: fromBinary(method.output, bytes) };
   } catch {
-    const message = `${address}: its answer is no ${method.output.typeName}`;
+    const message = `${address}: the response is not a valid ${method.output.typeName}`;
     return { kind: "failed", failure: { kind: "refused", code: "INVALID_RESPONSE", message } };
   }
 }

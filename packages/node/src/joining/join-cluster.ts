@@ -16,67 +16,68 @@ import { cluster, common, create, toBinary } from "@d-engine/proto";
 import type { PeerProof } from "../members/peer-proof.js";
 import { type CallNodeOptions, type Connect, callNode } from "./join-caller.js";
 
-/** Whether a node that joins becomes a voter once it has caught up, or never. */
+/** Whether a joining node becomes a voter once caught up, or stays a learner. */
 export type JoinAs = "promotable" | "readOnly";
 
 export interface JoinOptions {
-  /** `host:port` of nodes of the cluster; one that answers is enough. */
+  /** The `host:port` addresses of cluster members. One reachable member is enough. */
   readonly endpoints: readonly string[];
   readonly nodeId: NodeId;
-  /** `host:port` under which the cluster is to reach this node. */
+  /** The `host:port` that this node advertises to the cluster. */
   readonly address: string;
   readonly joinAs: JoinAs;
-  /** Of the directory that joins: the same in every attempt. */
+  /** The instance ID of the joining directory. It must be the same in every attempt. */
   readonly instanceId: string;
-  /** The directory of this very node that it takes the place of. @defaultValue none */
+  /** The instance ID of this node's previous directory, to be replaced. @defaultValue none */
   readonly replaces?: string | undefined;
   /**
-   * Whether that directory, or any other that the node had before, was lost, so that the leader decides when its place
-   * is free.
+   * Whether a previous directory of this node was lost, in which case the leader decides when its
+   * member slot is free.
    * @defaultValue false
    */
   readonly hasLostDirectory?: boolean | undefined;
-  /** The cluster to join. @defaultValue that of the first endpoint that answers */
+  /** The cluster to join. @defaultValue the cluster of the first endpoint that responds */
   readonly clusterId?: string | undefined;
-  /** Milliseconds until giving up. */
+  /** Total timeout in milliseconds. */
   readonly timeoutMs: number;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly connect: Connect;
-  /** What this node has to prove to know; `undefined`: nothing. */
+  /** Proves that this node knows the cluster secret, if there is one. */
   readonly secret?: PeerProof | undefined;
   readonly signal?: CancelSignal | undefined;
 }
 
-/** What a node is once it was taken in. */
+/** The result of a successful join. */
 export interface Joined {
   readonly identity: NodeIdentity;
-  /** `host:port` of the leader that took it in. */
+  /** The `host:port` of the leader that admitted the node. */
   readonly leader: string;
-  /** Whether that leader has a snapshot of the state. */
+  /** Whether that leader has a snapshot. */
   readonly hasSnapshot: boolean;
 }
 
-/** How a round of attempts ended. */
+/** The outcome of one pass over the endpoints. */
 export type Attempt =
   | { readonly kind: "joined"; readonly joined: Joined }
-  /** The leader would take this node in; it has not done so yet. */
+  /** The dry run succeeded: the leader would admit this node, but has not yet. */
   | { readonly kind: "welcome" }
-  /** Worth another try; `why` is for people. */
+  /** A retryable failure. `why` is a human-readable reason. */
   | { readonly kind: "again"; readonly why: string };
 
 /**
- * Asks a running cluster to take this node in as a learner, and resolves to who it is from then
- * on, and where to begin. An attempt whose answer is lost is repeated, which does nothing twice.
+ * Asks a running cluster to add this node as a learner, and resolves to its new identity and the
+ * leader's address. Attempts are idempotent, so one whose response is lost is retried.
  *
- * @throws EngineError `INVALID_REQUEST` with the leader's reason, `CLUSTER_UNAVAILABLE` after
- *   `timeoutMs` with what each endpoint said last, `UNIMPLEMENTED` by nodes that cannot do it
+ * @throws EngineError `INVALID_REQUEST` with the leader's reason; `CLUSTER_UNAVAILABLE` after
+ *   `timeoutMs`, with each endpoint's last error; `UNIMPLEMENTED` if the nodes do not support
+ *   joining
  */
 export async function joinCluster(given: JoinOptions): Promise<Joined> {
   const options = { ...given, cluster: { id: given.clusterId } };
   const { clock, logger, signal, timeoutMs } = options;
   const deadlineMs = clock.nowMs() + timeoutMs;
-  let told = "";
+  let lastLogged = "";
   for (;;) {
     const attempt = await attemptToJoin(options, deadlineMs);
     if (attempt.kind === "joined") return attempt.joined;
@@ -86,17 +87,17 @@ export async function joinCluster(given: JoinOptions): Promise<Joined> {
       const message = `the cluster did not accept this node within ${timeoutMs} ms: ${why}`;
       throw new EngineError("CLUSTER_UNAVAILABLE", message);
     }
-    if (why !== told) logger.info(`joining, asking again: ${why}`);
-    told = why;
+    if (why !== lastLogged) logger.info(`joining: retrying after a failed attempt: ${why}`);
+    lastLogged = why;
     await sleep(clock, pauseMs, { ref: false });
   }
 }
 
 /**
- * Asks each endpoint once for the leader, and that one to take this node in. With `onlyAsks` it is asked
- * whether it would, and changes nothing.
+ * Asks each endpoint once for the leader, and asks that leader to add this node. With `onlyAsks`,
+ * this is a dry run that changes nothing.
  *
- * @throws EngineError for refusals that asking again would not change
+ * @throws EngineError for refusals that retrying would not fix
  */
 export async function attemptToJoin(options: Joining, deadlineMs: number): Promise<Attempt> {
   const reasons: string[] = [];
@@ -111,7 +112,7 @@ export async function attemptToJoin(options: Joining, deadlineMs: number): Promi
   return { kind: "again", why: [...new Set(reasons)].join("; ") };
 }
 
-/** With the cluster as it is known by now: a leader that is named must not be one of another. */
+/** Join options plus the cluster ID learned so far, which rules out a leader of another cluster. */
 export type Joining = Omit<JoinOptions, "timeoutMs" | "clusterId"> &
   Pick<CallNodeOptions, "cluster"> & { readonly onlyAsks?: boolean };
 
@@ -147,7 +148,9 @@ async function findLeader(
   });
   if (answer.kind === "failed") return { kind: "again", why: answer.failure.message };
   const { leaderId, leaderAddress } = answer.body;
-  logger.info(`joining: ${endpoint} names node ${leaderId} at ${leaderAddress} as the leader`);
+  logger.info(
+    `joining: ${endpoint} reports that node ${leaderId} at ${leaderAddress} is the leader`,
+  );
   return { kind: "found", address: leaderAddress };
 }
 
@@ -179,12 +182,12 @@ async function join(leader: string, options: Joining, deadlineMs: number): Promi
   }
   const { failure } = answer;
   if (failure.kind === "refused" && FINAL.has(failure.code)) {
-    throw new EngineError(failure.code, `the cluster refuses this node: ${failure.message}`);
+    throw new EngineError(failure.code, `the cluster refused this node: ${failure.message}`);
   }
   return { kind: "again", why: failure.message };
 }
 
-/** Asking again would not help. Everything else may be over soon, the loss of an answer too. */
+/** Errors that retrying cannot fix. All others, including a lost response, may be transient. */
 const FINAL: ReadonlySet<EngineErrorCode> = new Set<EngineErrorCode>([
   "INVALID_REQUEST",
   "INVALID_ADDRESS",
@@ -193,7 +196,7 @@ const FINAL: ReadonlySet<EngineErrorCode> = new Set<EngineErrorCode>([
   "PERMISSION_DENIED",
 ]);
 
-/** @throws EngineError `INVALID_RESPONSE` for an answer that a node cannot be made of */
+/** @throws EngineError `INVALID_RESPONSE` if the response lacks a valid identity */
 function identityOf(
   { clusterId, bootstrap, joinedAt }: cluster.JoinResponse,
   { nodeId: id, instanceId }: Joining,
@@ -203,7 +206,7 @@ function identityOf(
   if (!/^[0-9a-f]{32}$/.test(clusterId) || first.length === 0 || !(index > 0)) {
     throw new EngineError(
       "INVALID_RESPONSE",
-      "the leader's answer does not say what the new member needs; do all nodes run this version?",
+      "the leader's join response is incomplete; check that all nodes run this version",
     );
   }
   const members = first.map(

@@ -10,12 +10,12 @@ let announced: Map<number, Place>;
 let unreached: Set<string>;
 let leads: boolean;
 let refusal: EngineError | undefined;
-/** How often the gate was asked, and what was proposed. */
+/** Number of calls to the feature gate. */
 let asked: number;
 let proposed: string[];
-/** Ends the proposal that is under way. */
+/** Settles the proposal in flight. */
 let answer: { resolve(): void; reject(error: Error): void };
-let keeper: AddressRecorder;
+let recorder: AddressRecorder;
 beforeEach(() => {
   clock = new VirtualClock();
   members = [1, 2, 3].map((id) => ({ id: nodeId(id), address: `a:${id}`, status: "active" }));
@@ -25,7 +25,7 @@ beforeEach(() => {
   refusal = undefined;
   asked = 0;
   proposed = [];
-  keeper = new AddressRecorder({
+  recorder = new AddressRecorder({
     announced: (id) => announced.get(id),
     isReachedAt: (_, address) => !unreached.has(address),
     members: () => members,
@@ -57,16 +57,16 @@ beforeEach(() => {
   });
 });
 
-/** Lets time pass in ticks. */
+/** Advances time in ticks. */
 async function pass(ms: number): Promise<void> {
   for (let passed = 0; passed < ms; passed += 50) {
-    keeper.tick();
+    recorder.tick();
     await clock.advance(50);
   }
 }
 
 describe("AddressRecorder", () => {
-  it("records one move at a time, and nothing of members that have not moved", async () => {
+  it("records one address change at a time and ignores members that have not moved", async () => {
     announced.set(1, { address: "A:1", zone: "" });
     await pass(1_000);
     expect([asked, proposed]).toEqual([0, []]);
@@ -81,7 +81,7 @@ describe("AddressRecorder", () => {
     expect(proposed).toEqual(["1@b:1/", "2@a:2/west"]);
   });
 
-  it("waits for a leader, for a recorded directory, and until the member was reached there", async () => {
+  it("waits for leadership, a recorded instance and a successful connection to the address", async () => {
     announced.set(2, { address: "b:2", zone: "" });
     announced.set(3, { address: "b:3", zone: "" });
     unreached.add("b:2");
@@ -96,7 +96,7 @@ describe("AddressRecorder", () => {
     expect(proposed).toEqual(["2@b:2/"]);
   });
 
-  it("takes the word of a node that is alone", async () => {
+  it("records the address of a single node without verifying it", async () => {
     members = members.slice(0, 1);
     announced.set(1, { address: "b:1", zone: "" });
     unreached.add("b:1");
@@ -104,7 +104,7 @@ describe("AddressRecorder", () => {
     expect(proposed).toEqual(["1@b:1/"]);
   });
 
-  it("proposes nothing that an older member does not know, and waits no longer than that", async () => {
+  it("holds back address records only while an older member lacks support for them", async () => {
     announced.set(1, { address: "b:1", zone: "" });
     refusal = new EngineError("VERSION_MISMATCH", "node 2 is older");
     await pass(10 * 60_000);
@@ -114,7 +114,7 @@ describe("AddressRecorder", () => {
     expect(proposed).toEqual(["1@b:1/"]);
   });
 
-  it("tries again after a while when the proposal came to nothing", async () => {
+  it("retries a failed proposal after a delay", async () => {
     announced.set(1, { address: "b:1", zone: "" });
     await pass(100);
     answer.reject(new EngineError("LEADER_CHANGED", "another one leads"));

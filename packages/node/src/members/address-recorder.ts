@@ -9,47 +9,46 @@ import {
 import { type FeatureGate, PLACES_LEVEL } from "../kv-node/feature-gate.js";
 import { isSameAddress } from "./member-place.js";
 
-export interface PlaceKeeperSetup extends AnnouncedPlaces {
-  /** The members in effect, where they are recorded to be. */
+export interface AddressRecorderSetup extends AnnouncedPlaces {
+  /** The members in effect, with their recorded addresses. */
   readonly members: () => readonly Member[];
-  /** The recorded data directory of a member. */
+  /** Returns a member's recorded instance ID. */
   readonly instanceOf: (id: NodeId) => string | undefined;
-  /** Whether this node leads, and can serve. */
+  /** Whether this node is a ready leader. */
   readonly leads: () => boolean;
   readonly gate: FeatureGate;
-  /** Proposes a command; rejects on a node that does not lead. */
+  /** Proposes a command. Rejects if this node is not the leader. */
   readonly propose: (command: Uint8Array) => Promise<unknown>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-const lookEveryMs = 250;
-/** What was refused is tried again after pauses that double up to this. */
-const pauseMaxMs = 60_000;
+const checkEveryMs = 250;
+/** Upper limit of the exponential backoff after a failed proposal. */
+const backoffMaxMs = 60_000;
 
 /**
- * Writes down, while this node leads, where members are that have moved, itself included: so clients are told,
- * and members that start later. One at a time, and only an address at which the member was reached: one that
- * others cannot call would replace one that they can.
+ * On the leader, records the new addresses of members (including itself) in the log, for clients
+ * and for members that start later. Records one at a time, and only an address at which the member
+ * was reached, so that an unreachable address never replaces a working one.
  */
 export class AddressRecorder {
-  readonly #setup: PlaceKeeperSetup;
-  #isUnderWay = false;
-  #pauseMs = lookEveryMs;
+  readonly #setup: AddressRecorderSetup;
+  #inFlight = false;
+  #backoffMs = checkEveryMs;
   #notBeforeMs = Number.NEGATIVE_INFINITY;
 
-  constructor(setup: PlaceKeeperSetup) {
+  constructor(setup: AddressRecorderSetup) {
     this.#setup = setup;
   }
 
-  /** Time has passed. */
   tick(): void {
     const { clock, leads, gate } = this.#setup;
-    if (this.#isUnderWay || clock.nowMs() < this.#notBeforeMs || !leads()) return;
-    this.#wait(lookEveryMs);
+    if (this.#inFlight || clock.nowMs() < this.#notBeforeMs || !leads()) return;
+    this.#wait(checkEveryMs);
     const command = this.#next();
-    // Asking whether all members know such records costs nothing. Once they do, there is no time to lose: until a
-    // place is recorded, members that have moved may know each other only through the leader.
+    // The feature check is cheap, so it needs no backoff. Record as soon as it passes, because
+    // until then members that moved may be able to find each other only through the leader.
     if (command === undefined || gate.refusal(PLACES_LEVEL) !== undefined) return;
     void this.#record(command);
   }
@@ -59,7 +58,7 @@ export class AddressRecorder {
     const members = this.#setup.members();
     for (const member of members) {
       const { id } = member;
-      const place = this.#newPlaceOf(member, members.length === 1);
+      const place = this.#newAddressOf(member, members.length === 1);
       const instanceId = instanceOf(id);
       if (place === undefined || instanceId === undefined) continue;
       return { kind: "placeMember", nodeId: id, instanceId, ...place };
@@ -67,8 +66,8 @@ export class AddressRecorder {
     return undefined;
   }
 
-  /** `undefined` for a member that is where it is recorded to be, as far as is known. */
-  #newPlaceOf({ id, address, zone = "" }: Member, isAlone: boolean): Place | undefined {
+  /** Returns a member's new address and zone, or `undefined` if there is nothing to record. */
+  #newAddressOf({ id, address, zone = "" }: Member, isAlone: boolean): Place | undefined {
     const place = this.#setup.announced(id);
     if (place === undefined) return undefined;
     const hasMoved = !isSameAddress(place.address, address);
@@ -80,23 +79,23 @@ export class AddressRecorder {
     const { propose, logger } = this.#setup;
     const { nodeId, address, zone } = command;
     const what = `node ${nodeId} is at ${address}${zone === "" ? "" : ` in zone ${zone}`}`;
-    this.#isUnderWay = true;
+    this.#inFlight = true;
     try {
       await propose(encodeSystemCommand(command));
-      this.#pauseMs = lookEveryMs;
+      this.#backoffMs = checkEveryMs;
       logger.info(`recorded that ${what}`);
     } catch (error) {
       if (!isEngineError(error)) throw error;
-      logger.info(`not recorded yet that ${what}: ${error.message}`);
+      logger.info(`could not record yet that ${what}: ${error.message}`);
       this.#failed();
     } finally {
-      this.#isUnderWay = false;
+      this.#inFlight = false;
     }
   }
 
   #failed(): void {
-    this.#pauseMs = Math.min(2 * this.#pauseMs, pauseMaxMs);
-    this.#wait(this.#pauseMs);
+    this.#backoffMs = Math.min(2 * this.#backoffMs, backoffMaxMs);
+    this.#wait(this.#backoffMs);
   }
 
   #wait(ms: number): void {

@@ -12,7 +12,7 @@ import { describe, expect, it } from "vitest";
 import { encodeSystemCommand } from "../driver/membership/system-command.js";
 import { VirtualClock } from "../driver/testing/virtual-clock.js";
 import { ClusterBootstrap } from "./cluster-bootstrap.js";
-import type { FoundingSetup } from "./founding-setup.js";
+import type { BootstrapSetup } from "./founding-setup.js";
 import { IncarnationTracker } from "./incarnation-tracker.js";
 import { encodeGreeting, type Greet, introductionOf } from "./introduction.js";
 
@@ -20,7 +20,7 @@ const clusterId = "c".repeat(32);
 const instance = (id: number, life = 0) => `${life}${id}`.padStart(32, "0");
 const silent = { info: () => undefined, warn: () => undefined, error: () => undefined };
 
-/** What a node has applied, as far as founding asks. */
+/** A stub of the applied state that bootstrap depends on. */
 class Applied {
   hasData = false;
   lastApplied = 0 as LogIndex;
@@ -42,7 +42,7 @@ function membersOf(statuses: Readonly<Record<number, NodeStatus>>): MembershipCo
   return { logId: { index: 9 as LogIndex, term: 1 as Term }, members, outgoingVoters: undefined };
 }
 
-/** First members that can greet each other, as far as they are started. */
+/** A set of initial members. Those that are started can handshake with each other. */
 class Members {
   readonly clock = new VirtualClock();
   readonly running = new Map<string, ClusterBootstrap>();
@@ -50,7 +50,7 @@ class Members {
 
   start(
     id: number,
-    changes: Partial<FoundingSetup> & {
+    changes: Partial<BootstrapSetup> & {
       readonly life?: number;
       readonly of?: string;
       readonly term?: number;
@@ -63,7 +63,7 @@ class Members {
       address: `node-${each}:1`,
       status: "active" as const,
     }));
-    const founding = new ClusterBootstrap({
+    const bootstrap = new ClusterBootstrap({
       identity: {
         nodeId: id as NodeId,
         clusterId: of,
@@ -80,9 +80,9 @@ class Members {
       logger: silent,
       ...setup,
     });
-    this.running.set(`node-${id}:1`, founding);
+    this.running.set(`node-${id}:1`, bootstrap);
     const votes = { term, abstains: 0 };
-    founding.begin({
+    bootstrap.begin({
       term: () => term as Term,
       configuration: () =>
         applied.configuration ?? { logId: LOG_ORIGIN, members, outgoingVoters: undefined },
@@ -93,7 +93,7 @@ class Members {
         this.expelled.push(`${id} ${error.code}: ${error.message}`);
       },
     });
-    return { founding, applied, votes };
+    return { founding: bootstrap, applied, votes };
   }
 
   readonly #greet: Greet = async (address, request) => {
@@ -105,7 +105,7 @@ class Members {
 }
 
 describe("ClusterBootstrap", () => {
-  it("lets empty members take part when each has said that it is new, and no sooner", async () => {
+  it("lets empty members participate only after all have confirmed that they are new", async () => {
     const members = new Members();
     const [one, two] = [members.start(1).founding, members.start(2).founding];
     await members.clock.advance(5_000);
@@ -120,7 +120,7 @@ describe("ClusterBootstrap", () => {
     ]);
   });
 
-  it("looks for first members where the settings have them now: all may have moved before", async () => {
+  it("contacts initial members at their currently configured addresses", async () => {
     const members = new Members();
     const addresses = [1, 2, 3].map((id) => ({ id: id as NodeId, address: `moved-${id}:1` }));
     const all = addresses.map(({ id, address }) => {
@@ -133,7 +133,7 @@ describe("ClusterBootstrap", () => {
     expect(all.map(({ refusal }) => refusal)).toEqual([undefined, undefined, undefined]);
   });
 
-  it("hears that a directory is of no use from members that have moved, too", async () => {
+  it("learns that its directory was removed from a member that has moved", async () => {
     const members = new Members();
     const { founding, applied } = members.start(3, { isEmpty: false });
     members.running.clear();
@@ -149,36 +149,35 @@ describe("ClusterBootstrap", () => {
     expect(await objection("moved:1")).toMatch(/^node 3 at moved:1 says: .* was removed/);
   });
 
-  it("says what to do with a directory that was made by other settings", async () => {
+  it("explains how to fix a directory created with different cluster settings", async () => {
     const members = new Members();
     members.start(2);
     const one = members.start(1, { of: "d".repeat(32) }).founding;
     await members.clock.advance(500);
-    expect(one.refusal?.message).toMatch(/belongs to cluster d{32}, .*delete its data directory/);
+    expect(one.refusal?.message).toMatch(
+      /belongs to cluster d{32}, .*delete its empty data directory/,
+    );
   });
 
   it.each([
-    { name: "knows its lost directory", known: instance(1), takesPart: false },
-    { name: "knows none", known: undefined, takesPart: true },
-  ])(
-    "goes by the answer of a caller that has entries and $name (F2, I13)",
-    async ({ known, takesPart }) => {
-      const members = new Members();
-      const third = members.start(3, { isEmpty: false, term: 1, address: "moved:1" });
-      if (known !== undefined) third.applied.instances.set(1, known);
-      members.running.clear();
-      members.running.set("moved:1", third.founding);
-      members.start(2);
-      const again = members.start(1, { life: 7 }).founding;
-      await members.clock.advance(500);
-      again.greeted(third.founding.introduction);
-      await members.clock.advance(500);
-      expect(again.refusal === undefined).toBe(takesPart);
-      expect(members.expelled).toHaveLength(takesPart ? 0 : 1);
-    },
-  );
+    { name: "knows this node's lost directory", known: instance(1), takesPart: false },
+    { name: "knows no directory for this node", known: undefined, takesPart: true },
+  ])("queries a caller that has log entries and $name", async ({ known, takesPart }) => {
+    const members = new Members();
+    const third = members.start(3, { isEmpty: false, term: 1, address: "moved:1" });
+    if (known !== undefined) third.applied.instances.set(1, known);
+    members.running.clear();
+    members.running.set("moved:1", third.founding);
+    members.start(2);
+    const again = members.start(1, { life: 7 }).founding;
+    await members.clock.advance(500);
+    again.greeted(third.founding.introduction);
+    await members.clock.advance(500);
+    expect(again.refusal === undefined).toBe(takesPart);
+    expect(members.expelled).toHaveLength(takesPart ? 0 : 1);
+  });
 
-  it("ends a member that finds another directory recorded under its id (I13)", () => {
+  it("stops a member whose ID is recorded for another directory", () => {
     const members = new Members();
     for (const id of [1, 2]) {
       const { founding, applied } = members.start(id, { isEmpty: false });
@@ -191,7 +190,7 @@ describe("ClusterBootstrap", () => {
     ]);
   });
 
-  it("does without a member that is named as gone", async () => {
+  it("bootstraps without a member listed in foundWithout", async () => {
     const members = new Members();
     const foundWithout = [3 as NodeId];
     const pair = [members.start(1, { foundWithout }), members.start(2, { foundWithout })];
@@ -199,7 +198,7 @@ describe("ClusterBootstrap", () => {
     expect(pair.map(({ founding }) => founding.refusal)).toEqual([undefined, undefined]);
   });
 
-  it("ends a member whose directory another one knows as replaced, with that one's words", async () => {
+  it("stops a member that a peer reports as replaced, quoting the peer's reason", async () => {
     const members = new Members();
     const third = members.start(3, { isEmpty: false });
     third.applied.instances.set(1, instance(1));
@@ -213,7 +212,7 @@ describe("ClusterBootstrap", () => {
     expect(again.refusal).toBeDefined();
   });
 
-  it("ends a member that was removed before it had a log", async () => {
+  it("stops a member that was removed before it had a log", async () => {
     const members = new Members();
     const third = members.start(3, { isEmpty: false });
     third.applied.removalOf = () => 11 as LogIndex;
@@ -222,7 +221,7 @@ describe("ClusterBootstrap", () => {
     expect(members.expelled).toEqual([expect.stringMatching(/^1 NODE_REMOVED: .* log entry 11/)]);
   });
 
-  it("stops a member that a later start puts in the place of its lost directory", async () => {
+  it("stops a member that can replace its lost directory on the next start", async () => {
     const members = new Members();
     const third = members.start(3, { isEmpty: false });
     third.applied.instances.set(1, instance(1));
@@ -233,7 +232,7 @@ describe("ClusterBootstrap", () => {
     ]);
   });
 
-  it("ends a member that was removed and not added again", async () => {
+  it("stops a member that was removed and not re-added", async () => {
     const members = new Members();
     const third = members.start(3, { isEmpty: false });
     third.applied.configuration = membersOf({ 2: "active", 3: "active" });
@@ -245,7 +244,7 @@ describe("ClusterBootstrap", () => {
     ]);
   });
 
-  it("records nobody who must join, and tells it to start again", async () => {
+  it("does not record a node that must join, and makes it restart", async () => {
     const members = new Members();
     const third = members.start(3, { isEmpty: false });
     third.applied.configuration = membersOf({ 1: "promotable", 2: "active", 3: "active" });
@@ -255,13 +254,13 @@ describe("ClusterBootstrap", () => {
     await members.clock.advance(500);
     expect(members.expelled).toEqual([
       expect.stringMatching(
-        /^1 CLUSTER_UNAVAILABLE: .* joins the cluster when it is started again$/,
+        /^1 CLUSTER_UNAVAILABLE: .* will join the cluster when it is started again$/,
       ),
     ]);
     expect(met).not.toContain(1);
   });
 
-  it("forgets an instance that is logged when its removal is applied", async () => {
+  it("forgets a logged instance once its removal is applied", async () => {
     const members = new Members();
     const third = members.start(3, { isEmpty: false });
     const command = encodeSystemCommand({
@@ -284,7 +283,7 @@ describe("ClusterBootstrap", () => {
     expect(greeting()).toMatchObject({ standing: "unknown", knownAs: undefined });
   });
 
-  it("votes for nobody in terms that members went through before it was new", async () => {
+  it("abstains from voting in terms that other members have already reached", async () => {
     const members = new Members();
     members.start(1, { term: 4 });
     members.start(2, { term: 1 });
@@ -294,7 +293,7 @@ describe("ClusterBootstrap", () => {
     expect(votes.abstains).toBe(4);
   });
 
-  it("knows a directory by what is logged and not applied yet", async () => {
+  it("recognizes a directory from a logged but unapplied entry", async () => {
     const members = new Members();
     const third = members.start(3, { isEmpty: false }).founding;
     const command = encodeSystemCommand({
@@ -311,7 +310,7 @@ describe("ClusterBootstrap", () => {
     expect(members.expelled).toEqual([]);
   });
 
-  it("waits for a member with data to record it", async () => {
+  it("waits until a member with data has recorded this node", async () => {
     const members = new Members();
     const third = members.start(3, { isEmpty: false });
     third.applied.hasData = true;
@@ -326,7 +325,7 @@ describe("ClusterBootstrap", () => {
     expect(first.refusal).toBeUndefined();
   });
 
-  it("believes nobody who does not prove to be a member", async () => {
+  it("ignores peers that cannot prove their membership", async () => {
     const members = new Members();
     members.start(3, { isEmpty: false }).applied.instances.set(1, instance(1, 9));
     const secret = {
@@ -339,14 +338,14 @@ describe("ClusterBootstrap", () => {
     expect(first.refusal?.message).toContain("node 3 (node-3:1): it has another cluster_secret");
   });
 
-  it("takes commands when all first members are recorded, and says who is missing", async () => {
+  it("accepts commands once all initial members are recorded, and names the missing ones", async () => {
     const members = new Members();
     const { founding, applied } = members.start(1, { isEmpty: false });
     for (const id of [1, 2]) applied.instances.set(id, instance(id));
     expect(founding.takesCommands).toBe(false);
     const waiting = founding.whenTakingCommands(1_000).catch(({ message }) => message);
     await members.clock.advance(1_100);
-    expect(await waiting).toContain("has not met node 3 (node-3:1)");
+    expect(await waiting).toContain("has not heard from node 3 (node-3:1)");
     const patient = founding.whenTakingCommands(1_000);
     applied.instances.set(3, instance(3));
     await members.clock.advance(10);

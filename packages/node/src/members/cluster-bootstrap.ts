@@ -9,13 +9,13 @@ import {
   type Term,
 } from "@d-engine/core";
 import type { BootstrapGate, WaitingNode } from "../driver/membership/bootstrap-gate.js";
-import { firstOthers } from "./first-others.js";
-import type { FoundingSetup } from "./founding-setup.js";
+import { otherInitialMembers } from "./first-others.js";
+import type { BootstrapSetup } from "./founding-setup.js";
 import {
   ASKS_AGAIN,
   JOINS_AGAIN,
   notAdded,
-  notAllMet,
+  notAllRecorded,
   replaced,
   waitingFor,
 } from "./founding-words.js";
@@ -30,57 +30,59 @@ import {
 import { LoggedMembers } from "./logged-members.js";
 import type { PeerProof } from "./peer-proof.js";
 
-/** Pauses before a member is asked again double from the first to the last. */
-const pauseFirstMs = 50;
-const pauseMaxMs = 1_000;
-/** Members that are started together find each other sooner. */
-const toldAfterMs = 3_000;
-/** How often a leader looks whether all members are recorded. */
-const lookEveryMs = 5;
+/** Initial and maximum backoff between handshakes with a member. */
+const backoffFirstMs = 50;
+const backoffMaxMs = 1_000;
+/** Delay before warning. Members that start together find each other sooner than this. */
+const warnAfterMs = 3_000;
+/** How often a leader checks whether all members are recorded. */
+const checkEveryMs = 5;
 
 /**
- * Keeps members that have nothing from founding a cluster beside the one that has the data.
+ * Prevents empty members from bootstrapping a second cluster next to the one that has the data.
  *
- * - A cluster that exists wins: an empty node that others know as another directory never takes part.
- * - A cluster is founded by all of its first members, once: an empty node takes part when each of them has
- *   said that it is new, too. A majority is not enough, as the one that is missing may have the data.
- * - A leader takes the first command of a client when all members are recorded. So whoever has data
- *   knows the directories of all, and who comes back with another one is told.
+ * - An existing cluster wins. An empty node never participates if others know its ID as belonging
+ *   to another directory.
+ * - Bootstrap happens once and needs all initial members. An empty node participates when each has
+ *   confirmed that it is new too. A majority is not enough, because the missing member may have the
+ *   data.
+ * - A leader accepts no client command until all members are recorded. So any node with data knows
+ *   every member's directory, and can detect a member that returns with a different one.
  *
- * Nothing is asked once the log has an entry.
+ * A node whose log has an entry skips the bootstrap handshake.
  */
 export class ClusterBootstrap implements BootstrapGate {
-  /** Told of a directory that nothing speaks against and that is not recorded. */
+  /** Called for an acceptable peer whose directory is not recorded yet. */
   onUnknown: ((peer: Introduction) => void) | undefined;
-  /** Told of a member that has shown the newest start of its directory, whether that is recorded yet or not. */
+  /** Called for a member that presents its newest incarnation, whether recorded yet or not. */
   onMember: ((peer: Introduction) => void) | undefined;
-  /** Where the leader is that this node follows, for members that cannot find it. */
+  /** Returns the address of this node's leader, for members that cannot find it. */
   leaderAddress: () => string | undefined = () => undefined;
-  readonly #setup: FoundingSetup;
+  readonly #setup: BootstrapSetup;
   readonly #others: readonly Member[];
   readonly #logged = new LoggedMembers();
-  /** Who has said that it is new. */
+  /** Members that have confirmed that they are new. */
   readonly #empty = new Set<NodeId>();
-  /** What keeps the others from having said so, for people. */
+  /** A human-readable reason for each member that has not confirmed yet. */
   readonly #missing = new Map<NodeId, string>();
-  /** Whether one of them belongs to another cluster. */
-  #hasMetStrangers = false;
-  /** Callers whose answer is awaited. */
+  /** Whether any initial member turned out to belong to another cluster. */
+  #sawForeignCluster = false;
+  /** Callers that this node is currently querying in return. */
   readonly #askedBack = new Set<NodeId>();
-  readonly #isFounder: boolean;
+  readonly #isInitialMember: boolean;
   #mayTakePart: boolean;
   #takesCommands = false;
   #node: WaitingNode | undefined;
-  /** The newest that a member was in. */
-  #termMet = 0 as Term;
+  /** The highest term reported by any member. */
+  #highestTermSeen = 0 as Term;
   #hasEnded = false;
 
-  constructor(setup: FoundingSetup) {
+  constructor(setup: BootstrapSetup) {
     const { identity, isEmpty, foundWithout, addresses } = setup;
     this.#setup = setup;
-    this.#others = firstOthers(identity, addresses);
+    this.#others = otherInitialMembers(identity, addresses);
     const isFounder = identity.joinedAt === 0 && this.#others.length > 0;
-    this.#isFounder = isFounder;
+    this.#isInitialMember = isFounder;
     this.#mayTakePart = !isFounder || !isEmpty;
     this.#takesCommands = !isFounder;
     for (const { id } of this.#others) {
@@ -97,7 +99,7 @@ export class ClusterBootstrap implements BootstrapGate {
     this.#node = node;
     if (this.#mayTakePart) return;
     for (const member of this.#others) void this.#ask(member);
-    void this.#tellPeople();
+    void this.#warnWhileWaiting();
   }
 
   end(): void {
@@ -118,19 +120,19 @@ export class ClusterBootstrap implements BootstrapGate {
     const deadlineMs = clock.nowMs() + timeoutMs;
     while (!this.takesCommands && !this.#hasEnded) {
       if (!(clock.nowMs() < deadlineMs)) {
-        throw new EngineError("CLUSTER_UNAVAILABLE", notAllMet(this.#unrecorded()));
+        throw new EngineError("CLUSTER_UNAVAILABLE", notAllRecorded(this.#unrecorded()));
       }
-      await sleep(this.#setup.clock, lookEveryMs, { ref: false });
+      await sleep(this.#setup.clock, checkEveryMs, { ref: false });
     }
   }
 
-  /** What this node says to one that introduces itself, and has proved who it is. */
+  /** Returns the handshake response for an authenticated caller. */
   greeted(from: Introduction): Greeting {
-    this.#metCaller(from);
+    this.#noteCaller(from);
     const judged = this.#judge(from);
     const { applied } = this.#setup;
     const mustJoin = this.#wasAdded(from.nodeId);
-    // Whoever must join is recorded when it does.
+    // A node that must join is recorded when it joins.
     if (judged.standing === "unknown" && !mustJoin) this.onUnknown?.(from);
     const knownAs = this.#instanceOf(from.nodeId) ?? applied.formerInstanceOf(from.nodeId);
     const { lastApplied } = applied;
@@ -140,7 +142,7 @@ export class ClusterBootstrap implements BootstrapGate {
     return this.#isStranger(from) ? maskedGreeting(greeting) : greeting;
   }
 
-  /** Whether instance ids are credentials here, and the caller has shown neither a current nor a former one. */
+  /** Whether instance IDs act as credentials and the caller has no current or former one. */
   #isStranger({ nodeId, instanceId }: Introduction): boolean {
     const { guard, applied } = this.#setup;
     if (guard?.isActive !== true) return false;
@@ -149,23 +151,25 @@ export class ClusterBootstrap implements BootstrapGate {
   }
 
   /**
-   * Stops a first member whose id the log gives to another directory. The record of a lost directory may still have
-   * been on its way when everybody was asked, and the members would refuse this one at their next connection.
+   * Stops an initial member if the log assigns its ID to another directory. The record of a lost
+   * directory may still have been in flight during the handshakes, and the other members would
+   * refuse this node on their next connection.
    */
   tick(): void {
     const { applied, identity } = this.#setup;
-    if (!this.#isFounder || this.#hasEnded) return;
+    if (!this.#isInitialMember || this.#hasEnded) return;
     const known = applied.instanceOf(identity.nodeId);
     if (known === undefined || known === identity.instanceId) return;
     this.#end("NODE_REPLACED", `${replaced(this.introduction, known)} on an empty directory`);
   }
 
   /**
-   * A caller that has been through an election may know another directory under this node's id, and only its answer
-   * says so (rule F2).
+   * Handles an inbound handshake. A caller that has seen an election may know another directory
+   * under this node's ID, which only its response would reveal, so query it
+   * (rule: cluster-bootstrap).
    */
-  #metCaller(from: Introduction): void {
-    if (from.term === 0) return this.#met(from);
+  #noteCaller(from: Introduction): void {
+    if (from.term === 0) return this.#notePeer(from);
     const { nodeId, clusterId, address } = from;
     const member = this.#others.find(({ id }) => id === nodeId);
     if (this.#isOver || member === undefined || !this.#missing.has(nodeId)) return;
@@ -180,7 +184,7 @@ export class ClusterBootstrap implements BootstrapGate {
     return applied.instanceOf(id) ?? this.#logged.instanceOf(id, applied.lastApplied);
   }
 
-  /** Whether an entry of the log has made the node a member, and not the founding of the cluster. */
+  /** Whether the node was added by a log entry rather than at bootstrap. */
   #wasAdded(id: NodeId): boolean {
     const { applied, identity } = this.#setup;
     const member = this.#node?.configuration().members.find((each) => each.id === id);
@@ -193,7 +197,7 @@ export class ClusterBootstrap implements BootstrapGate {
     return this.#setup.applied.hasData || this.#logged.hasData;
   }
 
-  /** What this node says of itself. */
+  /** This node's side of the handshake. */
   get introduction(): Introduction {
     const { identity, starts, address } = this.#setup;
     const { clusterId, nodeId, instanceId } = identity;
@@ -202,7 +206,7 @@ export class ClusterBootstrap implements BootstrapGate {
       clusterId,
       nodeId,
       instanceId,
-      // A node that has joined is proof of a cluster, even before it has been sent anything.
+      // Having joined proves that a cluster exists, even before the node receives any data.
       hasData: this.#hasData || identity.joinedAt > 0,
       start: starts.own,
       term,
@@ -226,7 +230,7 @@ export class ClusterBootstrap implements BootstrapGate {
       const { starts } = this.#setup;
       const start = starts.judge(from, true);
       if (start.kind === "outdated") return { standing: "outdated", reason: start.reason };
-      // A greeting must not redirect the log of a member that has yet to join.
+      // An unverified handshake must not redirect replication for a member that has yet to join.
       const mustJoinFirst = this.#isStranger(from) && this.#wasAdded(from.nodeId);
       if (start.kind === "current" && !mustJoinFirst) {
         if (known(from.nodeId) !== undefined) starts.met(from);
@@ -240,9 +244,10 @@ export class ClusterBootstrap implements BootstrapGate {
   }
 
   /**
-   * Asks these members once what they know of this node, also where the settings have them. Resolves to the words of one for whom it needs another data
-   * directory: this one is outdated, or was removed and its place is free. `undefined` when nobody says so, or nobody
-   * answers.
+   * Queries each member once, at both its known and its configured address. Resolves to a reason if
+   * one reports that this node needs a new data directory, because the current one is outdated, or
+   * was removed and its member slot is free. Otherwise, or if no member responds, resolves to
+   * `undefined`.
    */
   async objection(members: readonly Member[]): Promise<string | undefined> {
     const { greet, secret, identity, addresses = [] } = this.#setup;
@@ -258,22 +263,22 @@ export class ClusterBootstrap implements BootstrapGate {
       const isOther = others.some(({ id }) => id === from.nodeId);
       const isMember = isOther && from.clusterId === identity.clusterId;
       if (!isMember || secret?.refuse(heard.headers, from) !== undefined) return undefined;
-      if (!this.#needsAnother(greeting)) return undefined;
+      if (!this.#needsNewDirectory(greeting)) return undefined;
       return `node ${from.nodeId} at ${address} says: ${reason}`;
     });
     return (await Promise.all(answers)).find((reason) => reason !== undefined);
   }
 
-  #needsAnother({ standing, mustJoin, knownAs }: Greeting): boolean {
+  #needsNewDirectory({ standing, mustJoin, knownAs }: Greeting): boolean {
     if (standing === "outdated") return true;
     const { mayReplace, identity } = this.#setup;
     const isFree = standing === "removed" && mustJoin && knownAs === identity.instanceId;
     return isFree && mayReplace === true;
   }
 
-  /** Asks one member until it does not matter any more. */
+  /** Queries one member until this node participates or stops. */
   async #ask(member: Member): Promise<void> {
-    const backoff = new Backoff({ firstMs: pauseFirstMs, maxMs: pauseMaxMs });
+    const backoff = new Backoff({ firstMs: backoffFirstMs, maxMs: backoffMaxMs });
     while (!this.#isOver) {
       await this.#askOnce(member);
       if (!this.#isOver) await sleep(this.#setup.clock, backoff.nextMs(), { ref: false });
@@ -285,23 +290,24 @@ export class ClusterBootstrap implements BootstrapGate {
     const headers = secret?.sign({}, identity) ?? {};
     const heard = await greet(member.address, encodeGreetRequest(this.introduction), headers);
     if (this.#isOver) return;
-    if (typeof heard === "string") this.#lacks(member, heard);
-    else this.#heard(member, decodeGreeting(heard.body), heard.headers);
+    if (typeof heard === "string") this.#markMissing(member, heard);
+    else this.#handleResponse(member, decodeGreeting(heard.body), heard.headers);
   }
 
-  #heard(
+  #handleResponse(
     member: Member,
     greeting: Greeting | undefined,
     headers: Parameters<PeerProof["refuse"]>[0],
   ): void {
-    if (greeting === undefined) return this.#lacks(member, "its answer cannot be read");
+    if (greeting === undefined) return this.#markMissing(member, "its response is malformed");
     const { from, standing, reason } = greeting;
     const unproved = this.#setup.secret?.refuse(headers, from);
-    if (unproved !== undefined) return this.#lacks(member, unproved);
-    if (from.nodeId !== member.id) return this.#lacks(member, `node ${from.nodeId} answers there`);
+    if (unproved !== undefined) return this.#markMissing(member, unproved);
+    if (from.nodeId !== member.id)
+      return this.#markMissing(member, `node ${from.nodeId} responded at this address`);
     if (from.clusterId !== this.#setup.identity.clusterId || standing === "foreign") {
-      this.#hasMetStrangers = true;
-      return this.#lacks(member, reason);
+      this.#sawForeignCluster = true;
+      return this.#markMissing(member, reason);
     }
     const says = `node ${member.id} at ${member.address} says: `;
     if (standing === "replaced" || standing === "outdated" || standing === "removed") {
@@ -310,11 +316,12 @@ export class ClusterBootstrap implements BootstrapGate {
         this.#end(code, says + reason);
       else this.#end("CLUSTER_UNAVAILABLE", `${says}${reason}; ${ASKS_AGAIN}`);
     } else if (greeting.mustJoin) {
-      this.#end("CLUSTER_UNAVAILABLE", `${says}this node was added anew; ${JOINS_AGAIN}`);
+      this.#end("CLUSTER_UNAVAILABLE", `${says}this node was re-added; ${JOINS_AGAIN}`);
     } else {
-      this.#met(from);
-      if (standing === "known") this.#takePart(`node ${member.id} knows this node`);
-      else if (from.hasData) this.#lacks(member, "it has data but has not recorded this node yet");
+      this.#notePeer(from);
+      if (standing === "known") this.#participate(`node ${member.id} knows this node`);
+      else if (from.hasData)
+        this.#markMissing(member, "it has data but has not recorded this node yet");
     }
   }
 
@@ -323,23 +330,23 @@ export class ClusterBootstrap implements BootstrapGate {
     this.#node?.expel(new EngineError(code, message));
   }
 
-  #met({ nodeId, clusterId, hasData, term }: Introduction): void {
+  #notePeer({ nodeId, clusterId, hasData, term }: Introduction): void {
     if (this.#mayTakePart || clusterId !== this.#setup.identity.clusterId) return;
-    if (term > this.#termMet) this.#termMet = term;
+    if (term > this.#highestTermSeen) this.#highestTermSeen = term;
     if (hasData) return;
     this.#empty.add(nodeId);
     this.#missing.delete(nodeId);
-    if (this.#missing.size === 0) this.#takePart("all first members are new");
+    if (this.#missing.size === 0) this.#participate("all initial members are new");
   }
 
-  /** An earlier directory under this id may have voted in elections that the members went through. */
-  #takePart(why: string): void {
-    if (this.#termMet > 0) this.#node?.abstain(this.#termMet);
+  /** Starts participating, but abstains from past terms, in which a lost directory may have voted. */
+  #participate(why: string): void {
+    if (this.#highestTermSeen > 0) this.#node?.abstain(this.#highestTermSeen);
     this.#mayTakePart = true;
     this.#setup.logger.info(`this node takes part in its cluster: ${why}`);
   }
 
-  #lacks({ id }: Member, why: string): void {
+  #markMissing({ id }: Member, why: string): void {
     if (this.#empty.has(id) || this.#setup.foundWithout.includes(id)) return;
     this.#missing.set(id, why);
   }
@@ -348,7 +355,7 @@ export class ClusterBootstrap implements BootstrapGate {
     return this.#mayTakePart || this.#hasEnded;
   }
 
-  /** Members that whoever has data has to know. */
+  /** Returns the initial members that must still be recorded before the cluster accepts data. */
   #unrecorded(): readonly Member[] {
     const { applied, foundWithout, identity } = this.#setup;
     return identity.bootstrap.members.filter(({ id }) => {
@@ -356,18 +363,18 @@ export class ClusterBootstrap implements BootstrapGate {
     });
   }
 
-  async #tellPeople(): Promise<void> {
-    let told = "";
+  async #warnWhileWaiting(): Promise<void> {
+    let lastLogged = "";
     for (;;) {
-      await sleep(this.#setup.clock, toldAfterMs, { ref: false });
+      await sleep(this.#setup.clock, warnAfterMs, { ref: false });
       if (this.#isOver) return;
       const line = this.#waiting();
-      if (line !== told) this.#setup.logger.warn(line);
-      told = line;
+      if (line !== lastLogged) this.#setup.logger.warn(line);
+      lastLogged = line;
     }
   }
 
   #waiting(): string {
-    return waitingFor(this.#others, this.#missing, this.#hasMetStrangers);
+    return waitingFor(this.#others, this.#missing, this.#sawForeignCluster);
   }
 }

@@ -1,39 +1,40 @@
 import type { Clock, NodeId } from "@d-engine/core";
 import type { LeaderTracker } from "../driver/leadership/leader-tracker.js";
 
-export interface WitnessedSilenceSetup {
+export interface FailureDetectorSetup {
   readonly self: NodeId;
   readonly leader: Pick<LeaderTracker, "current" | "subscribe">;
   readonly clock: Clock;
 }
 
-/** Time passes in steps of at most 250 ms where a process runs. */
-const breakMs = 1_000;
+/** A longer gap between ticks means a stall, as a running process ticks at least every 250 ms. */
+const stallMs = 1_000;
 
 /**
- * For how long a leader can say that a member was silent: since it leads, and since its own process last stood still.
- * After that the answers that came meanwhile are still to be read, and everybody seems to have been silent.
+ * Limits a member's measured silence to what this leader observed: the time since it became leader
+ * and since its process last stalled. Right after a stall, responses are still unread and every
+ * member would appear silent.
  */
 export class FailureDetector {
-  readonly #setup: WitnessedSilenceSetup;
+  readonly #setup: FailureDetectorSetup;
   #sinceMs: number;
   #tickMs: number;
 
-  constructor(setup: WitnessedSilenceSetup) {
+  constructor(setup: FailureDetectorSetup) {
     this.#setup = setup;
     this.#tickMs = setup.clock.nowMs();
     this.#sinceMs = this.#tickMs;
     setup.leader.subscribe(() => this.#begin());
   }
 
-  /** Time has passed. */
+  /** Detects stalls of this process. */
   tick(): void {
     const nowMs = this.#setup.clock.nowMs();
-    if (nowMs - this.#tickMs > breakMs) this.#begin();
+    if (nowMs - this.#tickMs > stallMs) this.#begin();
     this.#tickMs = nowMs;
   }
 
-  /** As much as was witnessed of these milliseconds. */
+  /** Returns the part of `silentMs` that this leader observed. */
   of(silentMs: number): number {
     const { self, leader, clock } = this.#setup;
     if (leader.current?.leaderId !== self) return 0;

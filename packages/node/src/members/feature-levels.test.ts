@@ -11,13 +11,13 @@ import { decodeSystemCommand, type SystemCommand } from "../driver/membership/sy
 import { KV_COMMANDS_LEVEL } from "../kv-node/feature-gate.js";
 import { FeatureLevels } from "./feature-levels.js";
 
-/** The leader of three, which has heard this from the others. */
+/** Creates the leader of three nodes, whose peers have announced the given levels. */
 function leaderOfThree(announced: Readonly<Record<number, number>>) {
   const state = {
     recorded: 1,
     announced: { ...announced } as Record<number, number>,
     proposed: [] as SystemCommand[],
-    /** What becomes of proposals. */
+    /** Controls the outcome of proposals. */
     answer: (): Promise<void> => Promise.resolve(),
     configuration: configurationOf([1, 2, 3]),
   };
@@ -44,8 +44,8 @@ function configurationOf(ids: readonly number[]): MembershipConfiguration {
   return { logId: LOG_ORIGIN, members, outgoingVoters: undefined };
 }
 
-describe("FeatureLevels (rule R14)", () => {
-  it("records the level in the log before what needs it, once all have announced it", () => {
+describe("FeatureLevels", () => {
+  it("records a level ahead of the entry that needs it, once all members support it", () => {
     const { state, refusal } = leaderOfThree({ 2: 2, 3: 2 });
     expect(refusal()).toBeUndefined();
     expect(state.proposed).toEqual([{ kind: "raiseLevel", level: 2 }]);
@@ -53,35 +53,35 @@ describe("FeatureLevels (rule R14)", () => {
     expect(state.proposed).toHaveLength(1);
   });
 
-  it("refuses, naming the nodes that are behind and where they are", () => {
+  it("refuses a level and names the outdated nodes and their addresses", () => {
     const { state, refusal } = leaderOfThree({ 2: 1, 3: 2 });
     expect(refusal()).toMatchObject({
       code: "VERSION_MISMATCH",
-      message: expect.stringContaining("level 2, which node 2 (n:2) does not know: install"),
+      message: expect.stringContaining("level 2, which node 2 (n:2) does not support; install"),
     });
     state.announced[3] = 1;
     expect(refusal()?.message).toContain("node 2 (n:2), node 3 (n:3)");
     expect(state.proposed).toEqual([]);
   });
 
-  it("refuses for a while when a node has not been met, and says how to go on", () => {
+  it("refuses temporarily until every node has been contacted", () => {
     const { state, refusal } = leaderOfThree({ 2: 2 });
     expect(refusal()).toMatchObject({
       code: "CLUSTER_UNAVAILABLE",
-      message: expect.stringContaining("has not met node 3 (n:3) yet"),
+      message: expect.stringContaining("has not heard from node 3 (n:3) yet"),
     });
     state.announced[3] = 2;
     expect(refusal()).toBeUndefined();
   });
 
-  it("asks nobody any more once it is recorded: a node may be down, the leader new", () => {
+  it("allows a recorded level without checking the members again", () => {
     const { state, refusal } = leaderOfThree({});
     state.recorded = 2;
     expect(refusal()).toBeUndefined();
     expect(state.proposed).toEqual([]);
   });
 
-  it("counts those who leave by a joint change, as entries still go to them", () => {
+  it("includes the outgoing members of a joint configuration", () => {
     const { state, refusal } = leaderOfThree({ 2: 2, 3: 1 });
     const { members } = configurationOf([3]);
     state.configuration = {
@@ -92,7 +92,7 @@ describe("FeatureLevels (rule R14)", () => {
     expect(refusal()?.message).toContain("node 3 (n:3)");
   });
 
-  it("tries again with the next command when the record came to nothing", async () => {
+  it("retries with the next command if recording the level failed", async () => {
     const { state, refusal } = leaderOfThree({ 2: 2, 3: 2 });
     state.answer = () => Promise.reject(new EngineError("RATE_LIMITED", "full"));
     expect(refusal()).toBeUndefined();

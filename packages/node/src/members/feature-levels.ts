@@ -10,22 +10,22 @@ import { FEATURE_LEVEL, type FeatureGate } from "../kv-node/feature-gate.js";
 
 export interface FeatureLevelsSetup {
   readonly self: NodeId;
-  /** The replicated record of what all members have announced. */
+  /** Returns the feature level recorded in the replicated state. */
   readonly recorded: () => number;
   /** The members in effect, committed or not. */
   readonly configuration: () => MembershipConfiguration;
-  /** What a peer announced when it was met last; 0 before. */
+  /** Returns the level from a peer's last handshake, or 0 if there was none. */
   readonly announced: (id: NodeId) => number;
-  /** Proposes a command; rejects on a node that does not lead. */
+  /** Proposes a command. Rejects if this node is not the leader. */
   readonly propose: (command: Uint8Array) => Promise<unknown>;
   readonly logger: Logger;
 }
 
 /**
- * The gate of rule R14, for the leader. Members say what they know whenever they meet. What all of
- * them have said is written into the log before the first entry that needs it, and holds from then
- * on: a member that is down later, or a leader that has just started and met nobody, stops nothing.
- * A build that knows less stops at that entry, and says why.
+ * Gates new entry types on the leader (rule: feature-levels). Members announce their level in each
+ * handshake. A level that all support is logged before the first entry that needs it and holds from
+ * then on, so a member that is down or a newly started leader blocks nothing. An older build stops
+ * at that entry with an explanation.
  */
 export class FeatureLevels implements FeatureGate {
   readonly #setup: FeatureLevelsSetup;
@@ -39,7 +39,7 @@ export class FeatureLevels implements FeatureGate {
     const { recorded } = this.#setup;
     if (recorded() >= level) return undefined;
     const refusal = this.#behind(level);
-    // Queued before what needs it: so it is in the log before it, or neither is.
+    // Queued ahead of the command that needs it, so it is logged first or neither is logged.
     if (refusal === undefined && this.#recording < level) void this.#record(level);
     return refusal;
   }
@@ -55,14 +55,15 @@ export class FeatureLevels implements FeatureGate {
     if (older.length > 0) {
       return new EngineError(
         "VERSION_MISMATCH",
-        `this needs feature level ${level}, which ${older.map(name).join(", ")} does not know: ` +
-          "install the version of the leader there",
+        `this operation needs feature level ${level}, which ${older.map(name).join(", ")} does ` +
+          "not support; install the leader's version there",
       );
     }
     return new EngineError(
       "CLUSTER_UNAVAILABLE",
-      `this needs feature level ${level}, and the leader has not met ${behind.map(name).join(", ")} ` +
-        'yet, which might not know it: start it, or run "d-engine member remove"',
+      `this operation needs feature level ${level}, but the leader has not heard from ` +
+        `${behind.map(name).join(", ")} yet, which might not support it; start the node, or ` +
+        'run "d-engine member remove"',
     );
   }
 
@@ -71,9 +72,9 @@ export class FeatureLevels implements FeatureGate {
     this.#recording = level;
     try {
       await propose(encodeSystemCommand({ kind: "raiseLevel", level }));
-      logger.info(`the cluster uses feature level ${level} from now on`);
+      logger.info(`the cluster now uses feature level ${level}`);
     } catch (error) {
-      // The next command that needs the level brings it up again.
+      // The next command that needs the level retries.
       if (!isEngineError(error)) throw error;
       logger.info(`feature level ${level} not recorded yet: ${error.message}`);
     } finally {
@@ -82,12 +83,12 @@ export class FeatureLevels implements FeatureGate {
   }
 }
 
-/** Throws `VERSION_MISMATCH`: a node that does not know what the log may hold must not go on. */
+/** Throws `VERSION_MISMATCH` if the log may contain entries that this version does not support. */
 export function checkLevel(level: number): void {
   if (level <= FEATURE_LEVEL) return;
   throw new EngineError(
     "VERSION_MISMATCH",
-    `the cluster uses feature level ${level}, and this version knows ${FEATURE_LEVEL}; install a ` +
-      "newer version",
+    `the cluster uses feature level ${level}, but this version supports only up to ` +
+      `${FEATURE_LEVEL}; install a newer version`,
   );
 }

@@ -2,10 +2,10 @@ import type { Member, NodeIdentity } from "@d-engine/core";
 import type { GivenAddress } from "./member-search.js";
 
 /**
- * The other first members, where the settings of this start have them, and at their addresses of when the data
- * directory was made otherwise: they may have moved since, before the directory got its first entry.
+ * Returns the other initial members. Addresses from the current settings override those stored in
+ * the data directory, since members may move before the first entry is written.
  */
-export function firstOthers(
+export function otherInitialMembers(
   { nodeId, bootstrap }: NodeIdentity,
   addresses: readonly GivenAddress[] = [],
 ): readonly Member[] {

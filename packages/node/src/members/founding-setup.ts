@@ -6,32 +6,32 @@ import type { MemberGuard } from "./member-guard.js";
 import type { GivenAddress } from "./member-search.js";
 import type { PeerProof } from "./peer-proof.js";
 
-export interface FoundingSetup {
+export interface BootstrapSetup {
   readonly identity: NodeIdentity;
-  /** Whether the log of this node has no entry, and no snapshot stands for any. */
+  /** Whether this node has neither log entries nor a snapshot. */
   readonly isEmpty: boolean;
   /** Initial members that are permanently lost. */
   readonly foundWithout: readonly NodeId[];
-  /** Whether a start of this node would ask for the place of a directory that was lost. @defaultValue false */
+  /** Whether a restart would ask to replace a lost directory. @defaultValue false */
   readonly mayReplace?: boolean | undefined;
-  readonly applied: FoundingState;
-  /** Which starts of the members' data directories were met. */
+  readonly applied: BootstrapState;
+  /** The known incarnations of the members' data directories. */
   readonly starts: IncarnationTracker;
   readonly greet: Greet;
   readonly secret?: PeerProof | undefined;
   readonly guard?: Pick<MemberGuard, "isActive"> | undefined;
-  /** `host:port` at which this node is reached, if it can be called. */
+  /** This node's advertised `host:port`, if it accepts connections. */
   readonly address?: string | undefined;
-  /** Where the settings of this start have the others, if not where the data directory does. */
+  /** Peer addresses from the current settings, which override those in the data directory. */
   readonly addresses?: readonly GivenAddress[] | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 /** The cluster state that this node has applied. */
-export interface FoundingState extends InstanceDirectory {
+export interface BootstrapState extends InstanceDirectory {
   readonly hasData: boolean;
   isMember(id: NodeId): boolean;
-  /** The directory that a node had when it was removed last. */
+  /** Returns the instance ID that a node had when it was last removed. */
   formerInstanceOf(id: NodeId): string | undefined;
 }

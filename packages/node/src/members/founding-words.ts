@@ -1,21 +1,22 @@
-/** What operators are told while a cluster is founded, each with its way out. */
+/** Advice for operators, used in the bootstrap messages below. */
 import type { Member, NodeId } from "@d-engine/core";
 import { shortInstanceId } from "./instance-mask.js";
 import type { Introduction } from "./introduction.js";
 
-const wayOut = "list the members that are gone for good in found_without";
+const advice = "list permanently lost members in found_without";
 const onlyIfNew =
-  "Use found_without only if this cluster has never had data: otherwise it founds a second, empty cluster. " +
-  "If the cluster runs on other machines by now, delete this empty data directory and start with join instead";
+  "Use found_without only if this cluster has never had data, because it would otherwise " +
+  "bootstrap a second, empty cluster. If the cluster has moved to other machines, delete " +
+  "this empty data directory and start with join instead";
 const correctedSince =
-  "If initial_cluster or cluster_token were corrected since this node was first started, delete its data " +
-  "directory, which is empty, as they count when it is made";
+  "If you changed initial_cluster or cluster_token after this node first started, delete " +
+  "its empty data directory, because they take effect only when the directory is created";
 
 export const ASKS_AGAIN =
-  "this node stops, and asks to take the place of its lost directory when it is started again";
-export const JOINS_AGAIN = "it stops, and joins the cluster when it is started again";
+  "this node is stopping, and will ask to replace its lost directory when it is started again";
+export const JOINS_AGAIN = "it is stopping, and will join the cluster when it is started again";
 
-/** Why a directory is refused whose node is known as another. */
+/** The refusal for a directory whose node ID belongs to another instance. */
 export function replaced({ nodeId: id, instanceId }: Introduction, known = ""): string {
   return (
     `node ${id} is known as instance ${shortInstanceId(known)}, not ${instanceId}: its data directory was lost or replaced; run ` +
@@ -23,7 +24,7 @@ export function replaced({ nodeId: id, instanceId }: Introduction, known = ""): 
   );
 }
 
-/** Why a node is refused that is no member. */
+/** The refusal for a node that is not a member. */
 export function notAdded(id: NodeId): string {
   return (
     `node ${id} was removed from the cluster and not added again: run "d-engine member replace ${id} HOST:PORT", ` +
@@ -31,24 +32,24 @@ export function notAdded(id: NodeId): string {
   );
 }
 
-/** Why the first leader takes no command yet. */
-export function notAllMet(unmet: readonly Member[]): string {
-  const listed = unmet.map(({ id, address }) => `node ${id} (${address})`).join(", ");
-  return `the cluster is being founded, and its leader has not met ${listed} yet: start what is missing, or ${wayOut}`;
+/** Explains why the first leader does not accept commands yet. */
+export function notAllRecorded(unrecorded: readonly Member[]): string {
+  const listed = unrecorded.map(({ id, address }) => `node ${id} (${address})`).join(", ");
+  return `the cluster is bootstrapping, and its leader has not heard from ${listed} yet: start the missing members, or ${advice}`;
 }
 
-/** Why an empty node takes no part yet. `missing` says what keeps each member from having answered. */
+/** Explains why an empty node is still waiting. `missing` holds the reason for each member. */
 export function waitingFor(
   members: readonly Member[],
   missing: ReadonlyMap<NodeId, string>,
-  hasMetStrangers: boolean,
+  sawForeignCluster: boolean,
 ): string {
   const reasons = members
     .filter(({ id }) => missing.has(id))
     .map(({ id, address }) => `node ${id} (${address}): ${missing.get(id)}`);
   return (
-    "this node is empty and waits, as a cluster is founded when all of its first members have said " +
-    `that they are new; ${reasons.join("; ")}. Start what is missing, or ${wayOut}. ${onlyIfNew}` +
-    (hasMetStrangers ? `. ${correctedSince}` : "")
+    "this node is empty and is waiting for all initial members to confirm that they are new; " +
+    `${reasons.join("; ")}. Start the missing members, or ${advice}. ${onlyIfNew}` +
+    (sawForeignCluster ? `. ${correctedSince}` : "")
   );
 }

@@ -2,14 +2,14 @@ import { peer } from "@d-engine/proto";
 import { CALL_STATUS, type CallChannel, callStatusName, type ReceivedHeaders } from "@d-engine/rpc";
 import type { Greet } from "./introduction.js";
 
-/** A member that lives answers in a moment, and is asked again in any case. */
+/** A live member responds quickly, and the handshake is retried anyway. */
 const greetTimeoutMs = 1_000;
 
 const greetPath = `/${peer.GreetingService.typeName}/${peer.GreetingService.method.greet.name}`;
 
 const noHeaders: ReceivedHeaders = { get: () => [] };
 
-/** Greets nodes over connections that `open` makes, each for one question. */
+/** Creates a handshake function that uses a new connection from `open` for each request. */
 export function greeter(open: (address: string) => CallChannel | Promise<CallChannel>): Greet {
   return async (address, request, headers) => {
     const channel = await open(address);
@@ -38,7 +38,7 @@ function whyNot({ code, details }: { readonly code: number; readonly details: st
     case CALL_STATUS.DEADLINE_EXCEEDED:
       return "no answer";
     case CALL_STATUS.UNIMPLEMENTED:
-      return "it runs an older version, which cannot tell whether it is new";
+      return "it runs an older version that cannot report whether it is new";
     default:
       return `${callStatusName(code)}: ${details}`;
   }

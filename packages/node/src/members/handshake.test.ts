@@ -29,14 +29,14 @@ const keys = {
   recordedAt: "x-d-engine-recorded-at",
   removedBy: "x-d-engine-removed-by",
 };
-/** A record that is complete up to entry 20. */
+/** Creates an instance directory that is applied up to entry 20. */
 const knows = (instanceId: string | undefined) => ({
   lastApplied: 20 as LogIndex,
   instanceOf: () => instanceId,
 });
-const nobody = knows(undefined);
+const noRecords = knows(undefined);
 
-/** Without the header of that name. */
+/** Returns the headers without `name`. */
 function without(headers: CallHeaders, name: string): CallHeaders {
   return Object.fromEntries(Object.entries(headers).filter(([key]) => key !== name));
 }
@@ -49,14 +49,14 @@ describe("readIdentity", () => {
   });
 
   it.each([
-    { name: "nothing at all", headers: {} },
-    { name: "no cluster id", headers: without(said, keys.cluster) },
-    { name: "a short cluster id", headers: { ...said, [keys.cluster]: "ab" } },
-    { name: "node id 0", headers: { ...said, [keys.node]: "0" } },
-    { name: "a node id past 32 bits", headers: { ...said, [keys.node]: "5e9" } },
-    { name: "no instance id", headers: without(said, keys.instance) },
+    { name: "no headers", headers: {} },
+    { name: "no cluster ID", headers: without(said, keys.cluster) },
+    { name: "a short cluster ID", headers: { ...said, [keys.cluster]: "ab" } },
+    { name: "node ID 0", headers: { ...said, [keys.node]: "0" } },
+    { name: "a node ID over 32 bits", headers: { ...said, [keys.node]: "5e9" } },
+    { name: "no instance ID", headers: without(said, keys.instance) },
     { name: "no feature level", headers: without(said, keys.level) },
-  ])("takes a caller with $name for a stranger (scenario 78)", ({ headers }) => {
+  ])("treats an identity with $name as malformed", ({ headers }) => {
     expect(readIdentity(received(headers)).kind).toBe("malformed");
   });
 });
@@ -68,76 +68,76 @@ describe("recordedHeaders", () => {
     return read.kind === "identity" ? read.identity.recordedAt : read.reason;
   };
 
-  it("says how far a node has applied that finds itself in the record", () => {
+  it("includes the applied index if the node's own instance is recorded", () => {
     expect(said(peer.instanceId)).toBe(20);
   });
 
-  it("says nothing for a directory that replaced another, or that nobody has recorded", () => {
+  it("omits the applied index for a replacement or unrecorded directory", () => {
     expect(said("3".repeat(32))).toBeUndefined();
     expect(said(undefined)).toBeUndefined();
   });
 
-  it.each(["0", "-1", "x", "1e99", ""])("takes %j for nothing said", (text) => {
+  it.each(["0", "-1", "x", "1e99", ""])("ignores the invalid value %j", (text) => {
     const headers = { ...identityHeaders(peer), [keys.recordedAt]: text };
     expect(readIdentity(received(headers))).toEqual({ kind: "identity", identity: peer });
   });
 });
 
 describe("readRemoval", () => {
-  const told = removalHeaders(identityHeaders(peer), 7 as LogIndex);
-  const read = (headers: CallHeaders, directory = nobody) =>
+  const notice = removalHeaders(identityHeaders(peer), 7 as LogIndex);
+  const read = (headers: CallHeaders, directory = noRecords) =>
     readRemoval(received(headers), local, peer.nodeId, directory);
 
-  it("reads by which entry a member says that this node was removed", () => {
-    expect(read(told)).toBe(7);
+  it("returns the index of the entry that removed this node", () => {
+    expect(read(notice)).toBe(7);
     expect(removedReason(local, 7 as LogIndex)).toMatch(/log entry 7: stop it.*member add/);
   });
 
   it.each([
-    { name: "another cluster", headers: { ...told, [keys.cluster]: "d".repeat(32) } },
-    { name: "another node", headers: { ...told, [keys.node]: "3" } },
-    { name: "a stranger", headers: without(told, keys.cluster) },
-    { name: "who names no entry", headers: { ...told, [keys.removedBy]: "x" } },
-    { name: "who says nothing", headers: without(told, keys.removedBy) },
-  ])("does not believe $name", ({ headers }) => {
+    { name: "another cluster", headers: { ...notice, [keys.cluster]: "d".repeat(32) } },
+    { name: "another node", headers: { ...notice, [keys.node]: "3" } },
+    { name: "a stranger", headers: without(notice, keys.cluster) },
+    { name: "a peer that sends an invalid index", headers: { ...notice, [keys.removedBy]: "x" } },
+    { name: "a peer that sends no index", headers: without(notice, keys.removedBy) },
+  ])("ignores a removal notice from $name", ({ headers }) => {
     expect(read(headers)).toBeUndefined();
   });
 
-  it("does not believe a member whose data directory was replaced", () => {
-    expect(read(told, knows("3".repeat(32)))).toBeUndefined();
+  it("ignores a removal notice from a member whose data directory was replaced", () => {
+    expect(read(notice, knows("3".repeat(32)))).toBeUndefined();
   });
 });
 
 describe("refusePeer", () => {
-  it("lets a member in whose instance is recorded, and one that nobody has met yet (R13)", () => {
-    expect(refusePeer(local, peer, nobody)).toBeUndefined();
+  it("accepts a recorded member and one that is not recorded yet", () => {
+    expect(refusePeer(local, peer, noRecords)).toBeUndefined();
     expect(refusePeer(local, peer, knows(peer.instanceId))).toBeUndefined();
   });
 
-  it("scenario 36: refuses another cluster and names what to compare", () => {
+  it("refuses a node from another cluster and names the settings to compare", () => {
     const stranger = { ...peer, clusterId: "d".repeat(32) };
-    const reason = refusePeer(local, stranger, nobody);
+    const reason = refusePeer(local, stranger, noRecords);
     expect(reason).toContain("belongs to cluster dddd");
     expect(reason).toContain("initial_cluster and cluster_token");
   });
 
-  it("scenario 35: refuses a node whose data directory was replaced, and names the way out", () => {
+  it("refuses a node whose data directory was replaced and explains the fix", () => {
     const reason = refusePeer(local, peer, knows("3".repeat(32)));
     expect(reason).toContain("data directory was replaced");
     expect(reason).toContain("member remove 2");
   });
 
-  it("believes a member that was added again, of which only the entries to come tell (R13)", () => {
+  it("accepts a re-added member that has applied more of the log", () => {
     const old = knows("3".repeat(32));
     const returned = (recordedAt: number) => ({ ...peer, recordedAt: recordedAt as LogIndex });
     expect(refusePeer(local, returned(21), old)).toBeUndefined();
-    // Of equal logs one state follows: then it is not the same cluster's, or it lies.
+    // Equal logs produce equal state, so this peer is from another cluster or is lying.
     expect(refusePeer(local, returned(20), old)).toContain("data directory was replaced");
   });
 
-  it("tells a node that reached itself from two nodes with one id", () => {
-    expect(refusePeer(local, local, nobody)).toContain("reached itself");
+  it("distinguishes a connection to itself from a duplicate node ID", () => {
+    expect(refusePeer(local, local, noRecords)).toContain("reached itself");
     const twin = { ...local, instanceId: "9".repeat(32) };
-    expect(refusePeer(local, twin, nobody)).toContain("two nodes claim the id 1");
+    expect(refusePeer(local, twin, noRecords)).toContain("two nodes claim the id 1");
   });
 });

@@ -8,28 +8,28 @@ import {
 import type { MemorySize } from "@d-engine/kv";
 import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 import type { Place } from "../driver/membership/system-command.js";
-import { roomOf, textOfRoom } from "./announced-room.js";
+import { formatCapacity, parseCapacity } from "./announced-room.js";
 import { shortInstanceId } from "./instance-mask.js";
 import { placeHeaders, readPlace } from "./member-place.js";
 
-/** Who a node says it is, on every connection between nodes (rule R13). */
+/** The identity that a node presents on every peer connection (rule: node-identity). */
 export interface PeerIdentity extends Partial<Place> {
   /** 32 hexadecimal digits, the same for all members. */
   readonly clusterId: string;
   readonly nodeId: NodeId;
-  /** 32 hexadecimal digits, random for each data directory ever made. */
+  /** 32 hexadecimal digits, generated randomly for each new data directory. */
   readonly instanceId: string;
-  /** What this build understands; a kind of entry is proposed only when all know it (R14). */
+  /** The level that this build supports. An entry type is used only once all members support it. */
   readonly featureLevel: number;
-  /** Of its data directory; older versions count none. */
+  /** The incarnation of the node's data directory. Older versions do not send it. */
   readonly start?: DirectoryStart | undefined;
-  /** What its store may take in memory; older versions do not say. */
+  /** The memory available to the node's store. Older versions do not send it. */
   readonly room?: MemorySize | undefined;
-  /** The entry that it has applied the log up to, when that records it as this very instance. */
+  /** The node's applied index. Sent only if its applied state records this instance as its own. */
   readonly recordedAt?: LogIndex;
 }
 
-/** As much of an identity as tells two nodes apart. */
+/** The identity fields needed to distinguish two nodes. */
 export type Named = Pick<PeerIdentity, "clusterId" | "nodeId" | "instanceId" | "recordedAt">;
 
 const keys = {
@@ -47,7 +47,7 @@ const removedByKey = "x-d-engine-removed-by";
 const recordedAtKey = "x-d-engine-recorded-at";
 const formerKey = "x-d-engine-former-directory";
 
-/** The identity as headers; sent with every call, and back with every answer. */
+/** Encodes an identity as headers, which are sent with every request and response. */
 export function identityHeaders(identity: PeerIdentity): CallHeaders {
   return {
     [keys.clusterId]: identity.clusterId,
@@ -56,7 +56,7 @@ export function identityHeaders(identity: PeerIdentity): CallHeaders {
     [keys.featureLevel]: String(identity.featureLevel),
     ...(identity.start === undefined ? {} : { [startKey]: textOfStart(identity.start) }),
     ...(identity.start?.lineage === undefined ? {} : { [lineageKey]: identity.start.lineage }),
-    ...(identity.room === undefined ? {} : { [roomKey]: textOfRoom(identity.room) }),
+    ...(identity.room === undefined ? {} : { [roomKey]: formatCapacity(identity.room) }),
     ...placeHeaders(identity),
   };
 }
@@ -65,7 +65,7 @@ function textOfStart({ count, nonce }: DirectoryStart): string {
   return `${count}-${nonce}`;
 }
 
-/** `undefined` for what is none. */
+/** Parses an incarnation. Returns `undefined` if it is absent or invalid. */
 function startOf(text: unknown): DirectoryStart | undefined {
   const match = /^(\d{1,15})-([0-9a-f]{16})$/.exec(String(text));
   return match === null ? undefined : { count: Number(match[1]), nonce: match[2]! };
@@ -75,7 +75,7 @@ export type ReadIdentity =
   | { readonly kind: "identity"; readonly identity: PeerIdentity }
   | { readonly kind: "malformed"; readonly reason: string };
 
-/** Reads what the other side says it is. Anything missing or odd makes it a stranger. */
+/** Parses a peer's identity. A missing or invalid required header makes it `malformed`. */
 export function readIdentity(headers: ReceivedHeaders): ReadIdentity {
   const text = (key: string): string => String(headers.get(key)[0] ?? "");
   const clusterId = text(keys.clusterId);
@@ -90,7 +90,7 @@ export function readIdentity(headers: ReceivedHeaders): ReadIdentity {
   }
   const counted = startOf(headers.get(startKey)[0]);
   const start = counted && withLineage(counted, headers.get(lineageKey)[0]);
-  const room = roomOf(headers.get(roomKey)[0]);
+  const room = parseCapacity(headers.get(roomKey)[0]);
   const who = { clusterId, nodeId: nodeId(id), instanceId, featureLevel, start };
   const known = { ...who, ...readPlace(headers) };
   const identity = room === undefined ? known : { ...known, room };
@@ -98,23 +98,23 @@ export function readIdentity(headers: ReceivedHeaders): ReadIdentity {
   return { kind: "identity", identity: recordedAt ? { ...identity, recordedAt } : identity };
 }
 
-/** What is known of instances: the replicated record of who each node id belongs to. */
+/** The replicated record of which instance owns each node ID. */
 export interface InstanceDirectory {
-  /** The entry up to which the record is complete. */
+  /** The index up to which the record is complete. */
   readonly lastApplied: LogIndex;
-  /** The recorded instance of a node; `undefined` before its first contact with a leader. */
+  /** Returns a node's recorded instance, or `undefined` before its first contact with a leader. */
   instanceOf(id: NodeId): string | undefined;
-  /** The entry that removed this directory from the cluster; `undefined` when none did. */
+  /** Returns the index of the entry that removed this directory, if any. */
   removalOf?(id: NodeId, instanceId: string): LogIndex | undefined;
-  /** Whether a member had this directory before it was removed and added anew. @defaultValue none had */
+  /** Whether a member used this directory before it was re-added. @defaultValue false */
   isFormer?(id: NodeId, instanceId: string): boolean;
-  /** The directory that a node had when it was removed last. @defaultValue none was */
+  /** Returns the instance ID that a node had when it was last removed. @defaultValue none */
   formerInstanceOf?(id: NodeId): string | undefined;
 }
 
 /**
- * Adds up to where this node has applied the log, once it has found itself recorded there. A data
- * directory that replaced another finds that other one, and can never say so.
+ * Adds this node's applied index if its applied state records this instance. A replacement
+ * directory finds its predecessor recorded instead, so it can never make this claim.
  */
 export function recordedHeaders(
   own: CallHeaders,
@@ -126,8 +126,9 @@ export function recordedHeaders(
 }
 
 /**
- * Adds the directory that the called node had when it was removed last. That one may still run, and would take the
- * calls for a sign that it is a member: nobody else would tell it, as its answers are not read.
+ * Adds the instance that the callee had when it was last removed. If that instance still runs, it
+ * would take the calls as proof of membership, and nothing else would notify it, because its
+ * responses are ignored.
  */
 export function formerHeaders(
   own: CallHeaders,
@@ -139,7 +140,7 @@ export function formerHeaders(
   return by === undefined ? own : { ...own, [formerKey]: `${by}-${former}` };
 }
 
-/** The entry that removed this very directory, as a member says that calls it. */
+/** Returns the index of the entry that removed this directory, if the caller's headers name it. */
 export function readOwnRemoval(
   headers: ReceivedHeaders,
   { instanceId }: Pick<PeerIdentity, "instanceId">,
@@ -149,7 +150,7 @@ export function readOwnRemoval(
   return former === instanceId && Number.isSafeInteger(index) ? (index as LogIndex) : undefined;
 }
 
-/** What a node knows that has applied nothing. */
+/** The instance directory of a node that has applied nothing. */
 export const NO_INSTANCES: InstanceDirectory = {
   lastApplied: 0 as LogIndex,
   instanceOf: () => undefined,
@@ -158,30 +159,30 @@ export const NO_INSTANCES: InstanceDirectory = {
 /** The refusal sent to a removed data directory that still connects. */
 export function removedReason({ nodeId: id }: Pick<PeerIdentity, "nodeId">, by: LogIndex): string {
   return (
-    `node ${id} was removed from the cluster by log entry ${by}: stop it, and delete ` +
-    'its data directory; to have it back start it anew after "d-engine member add"'
+    `node ${id} was removed from the cluster by log entry ${by}: stop it and delete its ` +
+    'data directory; to bring it back, run "d-engine member add" and start it again'
   );
 }
 
-/** Why nobody may answer in the place of the directory that counts now. */
+/** The refusal for a former directory that is still running after its node was re-added. */
 export function formerReason({ nodeId: id }: Pick<PeerIdentity, "nodeId">): string {
   return (
-    `node ${id} was removed from the cluster and added anew with another data directory, but its ` +
-    "former one still runs: stop that"
+    `node ${id} was removed from the cluster and re-added with a new data directory, but ` +
+    "the old instance is still running; stop it"
   );
 }
 
-/** The answer to a removed directory: who says so, and which entry removed it. */
+/** Response headers for a removed directory: the sender's identity and the removal index. */
 export function removalHeaders(own: CallHeaders, by: LogIndex): CallHeaders {
   return { ...own, [removedByKey]: String(by) };
 }
 
-/** The answer to a directory that was copied or set back: who says so, and of which start. */
+/** Response headers for a copied or restored directory: the sender and the outdated incarnation. */
 export function outdatedHeaders(own: CallHeaders, start: DirectoryStart): CallHeaders {
   return { ...own, [outdatedKey]: textOfStart(start) };
 }
 
-/** Whether a refusal of `peer`, which is believed like a removal, calls this very start outdated. */
+/** Whether `peer` reports this incarnation as outdated. Verified the same way as a removal. */
 export function readOutdated(
   headers: ReceivedHeaders,
   local: PeerIdentity,
@@ -196,8 +197,8 @@ export function readOutdated(
 }
 
 /**
- * The entry by which `local` was removed, as a refusal of `peer` says; `undefined` when it does
- * not. Only the member itself is believed: one of the same cluster, under its recorded instance.
+ * Returns the index of the entry that removed `local`, if a refusal from `peer` reports one. The
+ * report is trusted only from that member, in the same cluster and with its recorded instance.
  */
 export function readRemoval(
   headers: ReceivedHeaders,
@@ -213,8 +214,8 @@ export function readRemoval(
 }
 
 /**
- * Why the other side is not the member it claims to be, in one line that names the way out;
- * `undefined` when nothing speaks against it (scenarios 35, 36).
+ * Checks that a peer is the member it claims to be. Returns a one-line reason with a suggested fix,
+ * or `undefined` if the peer is acceptable.
  */
 export function refusePeer(
   local: Named,
@@ -223,14 +224,14 @@ export function refusePeer(
 ): string | undefined {
   if (peer.clusterId !== local.clusterId) {
     return (
-      `node ${peer.nodeId} belongs to cluster ${peer.clusterId}, node ${local.nodeId} to ` +
-      `${local.clusterId}; compare initial_cluster and cluster_token on both`
+      `node ${peer.nodeId} belongs to cluster ${peer.clusterId}, but node ${local.nodeId} ` +
+      `belongs to ${local.clusterId}; compare initial_cluster and cluster_token on both`
     );
   }
   if (peer.nodeId === local.nodeId) {
     return peer.instanceId === local.instanceId
       ? `node ${local.nodeId} reached itself; an address in the configuration is wrong`
-      : `two nodes claim the id ${local.nodeId}; give one of them another`;
+      : `two nodes claim the id ${local.nodeId}; give one of them a different id`;
   }
   const known = directory.instanceOf(peer.nodeId);
   if (known !== undefined && known !== peer.instanceId && !knowsBetter(peer, directory)) {
@@ -243,8 +244,8 @@ export function refusePeer(
 }
 
 /**
- * A node that is behind may know a member as it was before it was removed and added again. It is
- * the member, perhaps now the leader, that has applied more of the same log.
+ * A lagging node may still know a re-added member by its old instance. Trust the member, which may
+ * now be the leader, if it has applied more of the same log.
  */
 function knowsBetter({ recordedAt }: Named, { lastApplied }: InstanceDirectory): boolean {
   return recordedAt !== undefined && recordedAt > lastApplied;

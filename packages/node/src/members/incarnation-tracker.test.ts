@@ -24,7 +24,7 @@ beforeEach(() => {
   starts = new IncarnationTracker(records);
 });
 
-/** What node 2 shows: which start of its directory it is, and the nonce that it drew. */
+/** Builds the incarnation that node 2 presents: its start count and nonce. */
 const shows = (count: number, nonce: string, instanceId = directory) => ({
   nodeId: two,
   instanceId,
@@ -33,7 +33,7 @@ const shows = (count: number, nonce: string, instanceId = directory) => ({
 const judged = (shown: Parameters<IncarnationTracker["judge"]>[0], isCaller = true) =>
   starts.judge(shown, isCaller).kind;
 
-/** Node 2 after more starts of its directory, whose nonces begin with `mark`. */
+/** Returns node 2's incarnation after `times` more restarts, with nonces that begin with `mark`. */
 function restarted({ start }: { start: DirectoryStart }, times: number, mark: string) {
   let last = start;
   for (let n = 0; n < times; n++) last = startAfter(last, `${mark}${last.count}`.padEnd(16, "f"));
@@ -42,7 +42,7 @@ function restarted({ start }: { start: DirectoryStart }, times: number, mark: st
 
 describe("IncarnationTracker", () => {
   it.each([4, 5, 67])(
-    "refuses a directory that was set back and then started %i times (I1)",
+    "refuses a directory that was restored and then started %i times",
     (times) => {
       const copied = shows(1, "0".repeat(16));
       const member = restarted(copied, 3, "a");
@@ -52,7 +52,7 @@ describe("IncarnationTracker", () => {
     },
   );
 
-  it("believes a lineage that does not reach back far enough only while it knows of no copy", () => {
+  it("trusts an inconclusive lineage only until a copy has been seen", () => {
     const copied = shows(1, "0".repeat(16));
     const member = restarted(copied, 1, "a");
     starts.met(member);
@@ -62,7 +62,7 @@ describe("IncarnationTracker", () => {
     expect(judged(restarted(copied, 500, "b"))).toBe("outdated");
   });
 
-  it("takes each later start of a directory, and the same one again", () => {
+  it("accepts the same incarnation again and every later one", () => {
     starts.met(shows(1, "a"));
     expect(judged(shows(1, "a"))).toBe("current");
     expect(judged(shows(2, "b"))).toBe("current");
@@ -70,22 +70,23 @@ describe("IncarnationTracker", () => {
     expect(remembered.get(two)).toEqual({ instanceId: directory, count: 2, nonce: "b" });
   });
 
-  it("refuses a directory that was set back, even to the count that was met last", () => {
+  it("refuses a restored directory, even if its count equals the last one seen", () => {
     starts.met(shows(5, "e"));
     expect(judged(shows(3, "x"))).toBe("outdated");
     expect(judged(shows(5, "x"))).toBe("outdated");
     expect(judged(shows(5, "x"), false)).toBe("outdated");
   });
 
-  it("refuses a copy that calls while the member itself is connected", () => {
+  it("refuses an inbound connection from a copy while the original is connected", () => {
     starts.met(shows(5, "e"));
     starts.isConnected = (id) => id === two;
     expect(judged(shows(6, "copy"))).toBe("contended");
-    // Who answers at the address of a member is that member: it started again before the connection broke.
+    // A node that responds at the member's address is the member, restarted before the old
+    // connection broke.
     expect(judged(shows(6, "copy"), false)).toBe("current");
   });
 
-  it("refuses a directory whose log lacks what it had acknowledged, at its later starts too", () => {
+  it("refuses all incarnations of a directory that lost acknowledged entries", () => {
     starts.met(shows(5, "e"));
     starts.lost(two);
     expect(judged(shows(5, "e"))).toBe("outdated");
@@ -93,7 +94,7 @@ describe("IncarnationTracker", () => {
     expect(judged(shows(1, "new", "7".repeat(32)))).toBe("current");
   });
 
-  it("begins anew with another directory, and asks nothing of members that count no starts", () => {
+  it("accepts a new directory, and members that do not track incarnations", () => {
     starts.met(shows(5, "e"));
     expect(judged(shows(1, "x", "7".repeat(32)))).toBe("current");
     expect(judged({ nodeId: two, instanceId: directory, start: undefined })).toBe("current");

@@ -1,68 +1,72 @@
 import { type DirectoryStart, descendsFrom, type NodeId, type StartRecords } from "@d-engine/core";
 import type { PeerIdentity } from "./handshake.js";
 
-/** What is found of the start that a member shows. */
+/** The result of checking a member's incarnation. */
 export type StartVerdict =
   | { readonly kind: "current" }
-  /** Another process runs on the same directory, as far as is known. */
+  /** Another process appears to be running on the same directory. */
   | { readonly kind: "contended"; readonly reason: string }
-  /** The directory was copied, or set back to an earlier state. */
+  /** The directory was copied or restored to an earlier state. */
   | { readonly kind: "outdated"; readonly reason: string };
 
 type Shown = Pick<PeerIdentity, "nodeId" | "instanceId" | "start">;
 
 /**
- * The newest start of each member's data directory that this node has met. Each start counts one up and draws
- * a nonce. So a copy of a directory, and one that an old snapshot of its volume was put over, show a start
- * that does not descend from the newest: they lack what the member has acknowledged since, and may vote twice.
+ * Tracks the newest incarnation seen of each member's data directory. Each startup increments a
+ * count and draws a nonce, so a copied or restored directory presents an incarnation that does not
+ * descend from the newest. Such a directory lacks what the member has acknowledged since, and could
+ * vote twice.
  */
 export class IncarnationTracker {
   readonly #records: StartRecords | undefined;
-  /** Whether the process of a member's newest start is connected. */
+  /** Whether the process of a member's newest incarnation is connected. */
   isConnected: (peer: NodeId) => boolean = () => false;
-  /** Directories whose log has lost entries, by the instance ids of their nodes. */
+  /** Instance IDs of directories that have lost log entries. */
   readonly #lost = new Set<string>();
 
   constructor(records: StartRecords | undefined) {
     this.#records = records;
   }
 
-  /** Of this node's own directory. */
+  /** The incarnation of this node's own directory. */
   get own(): DirectoryStart | undefined {
     return this.#records?.own;
   }
 
-  /** The directory that this member showed last lacks what it had acknowledged: no later start brings it back. */
+  /** Marks a member's directory as missing acknowledged entries, for all later incarnations too. */
   lost(id: NodeId): void {
     const known = this.#records?.of(id);
     if (known !== undefined) this.#lost.add(known.instanceId);
   }
 
-  /** The member has shown itself, and this is the start that counts from now on. */
+  /** Records the incarnation that a member presented as its newest. */
   met({ nodeId: id, instanceId, start }: Shown): void {
     if (start !== undefined) this.#records?.remember(id, { instanceId, ...start });
   }
 
-  /** `isCaller`: who shows it has called. Who answers at the address of a member is that member. */
+  /**
+   * `isCaller` is true for an inbound connection. A node that responds at a member's address is
+   * taken to be that member.
+   */
   judge({ nodeId: id, instanceId, start }: Shown, isCaller: boolean): StartVerdict {
     const known = this.#records?.of(id);
     if (this.#records === undefined || start === undefined) return current;
     if (this.#lost.has(instanceId)) {
-      const reason = `node ${id} lacks entries that it had acknowledged: ${wayOut}`;
+      const reason = `node ${id} is missing entries that it had acknowledged: ${explanation}`;
       return { kind: "outdated", reason };
     }
     const isOther = known?.instanceId === instanceId && known.nonce !== start.nonce;
-    // A lineage that is too short to tell is believed, unless a copy is known to be about: a supervisor may
-    // start that one any number of times.
+    // Trust a lineage that is too short to decide, unless a copy is known to exist, because a
+    // supervisor may restart the copy any number of times.
     if (isOther && !(descendsFrom(start, known) ?? known.hasFork !== true)) {
-      // A lower count may be a late word of an earlier process.
+      // A lower count may just be a delayed message from an earlier process.
       if (start.count >= known.count) this.#records.remember(id, { ...known, hasFork: true });
-      return { kind: "outdated", reason: `${describeFork(id, start, known)}: ${wayOut}` };
+      return { kind: "outdated", reason: `${describeFork(id, start, known)}: ${explanation}` };
     }
     if (isOther && isCaller && this.isConnected(id)) {
       const reason =
-        `two nodes claim to be node ${id}: one runs, and another shows a newer start of the same data ` +
-        "directory, which was copied perhaps";
+        `two nodes claim to be node ${id}: one is running, and another presents a newer ` +
+        "incarnation of the same data directory, which may have been copied";
       return { kind: "contended", reason };
     }
     return current;
@@ -70,10 +74,11 @@ export class IncarnationTracker {
 }
 
 function describeFork(id: NodeId, { count }: DirectoryStart, known: DirectoryStart): string {
-  const seen = count >= known.count ? "a different start" : "start";
-  return `node ${id} shows start ${count} of its data directory, but ${seen} ${known.count} was seen already`;
+  const seen = count >= known.count ? "a different incarnation" : "incarnation";
+  return `node ${id} presents incarnation ${count} of its data directory, but ${seen} ${known.count} has already been seen`;
 }
 
 const current: StartVerdict = { kind: "current" };
 
-const wayOut = "the directory was copied, or set back to an earlier state, and cannot be relied on";
+const explanation =
+  "the directory was copied or restored to an earlier state, and cannot be trusted";

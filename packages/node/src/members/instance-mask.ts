@@ -1,22 +1,23 @@
 /**
- * Without a cluster secret, an instance id is a member's only credential (`MemberGuard`). Strangers get a prefix that
- * tells directories apart, and leaves 96 bits to guess.
+ * Without a cluster secret, an instance ID is a member's only credential (`MemberGuard`).
+ * Unverified callers get only a prefix, which distinguishes directories but leaves 96 bits to
+ * guess.
  */
 import type { Greeting } from "./introduction.js";
 
 const visibleDigits = 8;
 
-/** For messages. */
+/** Abbreviates an instance ID for use in messages. */
 export function shortInstanceId(instanceId: string): string {
   return `${instanceId.slice(0, visibleDigits)}...`;
 }
 
-/** For fields in which older versions accept only a well-formed id. */
+/** Masks an instance ID with zeros, for fields where older versions require a well-formed ID. */
 export function maskedInstanceId(instanceId: string): string {
   return instanceId.slice(0, visibleDigits).padEnd(instanceId.length, "0");
 }
 
-/** The greeting for a caller that has not proved that it is a member. */
+/** Masks the handshake response for a caller that has not proved its membership. */
 export function maskedGreeting({ from, knownAs, ...rest }: Greeting): Greeting {
   return {
     ...rest,

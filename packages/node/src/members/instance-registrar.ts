@@ -17,29 +17,29 @@ export interface InstanceRegistrarSetup {
   readonly directory: InstanceDirectory;
   readonly leader: LeaderTracker;
   readonly isMember: (id: NodeId) => boolean;
-  /** Decides who may take the place of a lost directory. */
+  /** Decides whether a node may replace a lost directory. */
   readonly succession: Pick<Succession, "objectionTo">;
-  /** Has a peer called at this address. */
+  /** Makes the transport dial a peer at this address. */
   readonly relocate?: ((id: NodeId, address: string) => void) | undefined;
-  /** Has a peer show itself again. */
+  /** Forces a new handshake with a peer. */
   readonly reconnect?: ((id: NodeId) => void) | undefined;
-  /** Proposes a command; rejects on a node that does not lead. */
+  /** Proposes a command. Rejects if this node is not the leader. */
   readonly propose: (command: Uint8Array) => Promise<unknown>;
   readonly logger: Logger;
 }
 
-type Met = Pick<PeerIdentity, "nodeId" | "instanceId">;
+type SeenPeer = Pick<PeerIdentity, "nodeId" | "instanceId">;
 
 /**
- * Records, while this node leads, which data directory each member has (rule R13), itself
- * included: from then on no other directory can speak, vote or be counted under that id
- * (scenario 35). Members are met by whichever connection comes first.
+ * On the leader, records each member's data directory, including its own. From then on no other
+ * directory can send messages, vote or be counted under that ID (rule: node-identity). The first
+ * connection in either direction triggers the record.
  */
 export class InstanceRegistrar {
   readonly #setup: InstanceRegistrarSetup;
-  /** Who was met and is not recorded yet; members only, so it is bounded by them. */
-  readonly #met = new Map<NodeId, Met>();
-  readonly #underWay = new Set<NodeId>();
+  /** Members seen but not yet recorded. Bounded by the cluster size. */
+  readonly #met = new Map<NodeId, SeenPeer>();
+  readonly #inFlight = new Set<NodeId>();
   readonly #unsubscribe: () => void;
 
   constructor(setup: InstanceRegistrarSetup) {
@@ -49,8 +49,8 @@ export class InstanceRegistrar {
     this.#recordAll();
   }
 
-  /** A peer has shown itself, and nothing speaks against it. */
-  contact(peer: Met): void {
+  /** Called after a peer passes the handshake. */
+  contact(peer: SeenPeer): void {
     const { directory, isMember } = this.#setup;
     if (directory.instanceOf(peer.nodeId) !== undefined || !isMember(peer.nodeId)) return;
     this.#met.set(peer.nodeId, peer);
@@ -58,8 +58,8 @@ export class InstanceRegistrar {
   }
 
   /**
-   * These entries are in the log. Whoever was met under an id that one of them adds is its former directory, whose
-   * record would lock the new one out.
+   * Handles newly logged entries. An instance seen before its ID was added is a former directory,
+   * and recording it would lock the new one out.
    */
   logged(entries: readonly Entry[]): void {
     if (this.#met.size === 0) return;
@@ -83,12 +83,12 @@ export class InstanceRegistrar {
     this.#setup.relocate?.(id, address);
   }
 
-  /** As `Succession.objectionTo`. */
+  /** See `Succession.objectionTo`. */
   objectionTo(id: NodeId, status: LocalNodeStatus): EngineError | undefined {
     return this.#setup.succession.objectionTo(id, status);
   }
 
-  /** Records a directory that joins; nothing when it is recorded already. */
+  /** Records the directory of a joining node, unless it is already recorded. */
   async record(nodeId: NodeId, instanceId: string): Promise<void> {
     if (this.instanceOf(nodeId) === instanceId) return;
     await this.#setup.propose(
@@ -106,23 +106,23 @@ export class InstanceRegistrar {
     if (leader.current?.leaderId !== self.nodeId) return;
     for (const peer of [...this.#met.values()]) {
       if (directory.instanceOf(peer.nodeId) !== undefined) this.#met.delete(peer.nodeId);
-      else if (!this.#underWay.has(peer.nodeId)) void this.#record(peer);
+      else if (!this.#inFlight.has(peer.nodeId)) void this.#record(peer);
     }
   }
 
-  async #record({ nodeId, instanceId }: Met): Promise<void> {
+  async #record({ nodeId, instanceId }: SeenPeer): Promise<void> {
     const { propose, logger } = this.#setup;
-    this.#underWay.add(nodeId);
+    this.#inFlight.add(nodeId);
     try {
       await propose(encodeSystemCommand({ kind: "registerInstance", nodeId, instanceId }));
       this.#met.delete(nodeId);
       logger.info(`recorded instance ${instanceId} of node ${nodeId}`);
     } catch (error) {
-      // Another leader, or this one later, records it at the next contact.
+      // This or another leader will record it on the next contact.
       if (!isEngineError(error)) throw error;
       logger.info(`instance of node ${nodeId} not recorded yet: ${(error as EngineError).message}`);
     } finally {
-      this.#underWay.delete(nodeId);
+      this.#inFlight.delete(nodeId);
     }
   }
 }

@@ -1,32 +1,31 @@
 import type { LogIndex, MembershipConfiguration, NodeId } from "@d-engine/core";
 import type { Place } from "../driver/membership/system-command.js";
 
-/** The data directory that a node id had when it was removed from the cluster. */
+/** The data directory that a node had when it was removed from the cluster. */
 export interface Removal {
   /** 32 hexadecimal digits. */
   readonly instanceId: string;
-  /** The entry that took the node out of the configuration. */
+  /** Index of the entry that removed the node. */
   readonly index: LogIndex;
 }
 
-/** Removed directories that are remembered; beyond, the oldest removal is forgotten. */
+/** Maximum number of removals to remember. Beyond it, the oldest is forgotten. */
 export const REMOVALS_MAX = 256;
 
 /**
- * Which data directory each member's node id belongs to (rule R13), and which one belonged to it
- * when it was last removed, so that a removed node which comes back can be told. A part of the
- * replicated state: it depends on the entries of the log and on nothing else. So is the level of what
- * the log may hold.
+ * Maps each node ID to its data directory, and to the one it had when last removed, so that a
+ * removed node can be notified if it returns (rule: node-identity). Also holds the feature level.
+ * This is replicated state and depends only on the log.
  */
 export class InstanceRegistry {
   #level = 1;
   readonly #instances = new Map<NodeId, string>();
   readonly #removals = new Map<NodeId, Removal>();
   readonly #places = new Map<NodeId, Place>();
-  /** Whoever counts in the configuration; `undefined` until one was told. */
+  /** IDs of the current members, or `undefined` until `configured` is first called. */
   #members: ReadonlySet<NodeId> | undefined;
 
-  /** The feature level that every member has announced at some time (rule R14). */
+  /** The feature level that all members have announced support for. */
   get level(): number {
     return this.#level;
   }
@@ -35,22 +34,22 @@ export class InstanceRegistry {
     this.#level = Math.max(this.#level, level);
   }
 
-  /** Ordered by node id. */
+  /** Sorted by node ID. */
   get instances(): readonly (readonly [NodeId, string])[] {
     return [...this.#instances].sort(([a], [b]) => a - b);
   }
 
-  /** Ordered by node id. */
+  /** Sorted by node ID. */
   get removals(): readonly (readonly [NodeId, Removal])[] {
     return [...this.#removals].sort(([a], [b]) => a - b);
   }
 
-  /** Whether the node counts in the configuration; all do before one was told. */
+  /** Whether the node is a member. Always true until `configured` is first called. */
   isMember(id: NodeId): boolean {
     return this.#members?.has(id) !== false;
   }
 
-  /** Where members are that have said so since they were added. Ordered by node id. */
+  /** Addresses recorded since the members were added, sorted by node ID. */
   get places(): readonly (readonly [NodeId, Place])[] {
     return [...this.#places].sort(([a], [b]) => a - b);
   }
@@ -68,9 +67,9 @@ export class InstanceRegistry {
   }
 
   /**
-   * Records a first contact. The first record of an id stands, as two leaders may propose the same
-   * contact. A command that was under way while its node was removed comes to nothing, whether the
-   * id is back by then or not: it would keep the directory that takes its place from being used.
+   * Records a first contact. The first record for an ID wins, as two leaders may propose the same
+   * contact. A command that was in flight when its node was removed is ignored, even if the ID has
+   * been re-added, because it would lock out the replacement directory.
    */
   register(id: NodeId, instanceId: string): void {
     if (this.#instances.has(id) || this.#members?.has(id) === false) return;
@@ -78,15 +77,14 @@ export class InstanceRegistry {
     this.#instances.set(id, instanceId);
   }
 
-  /** Records where a member is; nothing if the id belongs to another directory, or to nobody. */
+  /** Records a member's address, unless `instanceId` is not the instance registered for `id`. */
   place(id: NodeId, instanceId: string, place: Place): void {
     if (this.#instances.get(id) === instanceId) this.#places.set(id, place);
   }
 
   /**
-   * Forgets the instances of nodes that are members no more, so that a node which is added under
-   * the same id may come with a new directory. Voters of the old half of a joint configuration are
-   * members until it is left.
+   * Forgets the instances of removed nodes, so that their IDs can be re-added with new directories.
+   * Outgoing voters remain members until the joint configuration ends.
    */
   configured({ logId, members, outgoingVoters = [] }: MembershipConfiguration): void {
     const current = new Set([...members.map(({ id }) => id), ...outgoingVoters]);
@@ -99,16 +97,16 @@ export class InstanceRegistry {
     }
   }
 
-  /** Takes in a record of a snapshot. */
+  /** Restores an instance record from a snapshot. */
   restoreInstance(id: NodeId, instanceId: string): void {
     this.#instances.set(id, instanceId);
   }
 
-  /** Takes in a removal, in place of an earlier one of the same id. */
+  /** Records a removal, replacing any earlier one for the same ID. */
   remember(id: NodeId, removal: Removal): void {
     this.#removals.set(id, removal);
     if (this.#removals.size <= REMOVALS_MAX) return;
-    // Of two by the same entry the lower id: the order of the map differs after a restoration.
+    // Break ties by the lower ID, because map order differs after a snapshot restore.
     const [oldest] = this.removals.reduce((a, b) => (b[1].index < a[1].index ? b : a));
     this.#removals.delete(oldest);
   }

@@ -10,57 +10,57 @@ import { create, fromBinary, peer, toBinary } from "@d-engine/proto";
 import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 import { hostPortOf } from "./member-place.js";
 
-/** Who a node is, before it takes part in a cluster. */
+/** The identity that a node presents in the bootstrap handshake. */
 export interface Introduction {
   /** 32 hexadecimal digits. */
   readonly clusterId: string;
   readonly nodeId: NodeId;
-  /** 32 hexadecimal digits, of its data directory. */
+  /** The ID of the node's data directory, as 32 hexadecimal digits. */
   readonly instanceId: string;
-  /** Whether its state or its log has a command of a client, committed or not, or it has joined a cluster. */
+  /** Whether the node has joined a cluster or holds a client command, committed or not. */
   readonly hasData: boolean;
-  /** Of the data directory, where starts are counted. */
+  /** The incarnation of the data directory, if the storage tracks incarnations. */
   readonly start?: DirectoryStart | undefined;
-  /** The newest that it knows. */
+  /** The node's current term. */
   readonly term: Term;
-  /** `host:port` at which it is reached from now on, if it can be called. */
+  /** The node's advertised `host:port`, if it accepts connections. */
   readonly address?: string | undefined;
 }
 
 /**
- * What a node knows of one that greets it.
- * - `unknown`: it never met that node id.
- * - `known`: the id belongs to this very directory.
- * - `replaced`: the id belongs to another directory.
- * - `removed`: this directory was removed from the cluster.
- * - `foreign`: the two are not of one cluster, or claim one id.
- * - `outdated`: the directory was copied, or set back to an earlier state.
+ * What a node knows about the caller of a handshake.
+ * - `unknown`: no directory is recorded for the node ID.
+ * - `known`: the ID belongs to the caller's directory.
+ * - `replaced`: the ID belongs to another directory.
+ * - `removed`: the caller's directory was removed from the cluster.
+ * - `foreign`: the two nodes are in different clusters, or have the same ID.
+ * - `outdated`: the directory was copied or restored to an earlier state.
  */
 export type Standing = "unknown" | "known" | "replaced" | "foreign" | "outdated" | "removed";
 
-/** The answer to an introduction. */
+/** The response to a bootstrap handshake. */
 export interface Greeting {
   readonly from: Introduction;
   readonly standing: Standing;
-  /** For people; empty where nothing speaks against the asker. */
+  /** A human-readable objection to the caller, or empty if there is none. */
   readonly reason: string;
-  /** The directory that the asker's node id belongs to, or did when it was removed. */
+  /** The instance that owns the caller's node ID, or owned it when it was removed. */
   readonly knownAs: string | undefined;
-  /** The node id was added after the cluster was founded: whoever has it must join. */
+  /** Whether the node ID was added after bootstrap, so that its node must join. */
   readonly mustJoin: boolean;
-  /** Up to where the answerer has applied the log: who has applied most knows best. */
+  /** The responder's applied index. The response with the highest index is the most reliable. */
   readonly lastApplied: LogIndex;
-  /** `host:port` of the leader that the answerer follows, if any. */
+  /** The `host:port` of the responder's leader, if any. */
   readonly leaderAddress?: string | undefined;
 }
 
-/** An answer as it came: what it says, and what proves who says so. */
+/** A raw handshake response, with the headers that authenticate its sender. */
 export interface Heard {
   readonly body: Uint8Array;
   readonly headers: ReceivedHeaders;
 }
 
-/** Greets the node at `host:port`. Resolves to its answer, or to why there is none; never rejects. */
+/** Sends a handshake and resolves to the response or a failure reason. Never rejects. */
 export type Greet = (
   address: string,
   request: Uint8Array,
@@ -85,7 +85,7 @@ export function encodeGreeting(greeting: Greeting): Uint8Array {
   return toBinary(peer.GreetResponseSchema, message);
 }
 
-/** `undefined` for bytes that are no greeting of this kind. */
+/** Returns `undefined` if the bytes are not a valid handshake response. */
 export function decodeGreeting(bytes: Uint8Array): Greeting | undefined {
   try {
     const message = fromBinary(peer.GreetResponseSchema, bytes);
@@ -107,7 +107,7 @@ export function decodeGreeting(bytes: Uint8Array): Greeting | undefined {
   }
 }
 
-/** `undefined` for what does not say who it is. */
+/** Returns `undefined` if the message lacks a valid identity. */
 export function introductionOf(from: peer.Introduction | undefined): Introduction | undefined {
   if (from === undefined || from.nodeId === 0) return undefined;
   const { clusterId, instanceId, hasData, startNonce: nonce } = from;

@@ -2,20 +2,20 @@ import type { Entry, LogIndex, NodeId } from "@d-engine/core";
 import { decodeSystemCommand, isSystemCommand } from "../driver/membership/system-command.js";
 
 /**
- * What the log says of a cluster that is being founded, committed or not: whether a client has written
- * anything, and which directories its members have. After a restart nothing of this may be applied yet,
- * and nobody may be elected before it is told.
+ * Tracks what the log, committed or not, says during bootstrap: whether a client has written
+ * anything, and each member's directory. After a restart none of this may be applied yet, and no
+ * leader may be elected until handshakes have reported it.
  */
 export class LoggedMembers {
   readonly #instances = new Map<NodeId, { readonly instanceId: string; readonly at: LogIndex }>();
   #hasData = false;
 
-  /** Whether there is a command of a client. */
+  /** Whether the log contains a client command. */
   get hasData(): boolean {
     return this.#hasData;
   }
 
-  /** As an entry behind `applied` says: what is applied knows of removals, too. */
+  /** Looks only at entries after `applied`, since the applied state also accounts for removals. */
   instanceOf(id: NodeId, applied: LogIndex): string | undefined {
     const logged = this.#instances.get(id);
     return logged !== undefined && logged.at > applied ? logged.instanceId : undefined;

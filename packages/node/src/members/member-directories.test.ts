@@ -6,7 +6,7 @@ import { MemberDirectories } from "./member-directories.js";
 const two = nodeId(2);
 const [former, present] = ["1".repeat(32), "2".repeat(32)];
 
-/** As applied up to entry 10: node 2 is a member with its former directory. */
+/** The state applied up to entry 10, in which node 2 is a member with its former directory. */
 let applied: {
   lastApplied: LogIndex;
   instance: string | undefined;
@@ -40,7 +40,7 @@ const removal = config(11, { kind: "removeNode", nodeId: two });
 const addition = config(12, { kind: "addNode", nodeId: two, address: "b:1", status: "promotable" });
 
 describe("MemberDirectories", () => {
-  it("knows the former directory as soon as the log adds the node anew", () => {
+  it("recognizes the former directory as soon as the re-addition is logged", () => {
     directories.logged([removal]);
     expect(directories.isFormer(two, former)).toBe(false);
     directories.logged([addition]);
@@ -49,13 +49,13 @@ describe("MemberDirectories", () => {
     expect(renewed).toEqual([two]);
   });
 
-  it("takes that back when another leader's entries replace the addition", () => {
+  it("reverts when another leader overwrites the addition", () => {
     directories.logged([removal, addition]);
     directories.logged([config(11, { kind: "removeNode", nodeId: nodeId(3) })]);
     expect(directories.isFormer(two, former)).toBe(false);
   });
 
-  it("goes by what is applied afterwards: a member that is only removed still hears of it", () => {
+  it("follows the applied state, so a removed member can still learn of its removal", () => {
     directories.logged([removal, addition]);
     applied = {
       lastApplied: 11 as LogIndex,
@@ -71,7 +71,7 @@ describe("MemberDirectories", () => {
     expect(directories.isFormer(two, former)).toBe(false);
   });
 
-  it("tells of nobody who comes for the first time", () => {
+  it("does not report a node that is added for the first time", () => {
     applied.instance = undefined;
     directories.logged([addition]);
     expect(renewed).toEqual([]);

@@ -1,24 +1,24 @@
 import type { Entry, LogIndex, NodeId } from "@d-engine/core";
 import type { InstanceDirectory } from "./handshake.js";
 
-/** The replicated record, as of what is applied here. */
+/** The replicated instance records, as applied on this node. */
 export interface RecordedDirectories extends InstanceDirectory {
   isMember(id: NodeId): boolean;
-  /** The directory that a node had when it was removed last. */
+  /** Returns the instance ID that a node had when it was last removed. */
   formerInstanceOf(id: NodeId): string | undefined;
 }
 
 /**
- * Tells the data directory of a member from the one that it had before it was removed and added anew. The former one
- * may still run, cut off from the leader that replaced it, and would vote and acknowledge entries under the same id.
- * An addition counts as soon as it is in the log, as the configuration does: whoever is behind with applying it may
- * still be elected.
+ * Distinguishes a member's data directory from the one it had before it was removed and re-added.
+ * The former one may still be running, cut off from the leader, and would vote and acknowledge
+ * entries under the same ID. Like a configuration change, an addition counts as soon as it is
+ * logged, because a node that has not applied it yet can still be elected.
  */
 export class MemberDirectories implements InstanceDirectory {
-  /** Told of a member that was added anew: who is connected under its id may be the former one. */
+  /** Called when a member is re-added, since its connection may be to the former instance. */
   onAdded: ((id: NodeId) => void) | undefined;
   readonly #recorded: RecordedDirectories;
-  /** The newest entry of the log that adds each node, of those behind what was applied then. */
+  /** Index of the newest unapplied entry that adds each node. */
   readonly #added = new Map<NodeId, LogIndex>();
 
   constructor(recorded: RecordedDirectories) {
@@ -48,7 +48,7 @@ export class MemberDirectories implements InstanceDirectory {
     return isMember && this.removalOf(id, instanceId) !== undefined;
   }
 
-  /** These entries are in the log, in place of whatever was there from the first of them on. */
+  /** Handles newly logged entries, which overwrite the log from the first entry's index on. */
   logged(entries: readonly Entry[]): void {
     const from = entries[0]?.index ?? Number.POSITIVE_INFINITY;
     for (const [id, index] of this.#added) {

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import type { Named } from "./handshake.js";
 import { MemberGuard } from "./member-guard.js";
 
-/** Node 1, which has recorded node 2 but not yet node 3. */
+/** The state of node 1, which has recorded node 2 but not node 3. */
 const healthy = { authEnabled: true, members: [1, 2, 3], leader: 1 as number | undefined };
 
 function guardWith(changes: Partial<typeof healthy>) {
@@ -35,10 +35,10 @@ const ahead = caller(9, "other", 21);
 describe("MemberGuard", () => {
   it.each([
     { name: "a recorded member", state: {}, peer: caller(2, "recorded") },
-    { name: "anyone while authentication is off", state: { authEnabled: false }, peer: ahead },
-    { name: "a node with a newer log while it has no leader", state: noLeader, peer: ahead },
+    { name: "any node while authentication is off", state: { authEnabled: false }, peer: ahead },
+    { name: "a node with a newer log when there is no leader", state: noLeader, peer: ahead },
     {
-      name: "an unrecorded member while it has no leader",
+      name: "an unrecorded member when there is no leader",
       state: noLeader,
       peer: caller(3, "new"),
     },
@@ -47,16 +47,16 @@ describe("MemberGuard", () => {
   });
 
   it.each([
-    { name: "a claim to a newer log while it has a leader", state: {}, peer: ahead },
-    { name: "an unrecorded member while it has a leader", state: {}, peer: caller(3, "new") },
+    { name: "a node claiming a newer log when there is a leader", state: {}, peer: ahead },
+    { name: "an unrecorded member when there is a leader", state: {}, peer: caller(3, "new") },
     {
-      name: "a caller that takes the leader's id",
+      name: "a caller using the leader's ID",
       state: { leader: 2 },
       peer: caller(2, "other", 21),
     },
     { name: "an unknown node without a newer log", state: noLeader, peer: caller(9, "other", 20) },
     {
-      name: "everyone on a single node that has yet to apply its log",
+      name: "any caller on a single node that has not applied its log yet",
       state: recovering,
       peer: ahead,
     },
@@ -64,7 +64,7 @@ describe("MemberGuard", () => {
     expect(guardWith(state).guard.refuse(peer)).toContain("is not a recorded member");
   });
 
-  it("keeps the stream of an unrecorded leader for as long as it leads", () => {
+  it("keeps the stream of an unrecorded leader open while it remains leader", () => {
     const { guard, state } = guardWith(noLeader);
     const ended: string[] = [];
     guard.track(ahead, (reason) => ended.push(reason));

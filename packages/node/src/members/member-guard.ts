@@ -6,9 +6,9 @@ import type { InstanceDirectory, Named } from "./handshake.js";
 export interface GuardedNode {
   /** The members in effect, committed or not. */
   members(): readonly { readonly id: NodeId }[];
-  /** Whether no other node can change the log, so that this node's records cannot be stale. */
+  /** Whether no other node can change the log, so this node's records cannot be stale. */
   isOnlyMember(): boolean;
-  /** This node if it leads and has applied its log, or a leader heard within an election timeout. */
+  /** Returns this node if it is a ready leader, or a leader heard within an election timeout. */
   liveLeader(): NodeId | undefined;
 }
 
@@ -25,14 +25,16 @@ interface OpenStream {
 }
 
 /**
- * Protects the services for members on a node that has users but no cluster secret. The only proof left is the
- * random instance id that the log records for each member, so every caller must present one.
+ * Protects the peer services on a node that has users but no cluster secret. The only credential
+ * left is the random instance ID that the log records for each member, so every caller must present
+ * one.
  *
  * That fully protects a single node, which has no other member to admit. A cluster has two gaps that only a secret
  * closes, and the guard warns about them:
- * - A node without a leader may have missed membership changes. It has to believe a caller that claims a newer log,
- *   or it could never catch up.
- * - A member that was added but has not started yet has no instance id, so anyone can join in its place.
+ * - A node without a leader may have missed membership changes. It has to trust a caller that
+ *   claims a newer log, or it could never catch up.
+ * - A member that was added but has not started yet has no instance ID, so anyone can join as that
+ *   member.
  */
 export class MemberGuard {
   readonly #setup: MemberGuardSetup;
@@ -44,7 +46,7 @@ export class MemberGuard {
     this.#setup = setup;
   }
 
-  /** Call once the node runs, and before its port opens. */
+  /** Call after the node has started and before its port opens. */
   start(node: GuardedNode): void {
     this.#node = node;
     this.review();
@@ -53,7 +55,7 @@ export class MemberGuard {
   /** Whether callers must present a recorded instance id, which makes those ids confidential. */
   get isActive(): boolean {
     if (this.#setup.isAuthEnabled()) return true;
-    // After a crash, the entry that enables authentication may be among those that are not applied yet.
+    // After a crash, the entry that enables authentication may not be applied yet.
     return this.#node?.isOnlyMember() === true && this.#node.liveLeader() === undefined;
   }
 
@@ -62,7 +64,7 @@ export class MemberGuard {
     return this.#node?.isOnlyMember() === false;
   }
 
-  /** Why `peer` may not use the services for members; `undefined` if it may. */
+  /** Returns why `peer` may not use the peer services, or `undefined` if it may. */
   refuse(peer: Named): string | undefined {
     if (!this.isActive || this.#admits(peer)) return undefined;
     return (
@@ -71,14 +73,14 @@ export class MemberGuard {
     );
   }
 
-  /** Calls `end` when the peer of an open stream is no longer admitted. Returns a function that unregisters it. */
+  /** Calls `end` if an open stream's peer is no longer admitted. Returns an unregister function. */
   track(peer: Named, end: (reason: string) => void): () => void {
     const stream = { peer, end };
     this.#streams.add(stream);
     return () => void this.#streams.delete(stream);
   }
 
-  /** Call when authentication changes, and periodically for changes of membership or leader. */
+  /** Call when authentication changes, and periodically to catch membership and leader changes. */
   review(): void {
     const isEnabled = this.#setup.isAuthEnabled();
     const isExposed = isEnabled && this.lacksClusterSecret;
@@ -100,11 +102,11 @@ export class MemberGuard {
     const node = this.#node;
     if (node === undefined) return false;
     const leader = node.liveLeader();
-    // The current leader may be missing from our records: we are catching up, or it has just removed itself.
+    // The leader may be unrecorded here if we are catching up or it has just removed itself.
     if (leader !== undefined) return leader === peer.nodeId && this.#hasStream(peer);
     if (node.isOnlyMember()) return false;
     if ((peer.recordedAt ?? 0) > directory.lastApplied) return true;
-    // Only a leader records members, and electing one may take the vote of an unrecorded member.
+    // Only a leader records members, and electing one may need an unrecorded member's vote.
     return recorded === undefined && node.members().some(({ id }) => id === peer.nodeId);
   }
 

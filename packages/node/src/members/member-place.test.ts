@@ -7,19 +7,19 @@ describe("readPlace", () => {
     { name: "an address", place: { address: "node-2.example:9081", zone: "" } },
     { name: "a zone", place: { address: "[::1]:9081", zone: "eu-west-1a" } },
     {
-      name: "a zone in letters that headers do not carry",
+      name: "a zone with non-ASCII characters",
       place: { address: "a:1", zone: "Zürich" },
     },
-  ])("reads back $name", ({ place }) => {
+  ])("round-trips $name", ({ place }) => {
     expect(readPlace(received(placeHeaders(place)))).toEqual(place);
   });
 
   it.each([
     { name: "nothing", headers: {}, place: {} },
-    { name: "a zone alone", headers: { "x-d-engine-zone": "a" }, place: {} },
-    { name: "no port", headers: { "x-d-engine-address": "node-2" }, place: {} },
+    { name: "a zone without an address", headers: { "x-d-engine-zone": "a" }, place: {} },
+    { name: "an address without a port", headers: { "x-d-engine-address": "node-2" }, place: {} },
     {
-      name: "a very long name",
+      name: "an overlong host name",
       headers: { "x-d-engine-address": `${"a".repeat(600)}:1` },
       place: {},
     },

@@ -3,29 +3,29 @@ import type { Place } from "../driver/membership/system-command.js";
 
 const addressKey = "x-d-engine-address";
 const zoneKey = "x-d-engine-zone";
-/** Characters of a host name and a port, and of a label in its encoded form. */
+/** Maximum length of an address or an encoded zone. */
 const textMax = 512;
 
-/** Nothing for a member that others cannot call. */
+/** Encodes the address and zone as headers. Empty for a member without an address. */
 export function placeHeaders({ address, zone }: Partial<Place>): CallHeaders {
   if (address === undefined) return {};
-  // Headers carry ASCII only.
+  // Header values must be ASCII.
   return { [addressKey]: address, ...(zone ? { [zoneKey]: encodeURIComponent(zone) } : {}) };
 }
 
-/** Nothing of what is malformed or missing: older versions do not say where they are. */
+/** Parses the address and zone, ignoring malformed or missing values. Older versions send none. */
 export function readPlace(headers: ReceivedHeaders): Partial<Place> {
   const address = hostPortOf(headers.get(addressKey)[0]);
   if (address === undefined) return {};
   return { address, zone: labelOf(headers.get(zoneKey)[0]) };
 }
 
-/** Whether two addresses are one: names of hosts are written in capitals, too. */
+/** Compares addresses case-insensitively, as host names require. */
 export function isSameAddress(one: string, other: string): boolean {
   return one.toLowerCase() === other.toLowerCase();
 }
 
-/** In its canonical form; `undefined` for what is no address. */
+/** Returns the canonical `host:port`, or `undefined` if `text` is not a valid address. */
 export function hostPortOf(text: unknown): string | undefined {
   if (typeof text !== "string" || text.length > textMax) return undefined;
   try {

@@ -14,7 +14,7 @@ const member = (id: NodeId, more: Partial<Introduction> = {}): Introduction => {
 };
 
 let clock: VirtualClock;
-/** Who answers at which address. */
+/** The node that responds at each address. */
 let answering: Map<string, Introduction>;
 let greeted: string[];
 let found: string[];
@@ -52,7 +52,7 @@ beforeEach(() => {
 });
 
 describe("MemberSearch", () => {
-  it("finds members where the settings have them, and asks a common name who answers", async () => {
+  it("finds members at their configured addresses and behind a shared name", async () => {
     answering.set("b:1", member(two, { address: "public:1" }));
     answering.set("any:1", member(three, { address: "c:2" }));
     search.begin();
@@ -68,10 +68,10 @@ describe("MemberSearch", () => {
   });
 
   it.each([
-    { name: "of another cluster", from: member(two, { clusterId: "d".repeat(32) }) },
-    { name: "with another data directory", from: member(two, { instanceId: instance(7) }) },
-    { name: "that is this very node", from: member(one) },
-  ])("does not believe a node $name", async ({ from }) => {
+    { name: "from another cluster", from: member(two, { clusterId: "d".repeat(32) }) },
+    { name: "with a different data directory", from: member(two, { instanceId: instance(7) }) },
+    { name: "that turns out to be itself", from: member(one) },
+  ])("ignores a node $name", async ({ from }) => {
     answering.set("b:1", from);
     search.begin();
     await clock.advance(1_000);
@@ -79,7 +79,7 @@ describe("MemberSearch", () => {
     expect(found).toEqual([]);
   });
 
-  it("greets at a start only where no member is known to be, and for a while who is late", async () => {
+  it("contacts only new addresses at startup, and retries those that do not respond", async () => {
     answering.set("any:1", member(three));
     void search.greetNew([{ id: two, address: "B:1", status: "active" }]);
     await clock.advance(1_000);
@@ -91,7 +91,7 @@ describe("MemberSearch", () => {
     expect(greeted).toHaveLength(7);
   });
 
-  it("greets at a start members that are at each other's former addresses (L5)", async () => {
+  it("finds members that have swapped addresses at startup", async () => {
     answering.set("b:1", member(two)).set("c:1", member(three));
     void search.greetNew([
       { id: two, address: "c:1", status: "active" },
@@ -101,7 +101,7 @@ describe("MemberSearch", () => {
     expect(found).toEqual(["2@b:1", "3@c:1"]);
   });
 
-  it("greets for five election timeouts at a start, and not when the node has ended", async () => {
+  it("searches for five election timeouts at startup, and stops on close", async () => {
     const known = [{ id: two, address: "b:1", status: "active" as const }];
     void search.greetNew(known);
     await clock.advance(60_000);

@@ -19,7 +19,7 @@ import {
 import { isSameAddress } from "./member-place.js";
 import type { PeerProof } from "./peer-proof.js";
 
-/** An address in the settings of this start, and the member that is said to be there, if one is named. */
+/** An address from the current settings, with the expected member's ID if one is given. */
 export interface GivenAddress {
   readonly address: string;
   readonly id?: NodeId | undefined;
@@ -28,54 +28,54 @@ export interface GivenAddress {
 export interface MemberSearchSetup {
   readonly identity: NodeIdentity;
   readonly addresses: readonly GivenAddress[];
-  /** What this node says of itself. */
+  /** Returns this node's side of the handshake. */
   readonly introduction: () => Introduction;
   readonly directory: InstanceDirectory;
   readonly starts: IncarnationTracker;
   readonly greet: Greet;
   readonly secret?: PeerProof | undefined;
-  /** A member has answered, and is reached there. */
+  /** Called when a member is found at `address`. */
   readonly onFound: (member: NodeId, address: string) => void;
   readonly electionTimeoutMs: number;
   readonly clock: Clock;
   readonly random: Random;
 }
 
-/** After a silence of this many election timeouts members are searched for again, as often as it lasts. */
+/** Election timeouts to search at startup. After that, leader silence triggers further searches. */
 const firstSearchTimeouts = 5;
 
 /**
- * Finds members that have moved, at the addresses in the settings, which a data directory otherwise does not
- * look at after its first start. All members may have moved at once. Whoever answers is judged by its
- * cluster, node id and data directory, as on every connection; its address says nothing.
+ * Finds members that have moved by trying the addresses in the settings, which are otherwise
+ * ignored after the first start. All members may have moved at once. As on every connection, a
+ * responder is identified by its cluster, node ID and data directory, never by its address.
  */
 export class MemberSearch {
   readonly #setup: MemberSearchSetup;
-  #isUnderWay = false;
+  #isSearching = false;
   #isClosed = false;
 
   constructor(setup: MemberSearchSetup) {
     this.#setup = setup;
   }
 
-  /** Greets all addresses once, unless it is at that. Who misses a leader together does not call together. */
+  /** Tries each address once, unless already searching. Jitter spreads out the nodes' calls. */
   begin(): void {
     const { addresses } = this.#setup;
-    if (this.#isUnderWay || addresses.length === 0) return;
-    this.#isUnderWay = true;
+    if (this.#isSearching || addresses.length === 0) return;
+    this.#isSearching = true;
     void this.#pause().then(async () => {
-      const answers = await Promise.all(addresses.map((given) => this.#greet(given)));
-      // This node and the leader may both have moved, so that neither knows where the other is.
+      const answers = await Promise.all(addresses.map((given) => this.#handshake(given)));
+      // If this node and the leader have both moved, neither knows the other's address.
       const leaders = new Set(answers.flatMap((answer) => answer?.leaderAddress ?? []));
       for (const { address } of addresses) leaders.delete(address);
-      await Promise.all([...leaders].map((address) => this.#greet({ address })));
-      this.#isUnderWay = false;
+      await Promise.all([...leaders].map((address) => this.#handshake({ address })));
+      this.#isSearching = false;
     });
   }
 
   /**
-   * Greets at once where the settings differ from what is known of these members. Who does not answer is greeted
-   * again for a while: members that move together start together, and some take longer.
+   * Immediately contacts the configured addresses that differ from the known ones. Retries for a
+   * while, because members that move together start together, and some take longer.
    */
   async greetNew(members: readonly Member[]): Promise<void> {
     const { clock, electionTimeoutMs, addresses } = this.#setup;
@@ -85,13 +85,13 @@ export class MemberSearch {
       return !meant.some((member) => isSameAddress(member.address, address));
     });
     const find = async (given: GivenAddress): Promise<void> => {
-      while (!(await this.#greet(given)) && !this.#isClosed && clock.nowMs() < untilMs)
+      while (!(await this.#handshake(given)) && !this.#isClosed && clock.nowMs() < untilMs)
         await this.#pause();
     };
     await Promise.all(wanted.map(find));
   }
 
-  /** Greets nobody any more. */
+  /** Stops searching. */
   close(): void {
     this.#isClosed = true;
   }
@@ -101,21 +101,21 @@ export class MemberSearch {
     return sleep(clock, (random.next() * electionTimeoutMs) / 2, { ref: false });
   }
 
-  /** Resolves to the answer, if a member has given it. */
-  async #greet({ address, id }: GivenAddress): Promise<Greeting | undefined> {
+  /** Resolves to the handshake response if it came from a member. */
+  async #handshake({ address, id }: GivenAddress): Promise<Greeting | undefined> {
     if (this.#isClosed) return undefined;
     const { greet, secret, identity, introduction, onFound } = this.#setup;
     const headers = secret?.sign({}, identity) ?? {};
     const heard = await greet(address, encodeGreetRequest(introduction()), headers);
-    const greeting = typeof heard === "string" ? undefined : this.#recognised(heard);
+    const greeting = typeof heard === "string" ? undefined : this.#verified(heard);
     if (greeting === undefined) return undefined;
     const member = greeting.from;
-    // An address without an id may be a name that leads to any of the members.
+    // An address without an ID may be a shared name that resolves to any member.
     onFound(member.nodeId, member.nodeId === id ? address : (member.address ?? address));
     return greeting;
   }
 
-  #recognised({ body, headers }: Heard): Greeting | undefined {
+  #verified({ body, headers }: Heard): Greeting | undefined {
     const { secret, identity, directory, starts } = this.#setup;
     const greeting = decodeGreeting(body);
     const from = greeting?.from;

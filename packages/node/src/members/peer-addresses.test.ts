@@ -1,19 +1,19 @@
 import { describe, expect, it } from "vitest";
 import { PeerAddresses } from "./peer-addresses.js";
 
-/** Fails until another address is tried; returns how many attempts that took. */
-function failures(place: PeerAddresses): number {
-  for (let count = 1; count <= 100; count++) if (place.failed()) return count;
+/** Reports failures until the address changes, and returns how many that took. */
+function failures(addresses: PeerAddresses): number {
+  for (let count = 1; count <= 100; count++) if (addresses.failed()) return count;
   return Number.POSITIVE_INFINITY;
 }
 
 describe("PeerAddresses", () => {
-  it("tries in turn what was said, the newest first, and ever more patiently", () => {
-    const place = new PeerAddresses("a:1");
-    expect(failures(place)).toBe(Number.POSITIVE_INFINITY);
-    place.configured("b:1");
-    place.announced("c:1", false);
-    const tried = Array.from({ length: 4 }, () => [place.address, failures(place)]);
+  it("rotates through the addresses, newest first, with more attempts each time", () => {
+    const addresses = new PeerAddresses("a:1");
+    expect(failures(addresses)).toBe(Number.POSITIVE_INFINITY);
+    addresses.configured("b:1");
+    addresses.announced("c:1", false);
+    const tried = Array.from({ length: 4 }, () => [addresses.address, failures(addresses)]);
     expect(tried).toEqual([
       ["c:1", 3],
       ["b:1", 4],
@@ -22,25 +22,28 @@ describe("PeerAddresses", () => {
     ]);
   });
 
-  it("forgets the oldest of many addresses", () => {
-    const place = new PeerAddresses("a:1");
-    for (const host of ["b", "c", "d"]) place.configured(`${host}:1`);
+  it("forgets the oldest address beyond its limit", () => {
+    const addresses = new PeerAddresses("a:1");
+    for (const host of ["b", "c", "d"]) addresses.configured(`${host}:1`);
     const tried = Array.from({ length: 4 }, () => {
-      const { address } = place;
-      failures(place);
+      const { address } = addresses;
+      failures(addresses);
       return address;
     });
     expect(tried).toEqual(["d:1", "c:1", "b:1", "d:1"]);
   });
 
-  it("takes an address that was announced before for news where the peer stays away", () => {
-    const place = new PeerAddresses("a:1");
-    place.announced("b:1", false);
-    failures(place);
-    // An attempt at the other one comes first.
-    expect([place.address, place.announced("b:1", false)]).toEqual(["a:1", false]);
-    place.failed();
-    expect([place.announced("b:1", true), place.announced("b:1", false)]).toEqual([false, true]);
-    expect(place.address).toBe("b:1");
+  it("retries a re-announced address only after the current one has failed", () => {
+    const addresses = new PeerAddresses("a:1");
+    addresses.announced("b:1", false);
+    failures(addresses);
+    // The current address must fail once first.
+    expect([addresses.address, addresses.announced("b:1", false)]).toEqual(["a:1", false]);
+    addresses.failed();
+    expect([addresses.announced("b:1", true), addresses.announced("b:1", false)]).toEqual([
+      false,
+      true,
+    ]);
+    expect(addresses.address).toBe("b:1");
   });
 });

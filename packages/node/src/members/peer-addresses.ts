@@ -1,21 +1,20 @@
 import { isSameAddress } from "./member-place.js";
 
-/** Addresses of one peer that are tried in turn. */
+/** Maximum number of addresses to rotate through for one peer. */
 const addressesMax = 3;
 /**
- * Attempts to connect before another address is tried. A peer that has just started announces itself a
- * moment before it listens, and one that stays away is called ever more rarely.
+ * Connection attempts before trying the next address. A starting peer announces itself just before
+ * it listens, so one attempt is too few. The number grows while the peer stays down.
  */
 const attemptsFirst = 3;
 const attemptsMax = 10;
 
 /**
- * Where one peer may be reached. Addresses are hints: what was said last is tried first, and what was said
- * before is tried again when the peer does not answer there. So a wrong hint does not make a peer
- * unreachable.
+ * The candidate addresses of one peer. Addresses are hints: the newest is tried first, and older
+ * ones are retried if the peer does not respond, so a wrong hint never makes it unreachable.
  */
 export class PeerAddresses {
-  /** The newest first. */
+  /** Newest first. */
   #addresses: readonly string[];
   #at = 0;
   #attemptsLeft = attemptsFirst;
@@ -26,12 +25,12 @@ export class PeerAddresses {
     this.#addresses = [address];
   }
 
-  /** The one to connect to now. */
+  /** The address to dial now. */
   get address(): string {
     return this.#addresses[this.#at]!;
   }
 
-  /** The configuration names this address from now on. Returns whether the peer was called at another one. */
+  /** Switches to an address from the configuration. Returns whether the current address changed. */
   configured(address: string): boolean {
     if (isSameAddress(address, this.address)) return false;
     const others = this.#addresses.filter((known) => !isSameAddress(known, address));
@@ -43,8 +42,8 @@ export class PeerAddresses {
   }
 
   /**
-   * The peer itself names this address. One that it has named before is no news, as it was tried: it counts
-   * again where the peer did not answer elsewhere. Returns whether the peer was called at another one.
+   * Handles an address announced by the peer. A repeated announcement has already been tried, so it
+   * counts only if the current address is failing. Returns whether the current address changed.
    */
   announced(address: string, isReached: boolean): boolean {
     const isNews = this.#announced === undefined || !isSameAddress(address, this.#announced);
@@ -53,7 +52,7 @@ export class PeerAddresses {
     return (isNews || (!isReached && hasFailed)) && this.configured(address);
   }
 
-  /** The peer did not answer. Returns whether it is to be called at another address now. */
+  /** Records a failed attempt. Returns whether the current address changed. */
   failed(): boolean {
     this.#attemptsLeft -= 1;
     if (this.#attemptsLeft > 0) return false;

@@ -10,15 +10,15 @@ import type { PeerProof } from "./peer-proof.js";
 
 const one = nodeId(1);
 const two = nodeId(2);
-/** What each node has in its record, and whom it has met. */
+/** The instance recorded for each node. */
 let recorded: Map<NodeId, string>;
 let removals: Map<string, LogIndex>;
-let met: PeerIdentity[];
+let contacts: PeerIdentity[];
 let warned: string[];
 beforeEach(() => {
   recorded = new Map();
   removals = new Map();
-  met = [];
+  contacts = [];
   warned = [];
 });
 
@@ -35,14 +35,14 @@ function node(id: NodeId, options: Partial<PeerAdmissionOptions> = {}): PeerAdmi
       instanceOf: (peer) => recorded.get(peer),
       removalOf: (_, instanceId) => removals.get(instanceId),
     },
-    onContact: (peer) => met.push(peer),
+    onContact: (peer) => contacts.push(peer),
     logger: { ...silentLogger, warn: (line) => warned.push(line) },
     metrics: { peersRefused: 0 },
     ...options,
   });
 }
 
-/** A word instead of a proof. */
+/** A fake proof that compares a plain word. */
 const knows = (word: string): PeerProof => ({
   sign: (headers, { nodeId: id }) => ({ ...headers, proof: `${word} ${id}` }),
   refuse: (headers, { nodeId: id }) =>
@@ -53,25 +53,25 @@ const said = (by: PeerAdmission, more: CallHeaders = {}) =>
   received({ ...by.ownHeaders(), ...more });
 
 describe("PeerAdmission", () => {
-  it("lets a member in, keeps its feature level and tells of the contact", () => {
+  it("admits a member, stores its feature level and reports the contact", () => {
     const admission = node(one);
     expect(admission.featureLevelOf(two)).toBe(0);
     const { identity } = node(two);
     expect(admission.admitCaller(said(node(two)))).toEqual({ peer: identity });
     expect(admission.admitAnswerer(said(node(two)), two, "b:1")).toEqual({ peer: identity });
     expect(admission.featureLevelOf(two)).toBe(3);
-    expect(met).toEqual([identity, identity]);
+    expect(contacts).toEqual([identity, identity]);
   });
 
-  it("refuses whoever answers in the place of another, and says where", () => {
+  it("refuses a response from the wrong node and names the address", () => {
     const metrics = { peersRefused: 0 };
     const answer = node(one, { metrics }).admitAnswerer(said(node(two)), nodeId(3), "b:1");
-    expect(answer).toEqual({ reason: "node 2 answers at b:1, not 3" });
+    expect(answer).toEqual({ reason: "expected node 3 at b:1, but node 2 responded" });
     expect(metrics.peersRefused).toBe(1);
-    expect(met).toEqual([]);
+    expect(contacts).toEqual([]);
   });
 
-  it("believes nobody without the proof of the cluster's secret", () => {
+  it("refuses peers that cannot prove they know the cluster secret", () => {
     const admission = node(one, { secret: knows("sesame") });
     expect(admission.admitCaller(said(node(two, { secret: knows("sesame") })))).toHaveProperty(
       "peer",
@@ -81,10 +81,10 @@ describe("PeerAdmission", () => {
     }
   });
 
-  it("gives a stranger no headers that it could replay", () => {
+  it("sends a refused stranger no headers that it could replay", () => {
     const admission = node(one, { secret: knows("sesame") });
     const seen = admission.admitCaller(said(node(two)));
-    if (!("reason" in seen)) throw new Error("it was let in");
+    if (!("reason" in seen)) throw new Error("the peer was admitted");
     expect(admission.refusal(seen).headers).toEqual({});
   });
 
@@ -98,7 +98,7 @@ describe("PeerAdmission", () => {
     expect([2, 3, 1_999].map((id) => admission.featureLevelOf(nodeId(id)))).toEqual([3, 0, 3]);
   });
 
-  it("says why it refuses once, until the reason changes or the peer was let in", () => {
+  it("logs a refusal once, until the reason changes or the peer is admitted", () => {
     const admission = node(one);
     const replaced = () => recorded.set(two, "9".repeat(32));
     replaced();
@@ -112,12 +112,12 @@ describe("PeerAdmission", () => {
     expect(warned).toHaveLength(2);
   });
 
-  it("refuses a removed caller by a status that it believes, and hears it when it answers", () => {
+  it("refuses calls from a removed node with a verifiable status, but accepts its responses", () => {
     const admission = node(one);
     const removed = node(two);
     removals.set(removed.identity.instanceId, 7 as LogIndex);
     const seen = admission.admitCaller(said(removed));
-    if (!("reason" in seen)) throw new Error("it was let in");
+    if (!("reason" in seen)) throw new Error("the peer was admitted");
     expect(seen.removed).toEqual({ peer: removed.identity, by: 7 });
     const refusal = admission.refusal(seen);
     expect(refusal).toMatchObject({ status: "PERMISSION_DENIED", message: seen.reason });
@@ -126,7 +126,7 @@ describe("PeerAdmission", () => {
     expect(admission.admitAnswerer(said(removed), two, "b:1")).toHaveProperty("peer");
   });
 
-  it("lets the former directory of a member that was added anew neither call nor answer", () => {
+  it("refuses calls and responses from the former directory of a re-added member", () => {
     const former = node(two);
     const directory = {
       lastApplied: 20 as LogIndex,
@@ -135,13 +135,13 @@ describe("PeerAdmission", () => {
         id === two && instanceId === former.identity.instanceId,
     };
     const admission = node(one, { directory });
-    const reason = expect.stringContaining("its former one still runs");
+    const reason = expect.stringContaining("the old instance is still running");
     expect(admission.admitCaller(said(former))).toEqual({ reason });
     expect(admission.admitAnswerer(said(former), two, "b:1")).toEqual({ reason });
-    expect(met).toEqual([]);
+    expect(contacts).toEqual([]);
   });
 
-  it("tells the former directory of a member that it was removed, when it is called as that member", () => {
+  it("notifies a member's former directory of its removal when calling that member", () => {
     const told: LogIndex[] = [];
     const former = node(two, { onRemoved: (by) => told.push(by) });
     const directory = {
@@ -160,7 +160,7 @@ describe("PeerAdmission", () => {
     expect(told).toEqual([7]);
   });
 
-  it("tells a member that its data directory was set back, which believes it", () => {
+  it("notifies a member that its data directory is outdated", () => {
     const records = new Map<NodeId, KnownStart>();
     const startsOf = (count: number, nonce: string) =>
       new IncarnationTracker({
@@ -178,7 +178,7 @@ describe("PeerAdmission", () => {
     expect(admission.admitCaller(said(newest))).toHaveProperty("peer");
     const older = showing(4, "c".repeat(16));
     const seen = admission.admitCaller(said(older));
-    if (!("reason" in seen)) throw new Error("it was let in");
+    if (!("reason" in seen)) throw new Error("the peer was admitted");
     const refusal = received(admission.refusal(seen).headers);
     expect(older.outdatedToldBy(one, refusal)).toBe(true);
     expect(newest.outdatedToldBy(one, refusal)).toBe(false);

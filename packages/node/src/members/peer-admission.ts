@@ -24,49 +24,49 @@ import type { MemberGuard } from "./member-guard.js";
 import type { PeerProof } from "./peer-proof.js";
 import { PeerWarnings } from "./peer-warnings.js";
 
-/** What came of a look at the other side of a connection. */
+/** The result of checking the peer on a connection. */
 export type Admission = { readonly peer: PeerIdentity } | Refused;
 
 export interface Refused {
   readonly reason: string;
-  /** It was a member, and the entry `by` removed it. */
+  /** Set if the peer is a former member that entry `by` removed. */
   readonly removed?: { readonly peer: PeerIdentity; readonly by: LogIndex };
-  /** The start that it shows is not the newest of its data directory. */
+  /** Set if the peer's incarnation is not the newest of its data directory. */
   readonly outdated?: DirectoryStart;
 }
 
 export interface PeerAdmissionOptions {
-  /** Of this node. */
+  /** This node's identity. */
   readonly identity: PeerIdentity;
-  /** Who is recorded under which id; asked at every connection. */
+  /** The recorded instance of each node ID, consulted on every connection. */
   readonly directory: InstanceDirectory;
-  /** What a peer must prove to know; `undefined`: nothing. */
+  /** Verifies that a peer knows the cluster secret, if there is one. */
   readonly secret?: PeerProof | undefined;
   /** Restricts callers while authentication is enabled and there is no secret. */
   readonly guard?: MemberGuard | undefined;
-  /** A member showed itself and nothing speaks against it; called at every connection. */
+  /** Called on every connection from or to a member that passes the checks. */
   readonly onContact: (peer: PeerIdentity) => void;
-  /** Which starts of the members' data directories were met. */
+  /** The known incarnations of the members' data directories. */
   readonly starts?: IncarnationTracker | undefined;
-  /** Connects to the member anew: who answers at its address is the one that counts. */
+  /** Reconnects to a member. The process that responds at its address is the one that counts. */
   readonly reconnect?: ((peer: NodeId) => void) | undefined;
-  /** The member has called, and says that it is reached here. */
+  /** Called with the address that a member announces when it calls this node. */
   readonly relocate?: ((peer: NodeId, address: string) => void) | undefined;
-  /** A member has called, and says that the entry `by` removed the directory of this node. */
+  /** Called when a calling member reports that entry `by` removed this node's directory. */
   readonly onRemoved?: ((by: LogIndex) => void) | undefined;
   readonly logger: Logger;
-  /** Monotonic time, to rate-limit the log of refusals. @defaultValue the limit is never reset */
+  /** Monotonic clock for rate-limiting refusal logs. @defaultValue the limit is never reset */
   readonly nowMs?: (() => number) | undefined;
-  /** Counts who was refused. */
+  /** Counts refused peers. */
   readonly metrics: { peersRefused: number };
 }
 
-/** Most peers whose announcements are kept. Without a secret or users, callers can choose any node id. */
+/** Maximum number of peers to remember. Without a secret or users, callers can pick any node ID. */
 const peersMax = 1_024;
 
 /**
- * Decides who is on the other side of a connection, and says who this node is. Both ends ask it
- * before they believe a message (rule R13).
+ * Verifies the peer on each connection and presents this node's identity. Both ends consult it
+ * before trusting any message (rule: node-identity).
  */
 export class PeerAdmission {
   readonly identity: PeerIdentity;
@@ -74,9 +74,9 @@ export class PeerAdmission {
   readonly #options: PeerAdmissionOptions;
   readonly #ownHeaders: CallHeaders;
   readonly #refusals: PeerWarnings;
-  /** What each peer said of itself at its last contact. */
+  /** The identity from each peer's last handshake. */
   readonly #peers = new Map<NodeId, PeerIdentity>();
-  /** Kept ready, as every status of the node asks for all of them. */
+  /** Cached because every status call reads all of them. */
   readonly #places = new Map<NodeId, Place | undefined>();
 
   constructor(options: PeerAdmissionOptions) {
@@ -89,35 +89,35 @@ export class PeerAdmission {
     this.#ownHeaders = secret?.sign(own, identity) ?? own;
   }
 
-  /** Who this node is, for a call of `called` or an answer that begins now. */
+  /** Returns this node's identity headers for a call to `called`, or for a response. */
   ownHeaders(called?: NodeId): CallHeaders {
     const { directory } = this.#options;
     const own = recordedHeaders(this.#ownHeaders, this.identity, directory);
     return called === undefined ? own : formerHeaders(own, called, directory);
   }
 
-  /** What the peer announced at its last contact; 0 before the first. */
+  /** Returns the feature level from the peer's last handshake, or 0 if there was none. */
   featureLevelOf(peer: NodeId): number {
     return this.#peers.get(peer)?.featureLevel ?? 0;
   }
 
-  /** What the store of the peer may take, as it announced at its last contact, if it did. */
+  /** Returns the memory capacity from the peer's last handshake, if any. */
   roomOf(peer: NodeId): MemorySize | undefined {
     return this.#peers.get(peer)?.room;
   }
 
-  /** Where the peer is, as it announced at its last contact, if it did. */
+  /** Returns the address and zone from the peer's last handshake, if any. */
   placeOf(peer: NodeId): Place | undefined {
     return this.#places.get(peer);
   }
 
-  /** Looks at who calls. */
+  /** Checks the peer on an inbound call. */
   admitCaller(headers: ReceivedHeaders): Admission {
-    const seen = this.#lookAt(headers);
+    const seen = this.#verify(headers);
     if ("reason" in seen) return seen;
     const { peer } = seen;
     const by = this.#options.directory.removalOf?.(peer.nodeId, peer.instanceId);
-    // A removed node still knows our instance id, and must not be able to stop us with it.
+    // A removed node still knows our instance ID, and must not be able to stop us with it.
     const ownRemoval = by === undefined ? readOwnRemoval(headers, this.identity) : undefined;
     if (ownRemoval !== undefined) this.#options.onRemoved?.(ownRemoval);
     if (by === undefined) return this.#refuseFormer(peer) ?? this.#metCaller(peer);
@@ -125,18 +125,19 @@ export class PeerAdmission {
   }
 
   /**
-   * Looks at who answers a call to `expected`. It is not refused for being removed: as long as a
-   * leader calls it, it is to hear of its removal in the log. It is once the node is added anew, as its
-   * answers would pass for those of the new directory.
+   * Checks the peer that responded to a call to `expected`. A removed peer is accepted, so that it
+   * can learn of its removal from the log while a leader still calls it. It is refused once the
+   * node is re-added, because its responses would pass for those of the new directory.
    */
   admitAnswerer(headers: ReceivedHeaders, expected: NodeId, address: string): Admission {
-    const seen = this.#lookAt(headers, expected, address);
-    return "reason" in seen ? seen : (this.#refuseFormer(seen.peer) ?? this.#met(seen.peer));
+    const seen = this.#verify(headers, expected, address);
+    return "reason" in seen ? seen : (this.#refuseFormer(seen.peer) ?? this.#admit(seen.peer));
   }
 
   /**
-   * The error for a refused caller. Only a removed or outdated member gets our identity, which it needs to believe
-   * the refusal. A stranger could replay those headers, proof included, to pose as this node.
+   * Builds the error for a refused caller. Only a removed or outdated member gets our identity,
+   * which it needs to verify the refusal. A stranger could replay those headers, proof included, to
+   * pose as this node.
    */
   refusal({ reason, removed, outdated }: Refused): StatusError {
     if (removed === undefined && outdated === undefined) {
@@ -148,12 +149,12 @@ export class PeerAdmission {
     return new StatusError("PERMISSION_DENIED", reason, all);
   }
 
-  /** Whether the refusal of `peer` says, and is believed, that this node's directory is outdated. */
+  /** Whether a verified refusal from `peer` reports that this node's directory is outdated. */
   outdatedToldBy(peer: NodeId, trailers: ReceivedHeaders): boolean {
     return readOutdated(trailers, this.identity, peer, this.#options.directory);
   }
 
-  /** The entry by which this node was removed, if the refusal of `peer` says so and is believed. */
+  /** Returns the index of this node's removal, if a verified refusal from `peer` reports one. */
   removalToldBy(peer: NodeId, trailers: ReceivedHeaders): LogIndex | undefined {
     return readRemoval(trailers, this.identity, peer, this.#options.directory);
   }
@@ -163,12 +164,15 @@ export class PeerAdmission {
     return isFormer ? this.#refuse(peer.nodeId, formerReason(peer)) : undefined;
   }
 
-  #lookAt(headers: ReceivedHeaders, expected?: NodeId, address?: string): Admission {
+  #verify(headers: ReceivedHeaders, expected?: NodeId, address?: string): Admission {
     const read = readIdentity(headers);
     if (read.kind === "malformed") return this.#refuse(expected ?? (0 as NodeId), read.reason);
     const peer = read.identity;
     if (expected !== undefined && expected !== peer.nodeId) {
-      return this.#refuse(expected, `node ${peer.nodeId} answers at ${address}, not ${expected}`);
+      return this.#refuse(
+        expected,
+        `expected node ${expected} at ${address}, but node ${peer.nodeId} responded`,
+      );
     }
     const { directory, secret } = this.#options;
     const isCaller = expected === undefined;
@@ -177,16 +181,16 @@ export class PeerAdmission {
       refusePeer(this.identity, peer, directory) ??
       (isCaller ? this.#refuseUnrecorded(peer) : undefined);
     if (reason !== undefined) return this.#refuse(peer.nodeId, reason);
-    return this.#lookAtStart(peer, isCaller);
+    return this.#verifyIncarnation(peer, isCaller);
   }
 
-  /** A removed directory passes here, to be refused with the entry that removed it. */
+  /** A removed directory passes here, so that it is refused with its removal index instead. */
   #refuseUnrecorded(peer: PeerIdentity): string | undefined {
     const removedBy = this.#options.directory.removalOf?.(peer.nodeId, peer.instanceId);
     return removedBy === undefined ? this.guard?.refuse(peer) : undefined;
   }
 
-  #lookAtStart(peer: PeerIdentity, isCaller: boolean): Admission {
+  #verifyIncarnation(peer: PeerIdentity, isCaller: boolean): Admission {
     const { starts, reconnect } = this.#options;
     const verdict = starts?.judge(peer, isCaller) ?? { kind: "current" };
     if (verdict.kind === "current") return { peer };
@@ -198,13 +202,13 @@ export class PeerAdmission {
     return refused;
   }
 
-  /** Who answers is reached already, wherever that is. */
+  /** Only callers are relocated, since a peer that responded has already been reached. */
   #metCaller(peer: PeerIdentity): Admission {
     if (peer.address !== undefined) this.#options.relocate?.(peer.nodeId, peer.address);
-    return this.#met(peer);
+    return this.#admit(peer);
   }
 
-  #met(peer: PeerIdentity): Admission {
+  #admit(peer: PeerIdentity): Admission {
     this.#refusals.clear(peer.nodeId);
     this.#peers.set(peer.nodeId, peer);
     const { address, zone = "" } = peer;

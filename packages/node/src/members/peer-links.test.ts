@@ -7,7 +7,7 @@ const three = nodeId(3);
 let opened: string[];
 let closed: string[];
 let timers: (() => void)[];
-/** Links on which the peer has answered. */
+/** Links on which the peer has responded. */
 let reached: Set<string>;
 let links: PeerLinks<PeerLinkLike>;
 beforeEach(() => {
@@ -35,13 +35,13 @@ beforeEach(() => {
 });
 
 describe("PeerLinks", () => {
-  it("opens a link once for each member, and none to a peer that was never told of", () => {
+  it("opens one link per member and none to an unknown peer", () => {
     expect(links.to(two)).toBe(links.to(two));
     expect(links.to(nodeId(9))).toBeUndefined();
     expect(opened).toEqual(["2@a:1"]);
   });
 
-  it("closes the link of a changed address, and opens one to the new", () => {
+  it("replaces the link when a member's address changes", () => {
     links.to(two);
     links.setMembers(new Map([[two, "b:1"]]));
     expect(closed).toEqual(["2@a:1"]);
@@ -49,7 +49,7 @@ describe("PeerLinks", () => {
     expect(opened).toEqual(["2@a:1", "2@b:1"]);
   });
 
-  it("follows what a member announces, until the configuration names another address", () => {
+  it("uses an announced address until the configured address changes", () => {
     links.to(two);
     links.relocate(two, "b:1");
     expect(closed).toEqual(["2@a:1"]);
@@ -64,7 +64,7 @@ describe("PeerLinks", () => {
     expect(opened).toEqual(["2@a:1", "2@b:1", "2@c:1"]);
   });
 
-  it("keeps a link that works when its member announces the same wrong address again", () => {
+  it("keeps a working link when the member announces the same wrong address again", () => {
     links.relocate(two, "wrong:1");
     links.to(two);
     for (let attempt = 0; attempt < 3; attempt++) links.failed(two);
@@ -75,12 +75,12 @@ describe("PeerLinks", () => {
     expect(closed).toEqual(["2@wrong:1"]);
   });
 
-  it("knows nothing of what is announced for a node that is no member", () => {
+  it("ignores an address announced for a non-member", () => {
     links.relocate(nodeId(9), "b:9");
     expect(links.to(nodeId(9))).toBeUndefined();
   });
 
-  it("keeps the link to a removed peer as long as something is sent to it (rule R12)", () => {
+  it("keeps the link to a removed peer while it is in use", () => {
     links.to(two);
     links.setMembers(new Map([[three, "a:2"]]));
     expect(links.members).toEqual([three]);
@@ -91,7 +91,7 @@ describe("PeerLinks", () => {
     expect(closed).toEqual(["2@a:1"]);
   });
 
-  it("reaches a removed peer again later: an old half is asked until it is left", () => {
+  it("reopens the link to a removed peer, which may be an outgoing voter", () => {
     links.to(two);
     links.setMembers(new Map([[three, "a:2"]]));
     fireAll();
@@ -102,7 +102,7 @@ describe("PeerLinks", () => {
     expect(closed).toEqual(["2@a:1", "2@a:1"]);
   });
 
-  it("keeps the link of a peer that was removed and comes back at the same address", () => {
+  it("keeps the link to a removed peer that is re-added at the same address", () => {
     const link = links.to(two);
     links.setMembers(new Map([[three, "a:2"]]));
     links.setMembers(new Map([[two, "a:1"]]));
@@ -112,14 +112,14 @@ describe("PeerLinks", () => {
     expect(closed).toEqual([]);
   });
 
-  it("forgets the oldest of many removed peers", () => {
+  it("forgets the oldest removed peer beyond its limit", () => {
     links.to(two);
     for (let id = 100; id < 165; id++) links.setMembers(new Map([[nodeId(id), `c:${id}`]]));
     expect(links.to(two)).toBeUndefined();
     expect(closed).toEqual(["2@a:1"]);
   });
 
-  it("leaves no timer behind when it closes", () => {
+  it("leaves no timer running after close", () => {
     links.to(two);
     links.setMembers(new Map());
     links.close();

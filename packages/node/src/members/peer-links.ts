@@ -1,16 +1,16 @@
 import type { NodeId } from "@d-engine/core";
 import { PeerAddresses } from "./peer-addresses.js";
 
-/** What leads to one peer at one address. */
+/** A connection to one peer at one address. */
 export interface PeerLinkLike {
-  /** Whether the peer has answered on the connection that there is. */
+  /** Whether the peer has completed the handshake on the current connection. */
   readonly isGreeted: boolean;
   close(): void;
 }
 
 export interface PeerLinksOptions<Way extends PeerLinkLike> {
   readonly open: (peer: NodeId, address: string) => Way;
-  /** How long the link to a removed peer outlives the last message to it. */
+  /** How long the link to a removed peer stays open after its last message. */
   readonly lingerMs: number;
   readonly setTimer: (delayMs: number, run: () => void) => { cancel(): void };
 }
@@ -18,50 +18,50 @@ export interface PeerLinksOptions<Way extends PeerLinkLike> {
 interface Link<Way> {
   readonly way: Way;
   used: boolean;
-  /** Runs while the peer is no member. */
+  /** Runs only while the peer is not a member. */
   timer: { cancel(): void } | undefined;
 }
 
-/** Removed peers whose places are remembered; the oldest are forgotten first. */
+/** Maximum number of removed peers whose addresses are kept. The oldest are forgotten first. */
 const formerMax = 64;
 
 /**
- * Where peers are, and a link to each that something was sent to. A removed peer can still be
- * reached: a leader replicates to it until it knows of its removal, and the voters of the old
- * half of a joint configuration are asked until that is left (rule R12), however long it takes.
+ * Tracks peer addresses and opens links on demand. Removed peers stay reachable for as long as
+ * needed: a leader replicates to them until they learn of their removal, and outgoing voters take
+ * part in a joint configuration until it ends (rule: membership-changes).
  */
 export class PeerLinks<Way extends PeerLinkLike> {
   readonly #options: PeerLinksOptions<Way>;
-  /** The present members, and the address that the configuration has of each. */
+  /** The current members and their configured addresses. */
   readonly #members = new Map<NodeId, string>();
-  /** Removed peers, in the order in which they left. */
+  /** Removed peers, in order of removal. */
   readonly #former = new Set<NodeId>();
-  /** Of both. */
-  readonly #places = new Map<NodeId, PeerAddresses>();
+  /** The addresses of both current and removed peers. */
+  readonly #addresses = new Map<NodeId, PeerAddresses>();
   readonly #links = new Map<NodeId, Link<Way>>();
 
   constructor(options: PeerLinksOptions<Way>) {
     this.#options = options;
   }
 
-  /** The members of the present configuration. */
+  /** The members of the current configuration. */
   get members(): readonly NodeId[] {
     return [...this.#members.keys()];
   }
 
   addressOf(peer: NodeId): string | undefined {
-    return this.#places.get(peer)?.address;
+    return this.#addresses.get(peer)?.address;
   }
 
   /**
-   * Takes over the addresses of members that are new or that have another one than in the configuration
-   * before. Of the others, what they have announced since is newer.
+   * Adopts the configured address of each member that is new or whose configured address changed.
+   * The others keep any address they have announced since, which is newer.
    */
   setMembers(next: ReadonlyMap<NodeId, string>): void {
     for (const id of this.#members.keys()) if (!next.has(id)) this.#remember(id);
     for (const [id, address] of next) {
-      const place = this.#places.get(id);
-      if (place === undefined) this.#places.set(id, new PeerAddresses(address));
+      const place = this.#addresses.get(id);
+      if (place === undefined) this.#addresses.set(id, new PeerAddresses(address));
       else if (this.#members.get(id) !== address && place.configured(address)) this.#close(id);
       this.#former.delete(id);
     }
@@ -70,23 +70,23 @@ export class PeerLinks<Way extends PeerLinkLike> {
     for (const [id, link] of this.#links) this.#watch(id, link);
   }
 
-  /** The peer says that it is here. A link that leads elsewhere is closed. */
+  /** Handles an address announced by the peer. Closes the link if the address changes. */
   relocate(peer: NodeId, address: string): void {
     const isReached = this.connected(peer)?.isGreeted === true;
-    if (this.#places.get(peer)?.announced(address, isReached)) this.#close(peer);
+    if (this.#addresses.get(peer)?.announced(address, isReached)) this.#close(peer);
   }
 
-  /** The peer did not answer, or somebody else did in its place. */
+  /** Records that the peer did not respond, or that a different node responded instead. */
   failed(peer: NodeId): void {
-    if (this.#places.get(peer)?.failed()) this.#close(peer);
+    if (this.#addresses.get(peer)?.failed()) this.#close(peer);
   }
 
-  /** The link to a peer that something was sent to, if there is one. */
+  /** Returns the existing link to a peer without opening one. */
   connected(peer: NodeId): Way | undefined {
     return this.#links.get(peer)?.way;
   }
 
-  /** `undefined` for a peer whose address was never told. */
+  /** Returns the link to a peer, opening it if needed, or `undefined` if the address is unknown. */
   to(peer: NodeId): Way | undefined {
     const existing = this.#links.get(peer);
     if (existing !== undefined) {
@@ -111,11 +111,11 @@ export class PeerLinks<Way extends PeerLinkLike> {
     const [oldest] = this.#former;
     if (oldest === undefined || this.#former.size <= formerMax) return;
     this.#former.delete(oldest);
-    this.#places.delete(oldest);
+    this.#addresses.delete(oldest);
     this.#close(oldest);
   }
 
-  /** Gives up the link to a peer that is no member once nothing is sent to it any more. */
+  /** Closes the link to a removed peer once it is idle. */
   #watch(id: NodeId, link: Link<Way>): void {
     if (this.#members.has(id)) {
       link.timer?.cancel();

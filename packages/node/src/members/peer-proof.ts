@@ -1,15 +1,15 @@
 import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 
-/** The part of an identity that a proof stands for; a node that joins knows no more of itself. */
+/** The part of an identity that a proof covers. A joining node knows only these fields. */
 export interface Proven {
   readonly nodeId: number;
   readonly instanceId: string;
 }
 
-/** How members show each other that they know what only members know. */
+/** Lets members prove to each other that they know the cluster secret. */
 export interface PeerProof {
-  /** What `who` says of itself, and the proof. */
+  /** Returns `headers` with a proof for `who` added. */
   sign(headers: CallHeaders, who: Proven): CallHeaders;
-  /** Why whoever says to be `who` is not believed; `undefined` when it is. */
+  /** Returns why the proof for `who` is invalid, or `undefined` if it is valid. */
   refuse(headers: ReceivedHeaders, who: Proven): string | undefined;
 }

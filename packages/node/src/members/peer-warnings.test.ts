@@ -19,7 +19,7 @@ describe("PeerWarnings", () => {
     expect(lines.at(-1)).toBe("refused 999 (980 similar warnings suppressed)");
   });
 
-  it("remembers only the latest peers", () => {
+  it("remembers only the most recent peers", () => {
     const { lines, clock, warnings } = setUp();
     for (const peer of [...Array(100).keys(), 99, 0]) {
       clock.nowMs += 60_000;

@@ -21,7 +21,7 @@ export class PeerWarnings {
     this.#nowMs = nowMs;
   }
 
-  /** `peer` is a node id or an address. */
+  /** `peer` is a node ID or an address. */
   warn(peer: number | string, line: string): void {
     if (this.#last.get(peer) === line) return;
     if (!this.#takeLine()) {
@@ -37,7 +37,7 @@ export class PeerWarnings {
     this.#logger.warn(skipped === 0 ? line : `${line} (${skipped} similar warnings suppressed)`);
   }
 
-  /** The peer has recovered, so its next problem is logged again. */
+  /** Marks the peer as recovered, so that its next problem is logged again. */
   clear(peer: number | string): void {
     this.#last.delete(peer);
   }

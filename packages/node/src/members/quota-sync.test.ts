@@ -8,7 +8,7 @@ import { QuotaSync } from "./quota-sync.js";
 const own = 1_000_000;
 const sizeOf = (bytes: number): MemorySize => ({ heapBytes: bytes, totalBytes: bytes });
 
-/** Node 1 of three, with room for a million bytes and one small key, and what the others announce. */
+/** Creates node 1 of three with a 1 MB quota and one small key. Peers announce `announced`. */
 function memberOfThree(announced: Record<number, MemorySize | undefined>) {
   const lines: string[] = [];
   const say = (line: string): void => {
@@ -39,7 +39,7 @@ function memberOfThree(announced: Record<number, MemorySize | undefined>) {
 }
 
 describe("QuotaSync", () => {
-  it("goes by the member that has the least, and by itself beside older versions", () => {
+  it("uses the smallest announced capacity, or its own if peers announce none", () => {
     const announced: Record<number, MemorySize | undefined> = {};
     const { members, tick } = memberOfThree(announced);
     expect(tick()).toEqual(sizeOf(own));
@@ -50,7 +50,7 @@ describe("QuotaSync", () => {
     expect(tick()).toEqual({ heapBytes: 400, totalBytes: 900 });
   });
 
-  it("says once what has become of the room, and when there is some again", () => {
+  it("logs once when the store fills up and once when it recovers", () => {
     const announced: Record<number, MemorySize | undefined> = {};
     const { lines, tick } = memberOfThree(announced);
     for (const bytes of [own, 1, 1, own, own]) {
@@ -58,19 +58,21 @@ describe("QuotaSync", () => {
       tick();
     }
     expect(lines).toEqual([
-      expect.stringMatching(/^the store is full and refuses what adds to it: .* a member has room/),
-      "the store has room again",
+      expect.stringMatching(
+        /^the store is full and rejects writes that would grow it: .* a member has room/,
+      ),
+      "the store has free capacity again",
     ]);
   });
 });
 
-describe("the room that members announce", () => {
+describe("the memory capacity that members announce", () => {
   const peer: PeerIdentity = {
     ...{ clusterId: "c".repeat(32), nodeId: nodeId(2), instanceId: "2".repeat(32) },
     featureLevel: 3,
   };
 
-  it("travels with their identity, and is left out by older versions", () => {
+  it("round-trips in the identity headers and is optional", () => {
     const told = { ...peer, room: { heapBytes: 5, totalBytes: 7 } };
     expect(readIdentity(received(identityHeaders(told)))).toEqual({
       kind: "identity",
@@ -83,7 +85,7 @@ describe("the room that members announce", () => {
   });
 
   it.each(["", "5", "0-7", "5-7-9", "-5-7", "5e3-7", "99999999999999999-1"])(
-    "is not known from %j, whose sender is a member all the same",
+    "ignores the invalid value %j and still accepts the member",
     (text) => {
       const headers = { ...identityHeaders(peer), "x-d-engine-store-room": text };
       expect(readIdentity(received(headers))).toEqual({ kind: "identity", identity: peer });

@@ -1,54 +1,52 @@
 import type { Clock, Logger, MembershipConfiguration, NodeId } from "@d-engine/core";
 import type { KvStateMachine, MemorySize, RoomLevel } from "@d-engine/kv";
 
-export interface RoomKeeperSetup {
+export interface QuotaSyncSetup {
   readonly self: NodeId;
   readonly store: KvStateMachine;
   /** The members in effect. */
   readonly configuration: () => MembershipConfiguration;
-  /** What a member announced when it was met last; `undefined`: it never was, or is older. */
+  /** Returns a member's last announced capacity, or `undefined` if unseen or an older version. */
   readonly announced: (id: NodeId) => MemorySize | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-const lookEveryMs = 500;
+const checkEveryMs = 500;
 
 /**
- * Keeps the limit of the store at what the member with the least memory can hold: whoever leads admits
- * what all of them have to apply. Says when the store comes near to it, on every member, as each may
- * lead next.
+ * Keeps the store's quota at what the member with the least memory can hold, since every member
+ * must apply what the leader admits. Warns near the quota on every member, as any may lead next.
  */
 export class QuotaSync {
-  readonly #setup: RoomKeeperSetup;
-  #lookedMs = Number.NEGATIVE_INFINITY;
-  #told: RoomLevel = "ample";
+  readonly #setup: QuotaSyncSetup;
+  #checkedMs = Number.NEGATIVE_INFINITY;
+  #loggedLevel: RoomLevel = "ample";
 
-  constructor(setup: RoomKeeperSetup) {
+  constructor(setup: QuotaSyncSetup) {
     this.#setup = setup;
   }
 
-  /** Time has passed. */
   tick(): void {
     const { self, store, configuration, announced, clock } = this.#setup;
     const { room } = store.limits;
     const nowMs = clock.nowMs();
-    if (room === undefined || nowMs - this.#lookedMs < lookEveryMs) return;
-    this.#lookedMs = nowMs;
+    if (room === undefined || nowMs - this.#checkedMs < checkEveryMs) return;
+    this.#checkedMs = nowMs;
     const others = configuration().members.filter(({ id }) => id !== self);
     room.shareWith(others.flatMap(({ id }) => announced(id) ?? []));
     const level = store.room?.level ?? "ample";
-    if (level !== this.#told) this.#tell(level, String(room));
-    this.#told = level;
+    if (level !== this.#loggedLevel) this.#log(level, String(room));
+    this.#loggedLevel = level;
   }
 
-  #tell(level: RoomLevel, standing: string): void {
+  #log(level: RoomLevel, usage: string): void {
     const { logger } = this.#setup;
     if (level === "full")
-      logger.error(`the store is full and refuses what adds to it: ${standing}`);
-    else if (level === "ample") logger.info("the store has room again");
-    else if (this.#told === "full")
-      logger.warn("the store takes everything again, but is nearly full");
-    else logger.warn(`the store is nearly full: ${standing}`);
+      logger.error(`the store is full and rejects writes that would grow it: ${usage}`);
+    else if (level === "ample") logger.info("the store has free capacity again");
+    else if (this.#loggedLevel === "full")
+      logger.warn("the store accepts all writes again, but is nearly full");
+    else logger.warn(`the store is nearly full: ${usage}`);
   }
 }

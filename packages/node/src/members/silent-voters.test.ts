@@ -13,16 +13,16 @@ import { SilentVoters } from "./silent-voters.js";
 interface Arranged {
   readonly voters: readonly number[];
   readonly ready?: readonly number[];
-  /** Milliseconds by id; the others answer. */
+  /** Milliseconds of silence by node ID. Unlisted nodes are responsive. */
   readonly silent: Readonly<Record<number, number>>;
   readonly replaceAfterMs?: number;
   readonly refuse?: string;
   readonly leaderReady?: boolean;
-  /** How long the leader can say anything about. */
+  /** How long the leader has been observing its peers. */
   readonly witnessedMs?: number;
 }
 
-/** Node 1 leads; changes take effect at once. */
+/** Creates node 1 as leader, with membership changes that take effect immediately. */
 function leaderOf({ voters, ready = [], silent, replaceAfterMs = 5_000, ...more }: Arranged) {
   let members = [...voters, ...ready].map((id) => {
     const status: NodeStatus = voters.includes(id) ? "active" : "promotable";
@@ -73,7 +73,7 @@ function leaderOf({ voters, ready = [], silent, replaceAfterMs = 5_000, ...more 
 }
 
 describe("SilentVoters", () => {
-  it("gives the vote of a silent member to a waiting learner, and takes the member back as one", async () => {
+  it("replaces a silent voter with a ready learner and re-adds it as a learner", async () => {
     const leader = leaderOf({ voters: [1, 2, 3], ready: [4], silent: { 3: 5_000 } });
     for (let look = 0; look < 5; look++) await leader.look();
     expect(leader.changes).toEqual([
@@ -84,7 +84,7 @@ describe("SilentVoters", () => {
     expect(leader.voters().map(({ id }) => id)).toEqual([1, 2, 4]);
   });
 
-  it("replaces one at a time, the one that is silent for longest first", async () => {
+  it("replaces one voter at a time, longest silence first", async () => {
     const silent = { 3: 6_000, 4: 9_000 };
     const leader = leaderOf({ voters: [1, 2, 3, 4, 5], ready: [6, 7], silent });
     await leader.look();
@@ -97,27 +97,32 @@ describe("SilentVoters", () => {
   });
 
   it.each([
-    { name: "is silent for less long", silent: { 3: 4_999 }, ready: [4] },
-    { name: "was silent before it led", silent: { 3: 9_000 }, ready: [4], witnessedMs: 4_999 },
-    { name: "has no learner waiting", silent: { 3: 9_000 } },
-    { name: "is not to be replaced", silent: { 3: 9_000 }, ready: [4], replaceAfterMs: 0 },
+    { name: "it has not been silent for long enough", silent: { 3: 4_999 }, ready: [4] },
     {
-      name: "is followed, not led, by this node",
+      name: "its silence predates this leader",
+      silent: { 3: 9_000 },
+      ready: [4],
+      witnessedMs: 4_999,
+    },
+    { name: "no learner is ready", silent: { 3: 9_000 } },
+    { name: "automatic replacement is off", silent: { 3: 9_000 }, ready: [4], replaceAfterMs: 0 },
+    {
+      name: "this node is not the leader",
       silent: { 3: 9_000 },
       ready: [4],
       leaderReady: false,
     },
-    { name: "is one of two", voters: [1, 3], silent: { 3: 9_000 }, ready: [4] },
-  ])("leaves a member alone that $name", async ({ name: _, ...arranged }) => {
+    { name: "there are only two voters", voters: [1, 3], silent: { 3: 9_000 }, ready: [4] },
+  ])("keeps a silent voter if $name", async ({ name: _, ...arranged }) => {
     const leader = leaderOf({ voters: [1, 2, 3], ...arranged });
     for (let look = 0; look < 3; look++) await leader.look();
     expect(leader.changes).toEqual([]);
   });
 
-  it("says once why a majority would be at risk, and tries again", async () => {
-    const refuse = "of the voters after it (1, 2), 2 did not answer";
+  it("logs a quorum risk once and keeps retrying", async () => {
+    const refuse = "the change would leave voters 1, 2 without a majority";
     const leader = leaderOf({ voters: [1, 2, 3], ready: [4], silent: { 3: 9_000 }, refuse });
     for (let look = 0; look < 3; look++) await leader.look();
-    expect(leader.lines).toEqual([`a silent member is not replaced yet: ${refuse}`]);
+    expect(leader.lines).toEqual([`cannot replace a silent member yet: ${refuse}`]);
   });
 });

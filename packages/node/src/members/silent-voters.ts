@@ -11,56 +11,55 @@ import type { FailureDetector } from "./failure-detector.js";
 
 export interface SilentVotersSetup {
   readonly self: NodeId;
-  /** Milliseconds of silence after which a voter gives way; 0: never. */
+  /** Milliseconds of silence after which a voter is replaced. 0 disables replacement. */
   readonly replaceAfterMs: number;
   readonly witnessed: Pick<FailureDetector, "of">;
   readonly status: () => RaftStatus;
-  /** Learners that could vote at once, the best choice first; none on a node that does not lead. */
+  /** Returns the learners ready for promotion, best first. Empty if this node is not the leader. */
   readonly readyLearners: () => readonly NodeId[];
-  /** Rejects without effect if a majority would not answer afterwards. */
+  /** Rejects with no effect if the change would leave no responsive majority. */
   readonly change: (change: MembershipChange) => Promise<unknown>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-const lookEveryMs = 500;
-/** With fewer, a majority needs all of them. */
+const checkEveryMs = 500;
+/** With fewer voters, every voter is needed for a majority. */
 const votersMin = 3;
 
 /**
- * Gives the vote of a member that has been silent for long to a learner that has caught up and waits, one at a
- * time. The silent member becomes a learner that is expected back with a new data directory.
+ * Replaces long-silent voters with caught-up learners, one at a time. The silent member is re-added
+ * as a learner, and is expected to return with a new data directory.
  *
- * The contract has no change that does both (rule R4). The silent voter is removed first: it adds nothing to a
- * majority, so the cluster can bear as many failures between the two changes as before them. The other order would
- * need one more voter to answer in between.
+ * The wire protocol cannot remove and promote in one change. The silent voter is removed first: it
+ * contributes nothing to a majority, so fault tolerance between the two changes is the same as
+ * before. The other order would need one more responsive voter in between.
  */
 export class SilentVoters {
   readonly #setup: SilentVotersSetup;
-  #lookedMs = Number.NEGATIVE_INFINITY;
-  #isAtWork = false;
+  #checkedMs = Number.NEGATIVE_INFINITY;
+  #isBusy = false;
   #refusal = "";
-  /** Removed in favor of another, and to be a learner again. */
+  /** The replaced voter, which has yet to be re-added as a learner. */
   #expectedBack: Member | undefined;
 
   constructor(setup: SilentVotersSetup) {
     this.#setup = setup;
   }
 
-  /** Time has passed. */
   tick(): void {
     const { replaceAfterMs, clock } = this.#setup;
     const nowMs = clock.nowMs();
-    if (replaceAfterMs === 0 || this.#isAtWork || nowMs - this.#lookedMs < lookEveryMs) return;
-    this.#lookedMs = nowMs;
+    if (replaceAfterMs === 0 || this.#isBusy || nowMs - this.#checkedMs < checkEveryMs) return;
+    this.#checkedMs = nowMs;
     const status = this.#setup.status();
     const voters = status.configuration.members.filter((member) => member.status === "active");
     if (!status.leaderReady) this.#expectedBack = undefined;
-    // Of an even number of voters the leader makes an odd one by itself, which comes first.
+    // With an even number of voters, wait for automatic promotion to make it odd.
     if (!status.leaderReady || status.changeOutstanding || voters.length % 2 === 0) return;
     const silent = this.#longestSilent(voters, status);
     const [successor] = this.#setup.readyLearners();
-    if (this.#expectedBack !== undefined) void this.#work(() => this.#takeBack());
+    if (this.#expectedBack !== undefined) void this.#work(() => this.#readdAsLearner());
     else if (silent !== undefined && successor !== undefined && voters.length >= votersMin) {
       void this.#work(() => this.#replace(silent, successor));
     }
@@ -83,21 +82,21 @@ export class SilentVoters {
     logger.warn(
       `node ${id} was silent for ${replaceAfterMs} ms (replace_after_ms): node ${successor} votes in its place`,
     );
-    // Unless the leader has promoted it by itself in the meantime.
+    // The leader may have promoted the learner automatically in the meantime.
     if (status().changeOutstanding || !this.#setup.readyLearners().includes(successor)) return;
     await change({ kind: "promoteLearner", nodeId: successor, status: "active" });
   }
 
-  async #takeBack(): Promise<void> {
+  async #readdAsLearner(): Promise<void> {
     const { id: nodeId, address } = this.#expectedBack!;
     this.#expectedBack = undefined;
     await this.#setup.change({ kind: "addNode", nodeId, address, status: "promotable" });
   }
 
-  /** A refusal has had no effect, and the next look finds what is still to be done. */
+  /** Runs one step. A rejected change has no effect, so the next check simply retries. */
   async #work(step: () => Promise<void>): Promise<void> {
     const { logger } = this.#setup;
-    this.#isAtWork = true;
+    this.#isBusy = true;
     try {
       await step();
       this.#refusal = "";
@@ -105,9 +104,9 @@ export class SilentVoters {
       if (!isEngineError(error)) throw error;
       if (error.message === this.#refusal) return;
       this.#refusal = error.message;
-      logger.info(`a silent member is not replaced yet: ${error.message}`);
+      logger.info(`cannot replace a silent member yet: ${error.message}`);
     } finally {
-      this.#isAtWork = false;
+      this.#isBusy = false;
     }
   }
 }

@@ -1,7 +1,7 @@
 import type { SnapshotLabel } from "@d-engine/core";
 import { create, storage } from "@d-engine/proto";
 
-/** What a snapshot is called on the wire; a transfer adds the size of its chunks. */
+/** Converts a snapshot label to its wire form. A transfer also passes its chunk size. */
 export function snapshotMetadata(
   { lastIncluded, checksum, bytes }: SnapshotLabel,
   chunkBytes = 0,

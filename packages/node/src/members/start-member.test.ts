@@ -21,7 +21,7 @@ import { startMember } from "./start-member.js";
 
 const [one, two] = [nodeId(1), nodeId(2)];
 
-/** One of two voters. */
+/** Starts one of two voters. */
 async function start(id: NodeId, clock: VirtualClock, network: VirtualNetwork, place?: Place) {
   const stateMachine = new KvStateMachine();
   const members = [one, two].map((voter) => {
@@ -54,7 +54,7 @@ async function start(id: NodeId, clock: VirtualClock, network: VirtualNetwork, p
 }
 
 describe("startMember", () => {
-  it("has the leader record whom it meets, so that no other directory can take its place (R13)", async () => {
+  it("records each member on first contact, so that no other directory can use its ID", async () => {
     const clock = new VirtualClock();
     const network = new VirtualNetwork(clock);
     const members = [await start(one, clock, network), await start(two, clock, network)];
@@ -71,7 +71,7 @@ describe("startMember", () => {
     });
   });
 
-  it("writes down where it has moved to when no member is too old to know that (R14)", async () => {
+  it("records its new address once all members support address records", async () => {
     const clock = new VirtualClock();
     const network = new VirtualNetwork(clock);
     const place = { address: "elsewhere:1", zone: "west" };

@@ -9,7 +9,7 @@ import { AddressRecorder } from "./address-recorder.js";
 import { ClusterBootstrap } from "./cluster-bootstrap.js";
 import { FailureDetector } from "./failure-detector.js";
 import { FeatureLevels } from "./feature-levels.js";
-import type { FoundingSetup } from "./founding-setup.js";
+import type { BootstrapSetup } from "./founding-setup.js";
 import { IncarnationTracker } from "./incarnation-tracker.js";
 import { InstanceRegistrar } from "./instance-registrar.js";
 import type { Greet } from "./introduction.js";
@@ -23,16 +23,16 @@ import { SilentVoters } from "./silent-voters.js";
 import { Succession } from "./succession.js";
 import { SystemStateMachine } from "./system-state-machine.js";
 
-/** The way to the other members, which makes sure of each of them. */
+/** A transport that verifies the identity of each peer. */
 export interface PeerWay extends Transport {
   readonly admission: PeerAdmission;
-  /** A member says that it is reached at this address, whatever the configuration has. */
+  /** Switches to an address that a member announced, overriding the configuration. */
   relocate?(peer: NodeId, address: string): void;
-  /** Whether the member was reached there: this node by another one. @defaultValue nobody can tell */
+  /** Whether the member (possibly this node) was reached at `address`. @defaultValue unknown */
   isReachedAt?(member: NodeId, address: string): boolean;
 }
 
-/** What the way to the others is made of, besides what carries it. */
+/** The identity checks that `connect` needs to build a transport. */
 export type PeerWayParts = Pick<
   PeerAdmissionOptions,
   "identity" | "directory" | "onContact" | "starts" | "guard" | "nowMs"
@@ -44,41 +44,41 @@ export interface MemberSetup<Result, Way extends PeerWay>
     "transport" | "takingPart" | "places" | "announcedPlaces" | "onLogged"
   > {
   readonly connect: (parts: PeerWayParts) => Way;
-  /** How an empty node asks the other first members; without it nobody is asked. */
+  /** Sends bootstrap handshakes to the other initial members. If omitted, none are sent. */
   readonly greet?: Greet | undefined;
-  /** What members must prove to know, if anything. */
+  /** Proves and verifies knowledge of the cluster secret, if there is one. */
   readonly secret?: PeerProof | undefined;
-  /** Whether the applied state requires users. @defaultValue the state machine has no users */
+  /** Whether the applied state requires authentication. @defaultValue false */
   readonly isAuthEnabled?: (() => boolean) | undefined;
-  /** What the store may take on this node, which the others are told. */
+  /** The memory available to this node's store, which is announced to peers. */
   readonly room?: MemorySize | undefined;
-  /** Where this node is, for the other members and clients; absent if it cannot be called. */
+  /** This node's advertised address and zone. Absent if it accepts no connections. */
   readonly place?: Place | undefined;
-  /** Addresses in the settings of this start, for members that have moved. @defaultValue none */
+  /** Addresses from the current settings, used to find members that moved. @defaultValue none */
   readonly addresses?: readonly GivenAddress[] | undefined;
-  /** First members that are gone for good before there is a cluster. @defaultValue none */
+  /** Initial members that were permanently lost before bootstrap. @defaultValue none */
   readonly foundWithout?: readonly NodeId[] | undefined;
-  /** Milliseconds of silence after which a member gives way to another. @defaultValue 0, never */
+  /** Milliseconds of silence after which a member is replaced. @defaultValue 0 (never) */
   readonly replaceAfterMs?: number | undefined;
 }
 
-/** A running member: its node, and what it knows of the others. */
+/** A running cluster member: its driver and what it knows about its peers. */
 export interface Member<Result, Way extends PeerWay> {
   readonly driver: Driver<Result>;
   readonly peers: Way;
-  /** Who has which node id. */
+  /** Records which instance owns each node ID. */
   readonly instances: InstanceRegistrar;
-  /** What all members know. */
+  /** Tracks the feature level that all members support. */
   readonly features: FeatureLevels;
-  /** Whether it takes part yet; answers others that ask the same. */
+  /** Decides when this node may participate, and responds to bootstrap handshakes. */
   readonly founding: ClusterBootstrap | undefined;
   /** Finds members that have moved. */
   readonly search: MemberSearch | undefined;
 }
 
 /**
- * Starts a member of a cluster: a node whose state machine also records who the members are, and which
- * believes nobody else (rules R13 and R14).
+ * Starts a cluster member: a node whose state machine also records the members' identities, and
+ * which trusts only those members (rule: node-identity).
  */
 export async function startMember<Result, Way extends PeerWay>(
   setup: MemberSetup<Result, Way>,
@@ -86,7 +86,7 @@ export async function startMember<Result, Way extends PeerWay>(
   const { storage, logger = silentLogger } = setup;
   const { clusterId, nodeId, instanceId, bootstrap } = storage.identity;
   const stateMachine = new SystemStateMachine(setup.stateMachine, bootstrap);
-  // Contacts are taken in from the first message on, before anybody can record them.
+  // Peers can make contact before the registrar exists.
   let registrar: InstanceRegistrar | undefined;
   const starts = new IncarnationTracker(storage.starts);
   const directories = new MemberDirectories(stateMachine);
@@ -104,7 +104,7 @@ export async function startMember<Result, Way extends PeerWay>(
     onContact: (peer) => registrar?.contact(peer),
   });
   directories.onAdded = (id) => peers.reconnect?.(id);
-  const founding = foundingOf(setup, { applied: stateMachine, starts, guard });
+  const founding = bootstrapOf(setup, { applied: stateMachine, starts, guard });
   const search = searchOf(setup, { directory: stateMachine, starts, founding, peers });
   const { place } = setup;
   const announcedPlaces: AnnouncedPlaces = {
@@ -154,12 +154,12 @@ export async function startMember<Result, Way extends PeerWay>(
   });
   replaceSilentVoters(driver, witnessed, founding, setup);
   registrar = instances;
-  if (founding !== undefined) followFounding(founding, { driver, instances, peers });
+  if (founding !== undefined) followBootstrap(founding, { driver, instances, peers });
   void driver.closed.then(() => {
     instances.close();
     search?.close();
   });
-  keepPlaces(setup, { ...announcedPlaces, driver, instances, gate: features });
+  recordAddresses(setup, { ...announcedPlaces, driver, instances, gate: features });
   return { driver, peers, instances, features, founding, search };
 }
 
@@ -189,7 +189,7 @@ function startGuard<Result>(
     members: () => driver.recordedMembers,
     isOnlyMember: () => driver.isOnlyMember && driver.recordedMembers.length === 1,
     liveLeader: () => {
-      // A learner never forgets its leader, so silence has to count as well.
+      // A learner never forgets its leader, so check for silence too.
       const isLive = driver.leads || driver.silence.leaderMs < electionTimeoutMs;
       return isLive ? driver.leader.current?.leaderId : undefined;
     },
@@ -197,8 +197,8 @@ function startGuard<Result>(
   driver.ticks.subscribe(() => guard.review());
 }
 
-/** Passes on what greetings say of the members. */
-function followFounding<Result, Way extends PeerWay>(
+/** Forwards what bootstrap handshakes reveal about members to the registrar and transport. */
+function followBootstrap<Result, Way extends PeerWay>(
   founding: ClusterBootstrap,
   { driver, instances, peers }: Pick<Member<Result, Way>, "driver" | "instances" | "peers">,
 ): void {
@@ -231,13 +231,13 @@ function replaceSilentVoters<Result, Way extends PeerWay>(
     logger,
   });
   driver.ticks.subscribe(() => {
-    // A cluster is founded by all first members: one whose directory nobody knows could not come back by itself.
+    // Wait for bootstrap to finish. An unrecorded initial member could not rejoin on its own.
     if (founding?.takesCommands !== false) voters.tick();
   });
 }
 
-/** Has it recorded where the members are, and says so if this one has moved. */
-function keepPlaces<Result, Way extends PeerWay>(
+/** Starts recording member addresses, and logs if this node has moved. */
+function recordAddresses<Result, Way extends PeerWay>(
   { place, clock, logger = silentLogger }: MemberSetup<Result, Way>,
   {
     driver,
@@ -246,7 +246,7 @@ function keepPlaces<Result, Way extends PeerWay>(
   }: AnnouncedPlaces & Pick<Member<Result, Way>, "driver" | "instances"> & { gate: FeatureLevels },
 ): void {
   const self = driver.identity.nodeId;
-  const keeper = new AddressRecorder({
+  const recorder = new AddressRecorder({
     ...known,
     members: () => driver.recordedMembers,
     instanceOf: (id) => instances.instanceOf(id),
@@ -254,15 +254,15 @@ function keepPlaces<Result, Way extends PeerWay>(
     propose: (command) => driver.proposeSystem(command),
     ...{ clock, logger },
   });
-  driver.ticks.subscribe(() => keeper.tick());
+  driver.ticks.subscribe(() => recorder.tick());
   const before = driver.recordedMembers.find(({ id }) => id === self)?.address;
   if (place === undefined || before === undefined || isSameAddress(place.address, before)) return;
   logger.info(
-    `node ${self} was known at ${before}, and is now at ${place.address}; the members are told`,
+    `node ${self} was known at ${before}, and is now at ${place.address}; notifying the other members`,
   );
 }
 
-function foundingOf<Result, Way extends PeerWay>(
+function bootstrapOf<Result, Way extends PeerWay>(
   {
     storage,
     clock,
@@ -274,7 +274,7 @@ function foundingOf<Result, Way extends PeerWay>(
     replaceAfterMs = 0,
     addresses,
   }: MemberSetup<Result, Way>,
-  known: Pick<FoundingSetup, "applied" | "starts" | "guard">,
+  known: Pick<BootstrapSetup, "applied" | "starts" | "guard">,
 ): ClusterBootstrap | undefined {
   if (greet === undefined) return undefined;
   const { identity, log } = storage;

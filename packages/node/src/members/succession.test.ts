@@ -7,7 +7,7 @@ import { Succession } from "./succession.js";
 
 const [self, lost] = [1 as NodeId, 2 as NodeId];
 
-/** Node 1 leads three voters; `silences` of the others by their ids. */
+/** Builds the status of node 1 leading three voters. `silences` is in milliseconds by node ID. */
 function seen(silences: Readonly<Record<number, number>>, index = 5) {
   const status: NodeStatus = "active";
   const members = [1, 2, 3].map((id) => ({ id: id as NodeId, address: `node-${id}:1`, status }));
@@ -39,7 +39,7 @@ function leading(afterMs = 1_000) {
 }
 
 describe("Succession", () => {
-  it("agrees when the member was silent for so long that a majority of the others answers", async () => {
+  it("allows replacement after enough silence if a majority of the others responds", async () => {
     const { clock, code } = leading();
     await clock.advance(5_000);
     expect(code({ 2: 999, 3: 10 })).toBe("CLUSTER_UNAVAILABLE");
@@ -47,7 +47,7 @@ describe("Succession", () => {
     expect(code({ 2: 1_000, 3: 301 })).toBe("QUORUM_AT_RISK");
   });
 
-  it("counts from when the leader began to lead", async () => {
+  it("counts silence only from when this node became leader", async () => {
     const { clock, lead, code } = leading();
     const silent = { 2: Number.POSITIVE_INFINITY, 3: 10 };
     await clock.advance(999);
@@ -59,7 +59,7 @@ describe("Succession", () => {
     expect(code(silent)).toBe("CLUSTER_UNAVAILABLE");
   });
 
-  it("counts anew when its own process stood still, as answers are still to be read then", async () => {
+  it("restarts the count after its own process stalls", async () => {
     const { clock, code } = leading();
     await clock.advance(5_000);
     clock.stall(60_000);
@@ -69,13 +69,13 @@ describe("Succession", () => {
     expect(code(silent)).toBeUndefined();
   });
 
-  it("waits for another change of the members", async () => {
+  it("waits for another membership change to finish", async () => {
     const { clock, code } = leading();
     await clock.advance(5_000);
     expect(code({ 2: 2_000, 3: 10 }, 6)).toBe("CHANGE_IN_PROGRESS");
   });
 
-  it("leaves it to an operator with 0", async () => {
+  it("requires an operator when replace_after_ms is 0", async () => {
     const { clock, code } = leading(0);
     await clock.advance(5_000);
     expect(code({ 2: 2_000, 3: 10 })).toBe("INVALID_REQUEST");

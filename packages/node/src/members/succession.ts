@@ -4,16 +4,19 @@ import type { FailureDetector } from "./failure-detector.js";
 
 export interface SuccessionSetup {
   readonly self: NodeId;
-  /** Milliseconds of silence after which a lost directory may be replaced; 0: never. */
+  /** Milliseconds of silence after which a lost directory may be replaced. 0 disables this. */
   readonly afterMs: number;
-  /** Within this time a member answers that runs. */
+  /** A running member responds within this time. */
   readonly electionTimeoutMs: number;
   readonly witnessed: Pick<FailureDetector, "of">;
 }
 
 type Seen = Pick<LocalNodeStatus, "configuration" | "commitIndex" | "peers">;
 
-/** Decides on the leader when an empty directory may take the place of one that was lost (rule F5). */
+/**
+ * Decides, on the leader, when an empty directory may replace a lost one
+ * (rule: member-replacement).
+ */
 export class Succession {
   readonly #setup: SuccessionSetup;
 
@@ -21,12 +24,12 @@ export class Succession {
     this.#setup = setup;
   }
 
-  /** Why nobody may take the place of this member now; `undefined` when the empty directory may. */
+  /** Returns why this member cannot be replaced now, or `undefined` if it can. */
   objectionTo(id: NodeId, { configuration, commitIndex, peers }: Seen): EngineError | undefined {
     const { self, afterMs, electionTimeoutMs, witnessed } = this.#setup;
     if (afterMs === 0) {
       const message =
-        `replace_after_ms is 0 on node ${self}, which leads, so an operator decides: run ` +
+        `automatic replacement is off (replace_after_ms is 0 on the leader, node ${self}): run ` +
         `"d-engine member replace ${id}", then start the node again`;
       return new EngineError("INVALID_REQUEST", message);
     }
@@ -36,19 +39,19 @@ export class Succession {
     };
     if (witnessed.of(silenceOf(id)) < afterMs) {
       const message =
-        `the former directory of node ${id} may still be in use: its place is free when the leader, node ` +
-        `${self}, has not heard of it for ${afterMs} ms (replace_after_ms)`;
+        `the former directory of node ${id} may still be in use: it can be replaced once the ` +
+        `leader, node ${self}, has not heard from it for ${afterMs} ms (replace_after_ms)`;
       return new EngineError("CLUSTER_UNAVAILABLE", message);
     }
     const { members, outgoingVoters, logId } = configuration;
     if (outgoingVoters !== undefined || logId.index > commitIndex) {
-      return new EngineError("CHANGE_IN_PROGRESS", "another change of the members is under way");
+      return new EngineError("CHANGE_IN_PROGRESS", "another membership change is in progress");
     }
     const voters = members.filter((member) => member.status === "active" && member.id !== id);
     const silent = voters.filter((voter) => silenceOf(voter.id) > electionTimeoutMs);
     if (2 * silent.length < voters.length) return undefined;
     const message =
-      `without node ${id} no majority of the voters answers: start node ` +
+      `without node ${id}, no majority of the voters is responding: start node ` +
       `${silent.map((voter) => voter.id).join(", ")} first`;
     return new EngineError("QUORUM_AT_RISK", message);
   }

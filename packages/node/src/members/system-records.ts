@@ -18,8 +18,8 @@ import { fromHex, type Place, toHex } from "../driver/membership/system-command.
 import type { InstanceRegistry } from "./instance-registry.js";
 
 /**
- * The system's records in a snapshot. Keys are the namespace, a byte for the kind and the node id
- * in four bytes, highest first, which that of the level lacks; values the messages of `d_engine.system.v1`.
+ * A system record in a snapshot. The key is the namespace, a kind byte and, except for the level
+ * record, a four-byte big-endian node ID. The value is a `d_engine.system.v1` message.
  */
 export type SystemRecord =
   | { readonly kind: "level"; readonly level: number }
@@ -43,7 +43,7 @@ const indexTag = 0x10;
 const addressTag = 0x0a;
 const zoneTag = 0x12;
 
-/** All of a registry, in the order of the keys. */
+/** Encodes the whole registry, in key order. */
 export function systemRecords(registry: InstanceRegistry): readonly SnapshotRecord[] {
   const instances = registry.instances.map(([id, instanceId]) => ({
     key: keyOf(kinds.instance, id),
@@ -53,7 +53,7 @@ export function systemRecords(registry: InstanceRegistry): readonly SnapshotReco
     key: keyOf(kinds.removal, id),
     value: recordValue(instanceId, index),
   }));
-  // Versions that cannot read these do not run in a cluster that has any.
+  // Safe to write, since a cluster has address records only if all its members can read them.
   const places = registry.places.map(([id, place]) => ({
     key: keyOf(kinds.place, id),
     value: placeValue(place),
@@ -61,7 +61,7 @@ export function systemRecords(registry: InstanceRegistry): readonly SnapshotReco
   return [...instances, ...removals, ...levelRecords(registry.level), ...places];
 }
 
-/** None at level 1, which versions that know no other can read. */
+/** Level 1 has no record, so that versions without feature levels can read the snapshot. */
 function levelRecords(level: number): readonly SnapshotRecord[] {
   if (level === 1) return [];
   const writer = new Writer();
@@ -71,19 +71,19 @@ function levelRecords(level: number): readonly SnapshotRecord[] {
 }
 
 /**
- * @throws EngineError `VERSION_MISMATCH` for a kind or a field of a newer version,
- *   `DATA_CORRUPTION` for anything else that is no record of the system
+ * @throws EngineError `VERSION_MISMATCH` for a kind or field from a newer version;
+ *   `DATA_CORRUPTION` for any other invalid record
  */
 export function readSystemRecord({ key, value }: SnapshotRecord): SystemRecord {
   const kind = key[1];
-  if (key[0] !== namespace || kind === undefined) corrupt("has a key of its namespace alone");
+  if (key[0] !== namespace || kind === undefined) corrupt("has no kind in its key");
   if (!Object.values<number>(kinds).includes(kind)) {
-    throw newerVersion(`the snapshot has a record of the system's of kind ${kind}`);
+    throw newerVersion(`the snapshot has a system record of unknown kind ${kind}`);
   }
   if (kind === kinds.level) return readLevel(key, value);
   if (key.length !== keyBytes) corrupt(`has a key of ${key.length} bytes instead of ${keyBytes}`);
   const id = new DataView(key.buffer, key.byteOffset, keyBytes).getUint32(2);
-  if (id === 0) corrupt("is of node 0");
+  if (id === 0) corrupt("has node ID 0");
   const nodeId = id as NodeId;
   if (kind === kinds.place) return { kind: "place", nodeId, ...readPlace(value) };
   const { instanceId, index } = readValue(value, kind === kinds.removal);
@@ -105,7 +105,7 @@ function readLevel(key: Uint8Array, value: Uint8Array): SystemRecord {
     }
     return read;
   });
-  if (level < 2) corrupt(`is of level ${level}`);
+  if (level < 2) corrupt(`has the invalid level ${level}`);
   return { kind: "level", level };
 }
 
@@ -142,7 +142,7 @@ function readValue(
       else refuseUnknownField(reader, message, tag, tag >>> 3 <= (isRemoval ? 2 : 1));
     }
     if (instance.length !== instanceBytes) {
-      corrupt(`has an instance of ${instance.length} bytes instead of ${instanceBytes}`);
+      corrupt(`has an instance ID of ${instance.length} bytes instead of ${instanceBytes}`);
     }
     return { instanceId: toHex(instance), index: index as LogIndex };
   });
@@ -185,6 +185,6 @@ function reading<T>(message: string, read: () => T): T {
 
 function corrupt(what: string, cause?: unknown): never {
   const options = cause === undefined ? {} : { cause };
-  const message = `a record of the system's in the snapshot ${what}`;
+  const message = `a system record in the snapshot ${what}`;
   throw new EngineError("DATA_CORRUPTION", message, options);
 }

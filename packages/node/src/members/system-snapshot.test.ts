@@ -49,7 +49,7 @@ function applyNext(machine: StateMachine, command: Uint8Array): unknown {
   return machine.apply((machine.lastApplied + 1) as LogIndex, command);
 }
 
-/** Applies a change of the members, which is an entry without a command. */
+/** Applies a membership change, which is an entry without a command. */
 function configure(machine: Machine, ids: readonly number[], outgoing?: readonly number[]): number {
   const index = (machine.lastApplied + 1) as LogIndex;
   machine.skip(index);
@@ -97,7 +97,7 @@ function place(id: number, instanceId: string, address: string, zone = ""): Uint
   });
 }
 
-describe("where members are", () => {
+describe("member address records", () => {
   const machine = newMachine();
   let told = 0;
   machine.onPlaced = () => told++;
@@ -106,20 +106,20 @@ describe("where members are", () => {
   applyNext(machine, place(1, instance("a"), "new:1", "zürich"));
   applyNext(machine, place(2, instance("b"), "new:2"));
 
-  it("is what the recorded directory said last, and told at once", () => {
+  it("stores the latest address of a recorded directory and notifies immediately", () => {
     expect(told).toBe(2);
     expect(machine.placeOf(nodeId(1))).toEqual({ address: "new:1", zone: "zürich" });
     expect(machine.placeOf(nodeId(3))).toBeUndefined();
   });
 
-  it("is not changed by another directory, or for a node that is not recorded", () => {
+  it("ignores an address from another directory or an unrecorded node", () => {
     applyNext(machine, place(1, instance("c"), "elsewhere:1"));
     applyNext(machine, place(3, instance("c"), "elsewhere:3"));
     expect(machine.placeOf(nodeId(1))?.address).toBe("new:1");
     expect(machine.placeOf(nodeId(3))).toBeUndefined();
   });
 
-  it("survives a snapshot, and ends with the membership", () => {
+  it("keeps an address across a snapshot and drops it when the member is removed", () => {
     const restored = restoredFrom(readOut(machine.snapshot!()));
     expect(restored.placeOf(nodeId(1))).toEqual({ address: "new:1", zone: "zürich" });
     expect(restored.placeOf(nodeId(2))).toEqual({ address: "new:2", zone: "" });
@@ -128,7 +128,7 @@ describe("where members are", () => {
     expect(restored.placeOf(nodeId(2))?.address).toBe("new:2");
   });
 
-  it("is refused in a snapshot that does not say which node it is", () => {
+  it("rejects a snapshot with an address record but no instance record", () => {
     const records = readOut(machine.snapshot!()).filter(({ key }) => key[1] !== 1);
     const error = thrownBy(() => restoredFrom(records));
     expect(isEngineError(error, "DATA_CORRUPTION"), String(error)).toBe(true);
@@ -142,10 +142,10 @@ describeStateMachine("SystemStateMachine over KvStateMachine", () => ({
   fingerprint: (machine) => (machine.inner as KvStateMachine).stateHash(),
 }));
 
-describe("the feature level of a cluster (rule R14)", () => {
+describe("the cluster feature level", () => {
   const raise = (level: number) => encodeSystemCommand({ kind: "raiseLevel", level });
 
-  it("only rises, and is part of the snapshot", () => {
+  it("never decreases and survives a snapshot", () => {
     const machine = newMachine();
     expect(machine.level).toBe(1);
     expect(readOut(machine.snapshot!()).filter(({ key }) => key[0] === 2)).toEqual([]);
@@ -158,7 +158,7 @@ describe("the feature level of a cluster (rule R14)", () => {
     expect(restored.instanceOf(nodeId(3))).toBe(instance("a"));
   });
 
-  it("is written as the message that says so", () => {
+  it("is stored as a LevelRecord", () => {
     const machine = newMachine();
     applyNext(machine, raise(2));
     const records = readOut(machine.snapshot!()).filter(({ key }) => key[0] === 2);
@@ -167,7 +167,7 @@ describe("the feature level of a cluster (rule R14)", () => {
     expect(records).toEqual([{ key: Uint8Array.of(2, 3), value }]);
   });
 
-  it("stops a node that does not know what may follow", () => {
+  it("stops a node that does not support the level", () => {
     const machine = newMachine();
     const error = thrownBy(() => applyNext(machine, raise(FEATURE_LEVEL + 1)));
     expect(isEngineError(error, "VERSION_MISMATCH"), String(error)).toBe(true);
@@ -175,8 +175,8 @@ describe("the feature level of a cluster (rule R14)", () => {
   });
 });
 
-describe("the system's state and the members (rule R13)", () => {
-  it("drops the instance of a node that is no member any more, and takes another later", () => {
+describe("instance records and membership changes", () => {
+  it("drops the instance of a removed node and accepts a new one after it is re-added", () => {
     const machine = newMachine();
     applyNext(machine, register(3, instance("a")));
     const removedAt = configure(machine, [1, 2]);
@@ -185,13 +185,13 @@ describe("the system's state and the members (rule R13)", () => {
     configure(machine, [1, 2, 3]);
     applyNext(machine, register(3, instance("b")));
     expect(machine.instanceOf(nodeId(3))).toBe(instance("b"));
-    // The old directory is still told, and the new one is not.
+    // The removal still applies to the old directory, but not to the new one.
     expect(machine.removalOf(nodeId(3), instance("a"))).toBe(removedAt);
     expect(machine.removalOf(nodeId(3), instance("b"))).toBeUndefined();
     expect(machine.removalOf(nodeId(2), instance("a"))).toBeUndefined();
   });
 
-  it("keeps the instances of the old half until a joint configuration is left", () => {
+  it("keeps the instances of outgoing voters until the joint configuration ends", () => {
     const machine = newMachine();
     applyNext(machine, register(3, instance("a")));
     configure(machine, [1], [1, 2, 3]);
@@ -200,7 +200,7 @@ describe("the system's state and the members (rule R13)", () => {
     expect(machine.removalOf(nodeId(3), instance("a"))).toBe(leftAt);
   });
 
-  it("takes no record of a node that is not a member, or of a removed directory", () => {
+  it("does not record a non-member or a removed directory", () => {
     const machine = newMachine();
     applyNext(machine, register(3, instance("a")));
     configure(machine, [1, 2]);
@@ -214,7 +214,7 @@ describe("the system's state and the members (rule R13)", () => {
     expect(machine.instanceOf(nodeId(3))).toBeUndefined();
   });
 
-  it("forgets the oldest removal beyond its bound, the same on every node", () => {
+  it("forgets the same oldest removal on every node once the limit is reached", () => {
     const machine = newMachine();
     const ids = Array.from({ length: REMOVALS_MAX + 2 }, (_, i) => i + 10);
     configure(machine, [1, ...ids]);
@@ -225,14 +225,14 @@ describe("the system's state and the members (rule R13)", () => {
     for (const node of [machine, restored]) {
       configure(node, [1]);
       expect(node.removalOf(nodeId(first!), instance("a"))).toBeUndefined();
-      // Of those that went with one entry, the lowest.
+      // Among nodes removed by the same entry, the lowest ID is forgotten first.
       expect(node.removalOf(nodeId(others[0]!), instance("a"))).toBeUndefined();
       expect(node.removalOf(nodeId(others[1]!), instance("a"))).toBeDefined();
     }
     expect(readOut(restored.snapshot!())).toEqual(readOut(machine.snapshot!()));
   });
 
-  it("passes the members on to the inner machine", () => {
+  it("forwards configuration changes to the inner state machine", () => {
     const seen: number[] = [];
     const inner = new KvStateMachine() as StateMachine<unknown>;
     inner.configured = ({ logId }) => seen.push(logId.index);
@@ -241,7 +241,7 @@ describe("the system's state and the members (rule R13)", () => {
   });
 });
 
-describe("the system's snapshot", () => {
+describe("the system snapshot", () => {
   function used(): Machine {
     const machine = newMachine();
     applyNext(machine, register(1, instance("a")));
@@ -251,7 +251,7 @@ describe("the system's snapshot", () => {
     return machine;
   }
 
-  it("has instances and removals before the store, as the generated code writes them", () => {
+  it("writes instances and removals before the store's records, in protobuf encoding", () => {
     const records = readOut(used().snapshot!());
     const removal = create(systemSnapshot.RemovalRecordSchema, {
       instanceId: new Uint8Array(16).fill(0xbb),
@@ -273,7 +273,7 @@ describe("the system's snapshot", () => {
     expect(records.slice(2).map(({ key }) => key[0])).toEqual([0x20, 0x21, 0x22, 0x3f]);
   });
 
-  it("brings everything back, and takes in what follows alike (I12)", () => {
+  it("restores a state that applies later entries identically", () => {
     const machine = used();
     const restored = restoredFrom(readOut(machine.snapshot!()), machine.lastApplied);
     for (const node of [machine, restored]) {
@@ -287,7 +287,7 @@ describe("the system's snapshot", () => {
     expect(readOut(restored.snapshot!())).toEqual(readOut(machine.snapshot!()));
   });
 
-  it("is frozen while instances come and go (R16)", () => {
+  it("is unaffected by later instance changes", () => {
     const machine = used();
     const before = readOut(machine.snapshot!());
     const snapshot = machine.snapshot!();
@@ -296,7 +296,7 @@ describe("the system's snapshot", () => {
     expect(readOut(snapshot, 1)).toEqual(before);
   });
 
-  it("is unchanged when the inner machine refuses the end", () => {
+  it("leaves the state unchanged if the inner state machine rejects the restore", () => {
     const machine = used();
     const restoration = machine.restore!();
     for (const record of readOut(newMachine().snapshot!()).slice(0, 1)) restoration.add(record);
@@ -317,43 +317,43 @@ describe("the system's snapshot", () => {
   const store = readOut(new KvStateMachine().snapshot());
   it.each([
     { name: "node 0", records: [instanceRecord(2, 1, 0, 0, 0, 0)] },
-    { name: "level 1, which goes without saying", records: [levelRecord(0x08, 1)] },
-    { name: "a level of a node", records: [instanceRecord(2, 3, 0, 0, 0, 1)] },
+    { name: "an explicit level 1", records: [levelRecord(0x08, 1)] },
+    { name: "a level record with a node ID", records: [instanceRecord(2, 3, 0, 0, 0, 1)] },
     { name: "a level before an instance", records: [levelRecord(0x08, 2), one] },
     { name: "a short key", records: [instanceRecord(2, 1, 0, 0, 1)] },
-    { name: "a bare namespace", records: [instanceRecord(2)] },
-    { name: "a short instance", records: [{ ...one, value: Uint8Array.of(0x0a, 1, 7) }] },
-    { name: "broken bytes", records: [{ ...one, value: Uint8Array.of(0x0a, 9) }] },
-    { name: "a node twice", records: [one, one] },
+    { name: "a key with only a namespace", records: [instanceRecord(2)] },
+    { name: "a short instance ID", records: [{ ...one, value: Uint8Array.of(0x0a, 1, 7) }] },
+    { name: "a truncated value", records: [{ ...one, value: Uint8Array.of(0x0a, 9) }] },
+    { name: "a duplicate node", records: [one, one] },
     { name: "disorder", records: [two, one] },
-    { name: "a record behind the store's", records: [...store, one] },
+    { name: "a system record after the store's records", records: [...store, one] },
     {
       name: "too many removals",
       records: Array.from({ length: REMOVALS_MAX + 1 }, (_, i) =>
         instanceRecord(2, 2, 0, 0, 1 + (i >> 8), i & 0xff),
       ),
     },
-  ])("refuses $name with DATA_CORRUPTION", ({ records }) => {
+  ])("rejects $name with DATA_CORRUPTION", ({ records }) => {
     const error = thrownBy(() => restoredFrom(records));
     expect(isEngineError(error, "DATA_CORRUPTION"), String(error)).toBe(true);
   });
 
   it.each([
-    { name: "another kind of record", records: [instanceRecord(2, 5, 0, 0, 0, 1)] },
-    { name: "a level that it does not know", records: [levelRecord(0x08, FEATURE_LEVEL + 1)] },
-    { name: "an unknown field of a level", records: [levelRecord(0x10, 2)] },
-    { name: "another namespace", records: [instanceRecord(3)] },
+    { name: "an unknown record kind", records: [instanceRecord(2, 5, 0, 0, 0, 1)] },
+    { name: "an unsupported level", records: [levelRecord(0x08, FEATURE_LEVEL + 1)] },
+    { name: "an unknown field in a level record", records: [levelRecord(0x10, 2)] },
+    { name: "an unknown namespace", records: [instanceRecord(3)] },
     { name: "an unknown field", records: [{ ...one, value: Uint8Array.of(0x10, 1) }] },
     {
-      name: "an unknown namespace of the store",
+      name: "an unknown store namespace",
       records: [...store.slice(0, 1), instanceRecord(0x2e)],
     },
-  ])("refuses $name with VERSION_MISMATCH", ({ records }) => {
+  ])("rejects $name with VERSION_MISMATCH", ({ records }) => {
     const error = thrownBy(() => restoredFrom(records));
     expect(isEngineError(error, "VERSION_MISMATCH"), String(error)).toBe(true);
   });
 
-  it("reads any bytes as a record or refuses them", () => {
+  it("either parses arbitrary bytes or throws an EngineError", () => {
     const key = fc.oneof(
       fc.uint8Array({ maxLength: 8 }),
       fc.integer({ min: 0, max: 3 }).map((kind) => Uint8Array.of(2, kind, 0, 0, 0, 1)),
@@ -369,7 +369,7 @@ describe("the system's snapshot", () => {
   });
 });
 
-/** A user's own machine, without anything optional, or with a snapshot of one record. */
+/** A custom state machine with none of the optional methods. */
 class Total implements StateMachine<number> {
   lastApplied = 0 as LogIndex;
   total = 0;
@@ -411,13 +411,13 @@ class SavedTotal extends Total {
   }
 }
 
-describe("the system around a machine of the users' own", () => {
-  it("has no snapshots where the machine has none", () => {
+describe("SystemStateMachine around a custom state machine", () => {
+  it("does not support snapshots if the inner state machine does not", () => {
     const machine = new SystemStateMachine(new Total());
     expect("snapshot" in machine || "restore" in machine).toBe(false);
   });
 
-  it("passes its records through as they are", () => {
+  it("passes the inner state machine's records through unchanged", () => {
     const machine = new SystemStateMachine(new SavedTotal());
     applyNext(machine, register(1, instance("a")));
     applyNext(machine, wrapOpaque(new Uint8Array(5)));
@@ -432,7 +432,7 @@ describe("the system around a machine of the users' own", () => {
     expect(restored.instanceOf(1 as NodeId)).toBe(instance("a"));
   });
 
-  it("refuses keys that are not the machine's to use", () => {
+  it("rejects snapshot keys in a reserved namespace", () => {
     const machine = new SystemStateMachine(new SavedTotal(0x02));
     const error = thrownBy(() => readOut(machine.snapshot!()));
     expect(isEngineError(error, "INVALID_REQUEST"), String(error)).toBe(true);

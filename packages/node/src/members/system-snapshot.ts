@@ -11,10 +11,10 @@ import { checkLevel } from "./feature-levels.js";
 import { InstanceRegistry, REMOVALS_MAX } from "./instance-registry.js";
 import { readSystemRecord, systemRecords } from "./system-records.js";
 
-/** The system's records, and then those of the inner machine as they are. */
+/** A snapshot of the system records, followed by the inner state machine's records unchanged. */
 export class SystemSnapshot implements StateSnapshot {
   readonly #inner: StateSnapshot;
-  /** Taken at once: one record a member, and a bounded number of removals. */
+  /** Copied up front, which is cheap: a few records per member and a bounded number of removals. */
   readonly #own: SnapshotRecord[];
 
   constructor(registry: InstanceRegistry, inner: StateSnapshot) {
@@ -48,7 +48,7 @@ export class SystemSnapshot implements StateSnapshot {
   }
 }
 
-/** What a user's machine writes must come back to it, and not to the system. */
+/** Rejects keys in a reserved namespace, which a restore would route to the system records. */
 function checkInner(key: Uint8Array): void {
   const first = SNAPSHOT_NAMESPACE.stateMachineFrom;
   if (key.length > 0 && key[0]! >= first) return;
@@ -59,7 +59,7 @@ function checkInner(key: Uint8Array): void {
   );
 }
 
-/** Builds registry and inner state beside those in use. */
+/** Builds a new registry and inner state alongside the ones in use. */
 export class SystemRestoration implements StateRestoration {
   readonly #inner: StateRestoration;
   readonly #install: (registry: InstanceRegistry) => void;
@@ -80,12 +80,14 @@ export class SystemRestoration implements StateRestoration {
       return;
     }
     if (namespace !== SNAPSHOT_NAMESPACE.system) {
-      throw newerVersion(`the snapshot has a record of namespace 0x${namespace.toString(16)}`);
+      throw newerVersion(
+        `the snapshot has a record in unknown namespace 0x${namespace.toString(16)}`,
+      );
     }
     this.#addOwn(record);
   }
 
-  /** The inner machine may still refuse; the registry is then unchanged too. */
+  /** If the inner state machine throws, the registry stays unchanged too. */
   finish(lastApplied: LogIndex): void {
     this.#inner.finish(lastApplied);
     this.#install(this.#registry);
@@ -94,7 +96,7 @@ export class SystemRestoration implements StateRestoration {
   #addOwn(record: SnapshotRecord): void {
     const read = readSystemRecord(record);
     if (this.#isInner || !isAfter(record.key, this.#lastKey)) {
-      corrupt("are out of order, or one of them comes twice");
+      corrupt("are out of order or contain a duplicate");
     }
     this.#lastKey = new Uint8Array(record.key);
     if (read.kind === "level") {
@@ -105,7 +107,8 @@ export class SystemRestoration implements StateRestoration {
     if (read.kind === "place") {
       const { nodeId, address, zone } = read;
       const instanceId = this.#registry.instanceOf(nodeId);
-      if (instanceId === undefined) corrupt(`say where node ${nodeId} is, and not which it is`);
+      if (instanceId === undefined)
+        corrupt(`have an address for node ${nodeId} but no instance ID`);
       this.#registry.place(nodeId, instanceId, { address, zone });
       return;
     }
@@ -115,18 +118,18 @@ export class SystemRestoration implements StateRestoration {
       return;
     }
     if (this.#registry.removals.length === REMOVALS_MAX) {
-      corrupt(`name more than ${REMOVALS_MAX} removed nodes`);
+      corrupt(`list more than ${REMOVALS_MAX} removed nodes`);
     }
     this.#registry.remember(nodeId, { instanceId, index: read.index });
   }
 }
 
-/** In byte order, for keys of which none begins another. */
+/** Compares in byte order. Neither key may be a prefix of the other. */
 function isAfter(key: Uint8Array, before: Uint8Array): boolean {
   const at = key.findIndex((byte, i) => byte !== before[i]);
   return at >= 0 && key[at]! > (before[at] ?? -1);
 }
 
 function corrupt(what: string): never {
-  throw new EngineError("DATA_CORRUPTION", `the system's records in the snapshot ${what}`);
+  throw new EngineError("DATA_CORRUPTION", `the system records in the snapshot ${what}`);
 }

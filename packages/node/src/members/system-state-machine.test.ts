@@ -10,7 +10,7 @@ import {
 } from "../driver/membership/system-command.js";
 import { SystemStateMachine } from "./system-state-machine.js";
 
-/** Counts what it is given. */
+/** A state machine that counts the commands it applies. */
 class Counting implements StateMachine<number> {
   lastApplied = 0 as LogIndex;
   commands = 0;
@@ -36,7 +36,7 @@ const register = (id: number, digit: string) =>
 const bytes = (text: string) => new TextEncoder().encode(text);
 
 describe("isSystemCommand", () => {
-  it("tells the system's commands from every operation of a client", () => {
+  it("distinguishes system commands from every client operation", () => {
     expect(isSystemCommand(register(1, "a"))).toBe(true);
     expect(isSystemCommand(encodePut(new Slab(), bytes("k"), bytes("v")))).toBe(false);
     expect(isSystemCommand(encodeDelete(new Slab(), bytes("k")))).toBe(false);
@@ -59,12 +59,12 @@ describe("isSystemCommand", () => {
 });
 
 describe("SystemStateMachine", () => {
-  it("says how many records a snapshot of the inner machine would have", () => {
+  it("reports the inner state machine's snapshot record count", () => {
     const inner = Object.assign(new Counting(), { snapshotRecords: 7 });
     expect(new SystemStateMachine(inner).snapshotRecords).toBe(7);
   });
 
-  it("keeps the first instance of a node, and hides the command from the store (R13)", () => {
+  it("keeps a node's first instance and hides the command from the store", () => {
     const inner = new Counting();
     const machine = new SystemStateMachine(inner);
     machine.apply(1 as LogIndex, register(2, "a"));
@@ -75,7 +75,7 @@ describe("SystemStateMachine", () => {
     expect(machine.lastApplied).toBe(2);
   });
 
-  it("passes everything else on", () => {
+  it("forwards all other commands", () => {
     const inner = new Counting();
     const machine = new SystemStateMachine(inner);
     expect(machine.apply(1 as LogIndex, encodePut(new Slab(), bytes("k"), bytes("v")))).toBe(1);
@@ -83,17 +83,17 @@ describe("SystemStateMachine", () => {
     expect(inner.lastApplied).toBe(2);
   });
 
-  it("refuses what a client sends in the shape of a system command, and would be executed as one", () => {
+  it("rejects a client command that would be executed as a system command", () => {
     const machine = new SystemStateMachine(new KvStateMachine());
     const disguised = new Uint8Array([
       ...register(2, "a"),
       ...encodePut(new Slab(), bytes("k"), bytes("v")),
     ]);
     expect(isSystemCommand(disguised)).toBe(true);
-    expect(() => machine.validate(disguised)).toThrow("begins like one of the system's");
+    expect(() => machine.validate(disguised)).toThrow("starts with a reserved system command tag");
   });
 
-  it("stops at a system command of a later version instead of skipping it", () => {
+  it("throws on a system command from a newer version instead of skipping it", () => {
     const unknown = new Uint8Array([0xea, 0x06, 0x00]); // field 109
     expect(isSystemCommand(unknown)).toBe(true);
     expect(() => decodeSystemCommand(unknown)).toThrow("install a newer version");

@@ -20,28 +20,27 @@ import { InstanceRegistry } from "./instance-registry.js";
 import { SystemRestoration, SystemSnapshot } from "./system-snapshot.js";
 
 /**
- * The part of the replicated state that the nodes keep for themselves, around the state machine
- * of the users. Takes its own commands out of the log before the inner machine sees them, so that
- * they never count as a change of the store.
+ * Wraps the user's state machine with the cluster's own replicated state. Intercepts system
+ * commands before the inner state machine sees them, so they never count as changes to the store.
  *
- * @typeParam Result what the inner state machine answers
+ * @typeParam Result the inner state machine's result type
  */
 export class SystemStateMachine<Result> implements StateMachine<Result> {
   readonly inner: StateMachine<Result>;
-  /** There, like `restore`, exactly when the inner machine has both. */
+  /** `snapshot` and `restore` are defined only if the inner state machine has both. */
   declare readonly snapshot?: () => StateSnapshot;
   declare readonly restore?: () => StateRestoration;
   #registry = new InstanceRegistry();
   #hasData = false;
-  /** Told after it is recorded where a member is, also by a snapshot. */
+  /** Called after a member's address is recorded or a snapshot is restored. */
   onPlaced: (() => void) | undefined;
 
-  /** `bootstrap`, when given, says who the members are before the first entry of the log. */
+  /** `bootstrap` is the configuration before the first log entry, if known. */
   constructor(inner: StateMachine<Result>, bootstrap?: MembershipConfiguration) {
     this.inner = inner;
     if (bootstrap !== undefined) this.#registry.configured(bootstrap);
     if (inner.snapshot === undefined || inner.restore === undefined) return;
-    // Called on the machine, whose methods they are.
+    // These are methods, so they must be called with `inner` as `this`.
     const { snapshot, restore } = inner;
     this.snapshot = () => new SystemSnapshot(this.#registry, snapshot.call(inner));
     this.restore = () =>
@@ -60,55 +59,58 @@ export class SystemStateMachine<Result> implements StateMachine<Result> {
     return this.inner.snapshotRecords;
   }
 
-  /** Whether a command of a client was ever applied, or a snapshot taken over, which may hold some. */
+  /** Whether a client command was ever applied, or a snapshot that may contain one was restored. */
   get hasData(): boolean {
     return this.#hasData;
   }
 
-  /** Whether a node counts as a member, as of what is applied. */
+  /** Whether a node is a member of the applied configuration. */
   isMember(id: NodeId): boolean {
     return this.#registry.isMember(id);
   }
 
-  /** The instance that a member was first seen with (rule R13). */
+  /** Returns the instance recorded at a member's first contact. */
   instanceOf(id: NodeId): string | undefined {
     return this.#registry.instanceOf(id);
   }
 
   /**
-   * The entry that removed this instance of a node from the cluster; `undefined` when it was not
-   * removed, or so long ago that it is forgotten (`REMOVALS_MAX`).
+   * Returns the index of the entry that removed this instance, or `undefined` if it was not removed
+   * or the removal has been forgotten (`REMOVALS_MAX`).
    */
   removalOf(id: NodeId, instanceId: string): LogIndex | undefined {
     const removal = this.#registry.removalOf(id);
     return removal?.instanceId === instanceId ? removal.index : undefined;
   }
 
-  /** Where a member is that has said so since it was added. */
+  /** Returns the address recorded for a member since it was added, if any. */
   placeOf(id: NodeId): Place | undefined {
     return this.#registry.placeOf(id);
   }
 
-  /** The instance that a node had when it was removed last, as far as that is remembered. */
+  /** Returns the instance that a node had when it was last removed, if still remembered. */
   formerInstanceOf(id: NodeId): string | undefined {
     return this.#registry.removalOf(id)?.instanceId;
   }
 
-  /** The feature level that every member has announced (rule R14). */
+  /** The feature level that all members have announced support for. */
   get level(): number {
     return this.#registry.level;
   }
 
   validate(command: Uint8Array): void {
-    // Behind a field that it does not know the inner machine might find an operation, and take as a
-    // client's what `apply` would execute as the system's.
+    // The inner state machine might skip the unknown field and accept a client operation after it,
+    // while `apply` would execute the same bytes as a system command.
     if (isSystemCommand(command)) {
-      throw new EngineError("INVALID_REQUEST", "the write command begins like one of the system's");
+      throw new EngineError(
+        "INVALID_REQUEST",
+        "the write command starts with a reserved system command tag",
+      );
     }
     this.inner.validate(unwrapOpaque(command));
   }
 
-  /** The result of a system command means nothing: only the system proposes those. */
+  /** System commands return no result, since only the system itself proposes them. */
   apply(index: LogIndex, command: Uint8Array): Result {
     if (!isSystemCommand(command)) {
       this.#hasData = true;
@@ -143,7 +145,7 @@ export class SystemStateMachine<Result> implements StateMachine<Result> {
     this.inner.skip(index);
   }
 
-  /** An instance ends with the membership of its node (rule R13). */
+  /** Also forgets the instances of removed nodes. */
   configured(configuration: MembershipConfiguration): void {
     this.#registry.configured(configuration);
     this.inner.configured?.(configuration);

@@ -13,7 +13,7 @@ async function leaderAndOthers() {
 }
 
 describe("DiskFailover", () => {
-  it("lets a voter with room lead when the leader has none, and refuses no write (R10)", async () => {
+  it("transfers leadership to a voter with free space instead of rejecting writes", async () => {
     const { clock, old, others, leader } = await leaderAndOthers();
     const [full, roomy] = others as [RunningKvNode, RunningKvNode];
     full.storage.room(false);
@@ -22,7 +22,7 @@ describe("DiskFailover", () => {
     old.storage.room(false);
     const late = follow(old.node.write(put("k", "2")));
     await clock.advance(300);
-    // Both are sent on to the next leader, instead of being refused for good.
+    // Both writes are redirected to the next leader instead of failing permanently.
     expect([told(queued()), told(late())]).not.toContain("DISK_FULL rejected");
     expect(leader()).toBe(roomy);
     expect(old.node.health()).toMatchObject({ ready: true, replica: true });
@@ -31,7 +31,7 @@ describe("DiskFailover", () => {
     expect(told(follower())).toBe("NOT_LEADER rejected");
   });
 
-  it("refuses writes when nobody has room, until somebody has", async () => {
+  it("rejects writes while every disk is full, until one has space again", async () => {
     const { clock, nodes, old, others, leader } = await leaderAndOthers();
     for (const { storage } of others) storage.room(false);
     await clock.advance(300);
@@ -43,7 +43,7 @@ describe("DiskFailover", () => {
     const { reasons, ready } = old.node.health();
     expect({ ready, reasons }).toEqual({
       ready: true,
-      reasons: ["the disk is full: as a leader it refuses writes"],
+      reasons: ["the disk is full: the node rejects writes while it is leader"],
     });
     others[0]?.storage.room(true);
     await clock.advance(1_000);
@@ -53,7 +53,7 @@ describe("DiskFailover", () => {
     expect(nodes.map(({ node }) => node.health().reasons)).toEqual([[], [], []]);
   });
 
-  it("lets another lead when the leader's disk hangs (scenario 57)", async () => {
+  it("transfers leadership when the leader's disk hangs", async () => {
     const { clock, old, leader } = await leaderAndOthers();
     old.storage.automatic = false;
     const write = follow(old.node.write(put("k", "0")));
@@ -65,11 +65,11 @@ describe("DiskFailover", () => {
     await clock.advance(7_000);
     expect(old.node.health()).toMatchObject({
       live: false,
-      reasons: [expect.stringContaining("the disk has not finished a write for 1")],
+      reasons: [expect.stringContaining("a disk write has been stalled for 1")],
     });
   });
 
-  it("keeps the lead while a majority of disks is slow, as none could vote in time (R6)", async () => {
+  it("keeps leadership while most disks are slow, since an election would time out", async () => {
     const { clock, old, others, leader } = await leaderAndOthers();
     const slow = [old, others[0]!];
     for (const { storage } of slow) storage.automatic = false;
@@ -82,7 +82,7 @@ describe("DiskFailover", () => {
   });
 });
 
-/** A write every tenth of a second; what becomes of them is not asked. */
+/** Writes every 100 ms and ignores the results. */
 async function writeFor(clock: VirtualClock, to: RunningKvNode, durationMs: number): Promise<void> {
   for (let passedMs = 0; passedMs < durationMs; passedMs += 100) {
     to.node.write(put("k", `${passedMs}`)).catch(() => undefined);

@@ -10,64 +10,67 @@ import { successorOf } from "../leadership/successor.js";
 import type { Latencies } from "../metrics/latencies.js";
 import type { DiskRoom } from "./disk-room.js";
 
-export interface ReliefSetup {
+export interface DiskFailoverSetup {
   readonly node: RaftNode;
   readonly loop: { readonly room: DiskRoom; readonly latencies: Latencies };
   readonly clock: Clock;
   readonly logger: Logger;
   readonly electionTimeoutMs: number;
-  /** As `Driver.transferLeadership`. */
+  /** Calls `Driver.transferLeadership`. */
   readonly transfer: (target: NodeId) => Promise<void>;
 }
 
-/** A write that takes this many election timeouts keeps the leader from its work. */
+/** A disk counts as stalled when a write takes this many election timeouts. */
 const slowTimeouts = 3;
-/** Pause between two attempts, in election timeouts: disks that are all bad must not play ball. */
-const pauseTimeouts = 10;
+/** Election timeouts between attempts, so leadership does not bounce between bad disks. */
+const backoffTimeouts = 10;
 
 /**
- * Lets another voter lead when this node's disk cannot: when it has no room and the other has
- * (rule R10), or when it hangs and those of a majority do not. With a majority of slow disks the
- * leader stays: votes would take as long as writes, and no election would end in time (rule R6).
+ * Transfers leadership when the local disk is full and another voter's is not, or when it hangs
+ * while a majority of disks keep working (rule: disk-full). If a majority of disks are slow the
+ * leader stays, because votes would take as long as writes and every election would time out
+ * (rule: minimal-sync-wait).
  */
 export class DiskFailover {
-  readonly #setup: ReliefSetup;
-  #isUnderWay = false;
+  readonly #setup: DiskFailoverSetup;
+  #inProgress = false;
   #notBeforeMs = Number.NEGATIVE_INFINITY;
-  /** The end of the log a moment ago: who holds more now has a disk that works. */
+  /** A recent last log index. A peer that has matched beyond it has a working disk. */
   #mark = { index: 0, sinceMs: Number.NEGATIVE_INFINITY };
 
-  constructor(setup: ReliefSetup) {
+  constructor(setup: DiskFailoverSetup) {
     this.#setup = setup;
   }
 
-  /** Whether another node is about to lead: writes are better sent there than refused. */
-  get isUnderWay(): boolean {
-    return this.#isUnderWay;
+  /** Whether a transfer is in progress, in which case writes are redirected, not rejected. */
+  get inProgress(): boolean {
+    return this.#inProgress;
   }
 
-  /** Called every now and then, and when the disk has no room any more. */
+  /** Called periodically and when the disk fills up. */
   review(): void {
     const { node, clock, electionTimeoutMs, loop } = this.#setup;
     const nowMs = clock.nowMs();
-    if (this.#isUnderWay || !node.isLeader || nowMs < this.#notBeforeMs) return;
+    if (this.#inProgress || !node.isLeader || nowMs < this.#notBeforeMs) return;
     const waitMs = loop.latencies.diskWaitMs(nowMs);
     const isSlow = waitMs >= slowTimeouts * electionTimeoutMs;
     if (loop.room.available && !isSlow) return;
-    const successor = loop.room.available ? this.#faster(nowMs) : this.#roomier();
+    const successor = loop.room.available
+      ? this.#successorWithFasterDisk(nowMs)
+      : this.#successorWithSpace();
     if (successor === undefined) return;
-    this.#notBeforeMs = nowMs + pauseTimeouts * electionTimeoutMs;
-    const slow = `the disk has been at one write for ${Math.round(waitMs)} ms`;
-    void this.#handOver(successor, loop.room.available ? slow : "the disk has no room");
+    this.#notBeforeMs = nowMs + backoffTimeouts * electionTimeoutMs;
+    const slow = `disk write stalled for ${Math.round(waitMs)} ms`;
+    void this.#handOver(successor, loop.room.available ? slow : "the disk is full");
   }
 
-  #roomier(): NodeId | undefined {
+  #successorWithSpace(): NodeId | undefined {
     const { node, loop } = this.#setup;
     return successorOf(node.status(), ({ id }) => loop.room.peerHas(id));
   }
 
-  /** One of a majority that has written, within an election timeout, what this node has not. */
-  #faster(nowMs: number): NodeId | undefined {
+  /** Picks a successor if a majority wrote recent entries that this node could not. */
+  #successorWithFasterDisk(nowMs: number): NodeId | undefined {
     const { node, loop, electionTimeoutMs } = this.#setup;
     const status = node.status();
     if (nowMs - this.#mark.sinceMs > electionTimeoutMs) {
@@ -84,15 +87,15 @@ export class DiskFailover {
 
   async #handOver(successor: NodeId, why: string): Promise<void> {
     const { transfer, logger } = this.#setup;
-    this.#isUnderWay = true;
-    logger.warn(`${why}: node ${successor} is asked to lead instead`);
+    this.#inProgress = true;
+    logger.warn(`${why}; transferring leadership to node ${successor}`);
     try {
       await transfer(successor);
     } catch (error) {
       if (!isEngineError(error)) throw error;
-      logger.warn(`node ${successor} does not lead instead: ${error.message}`);
+      logger.warn(`leadership transfer to node ${successor} failed: ${error.message}`);
     } finally {
-      this.#isUnderWay = false;
+      this.#inProgress = false;
     }
   }
 }

@@ -1,15 +1,15 @@
 import type { Envelope, Message, NodeId } from "@d-engine/core";
 
 /**
- * Who has room for another segment of the log: this node, and the peers that answer it. Each says
- * so in its answers to the leader, so that a leader without room knows who could lead (rule R10).
+ * Tracks whether this node and its peers have disk space for another log segment. Followers report
+ * it in append responses, so a leader with a full disk can pick a successor.
  */
 export class DiskRoom {
-  /** Whether this node has. */
+  /** Whether this node has space for another segment. */
   available = true;
   readonly #peersWithout = new Set<NodeId>();
 
-  /** Whether a peer has, as far as it has said. */
+  /** Returns true unless the peer last reported a full disk. */
   peerHas(peer: NodeId): boolean {
     return !this.#peersWithout.has(peer);
   }
@@ -20,7 +20,7 @@ export class DiskRoom {
     else if (this.#peersWithout.size > 0) this.#peersWithout.delete(from);
   }
 
-  /** What is to be sent, with word of this node's room where a leader looks for it. */
+  /** Sets `noRoom` on an outgoing append response if the local disk is full. */
   told(envelope: Envelope): Envelope {
     const { to, message } = envelope;
     if (this.available || message.kind !== "appendEntriesResponse") return envelope;

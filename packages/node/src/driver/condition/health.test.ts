@@ -15,12 +15,12 @@ const leader: HealthFacts = {
 const follower = { role: "follower", leaderReady: false } as const;
 
 it.each<{ name: string; facts: Partial<HealthFacts>; health: string; reason?: string }>([
-  { name: "a leader that serves", facts: {}, health: "live ready primary" },
+  { name: "a serving leader", facts: {}, health: "live ready primary" },
   {
-    name: "a leader whose noop waits",
+    name: "a leader with an uncommitted noop",
     facts: { leaderReady: false },
     health: "live",
-    reason: "it leads but cannot serve yet",
+    reason: "the node is leader but cannot serve yet",
   },
   { name: "a follower", facts: follower, health: "live ready replica" },
   { name: "a learner", facts: { ...follower, role: "learner" }, health: "live ready replica" },
@@ -28,52 +28,52 @@ it.each<{ name: string; facts: Partial<HealthFacts>; health: string; reason?: st
     name: "a learner that the cluster needs as a voter",
     facts: { ...follower, role: "learner", awaitsVote: true },
     health: "live",
-    reason: "it is catching up, and has no vote yet",
+    reason: "the node is catching up and is not a voter yet",
   },
   {
     name: "a node without a leader",
     facts: { role: "candidate", leaderId: undefined, leaderReady: false },
     health: "live",
-    reason: "it does not know a leader",
+    reason: "the node has no leader",
   },
   {
-    name: "a learner that was cut off, and never gives its leader up",
+    name: "a partitioned learner that still remembers its leader",
     facts: { ...follower, role: "learner", leaderSilentMs: 61_000 },
     health: "live",
-    reason: "it has heard no leader for 61.0 s",
+    reason: "no contact with a leader for 61.0 s",
   },
   { name: "a slow disk", facts: { diskWaitMs: DISK_HANG_MS - 1 }, health: "live ready primary" },
   {
-    name: "a disk that hangs",
+    name: "a hung disk",
     facts: { diskWaitMs: DISK_HANG_MS },
     health: "",
-    reason: "the disk has not finished a write for 10.0 s",
+    reason: "a disk write has been stalled for 10.0 s",
   },
   {
     name: "a full disk",
     facts: { hasRoom: false },
     health: "live ready primary",
-    reason: "the disk is full: as a leader it refuses writes",
+    reason: "the disk is full: the node rejects writes while it is leader",
   },
   {
-    name: "a log that waits for room, which another start would not bring",
+    name: "a log waiting for disk space, which a restart would not fix",
     facts: { ...follower, hasRoom: false, diskWaitMs: DISK_HANG_MS },
     health: "live",
-    reason: "its log has waited for room on the disk for 10.0 s",
+    reason: "the log has been waiting for disk space for 10.0 s",
   },
   {
     name: "an event loop that is mostly blocked",
     facts: { loopOwedMs: LOOP_OWED_MS + 1 },
     health: "live",
-    reason: "its event loop was blocked for most of the last seconds",
+    reason: "the event loop was blocked for most of the last few seconds",
   },
   {
-    name: "a node that failed",
+    name: "a failed node",
     facts: { state: "failed" },
     health: "",
-    reason: "the node is failed",
+    reason: "the node state is failed",
   },
-])("$name is: $health", ({ facts, health, reason }) => {
+])("reports $name as: $health", ({ facts, health, reason }) => {
   const { reasons, ...judged } = judgeHealth({ ...leader, ...facts });
   const words = Object.entries(judged).flatMap(([word, holds]) => (holds ? [word] : []));
   expect(words.join(" ")).toBe(health);

@@ -1,56 +1,58 @@
 import type { RoleKind } from "@d-engine/core";
 import type { NodeState } from "../lifecycle.js";
 
-/** What a judgement of a node's health rests on. */
+/** The inputs of a health check. */
 export interface HealthFacts {
   readonly state: NodeState;
-  /** What keeps it from taking part in its cluster; `undefined` when nothing does. */
+  /** Why the node cannot participate in its cluster yet, or `undefined` if it can. */
   readonly waitsFor?: string | undefined;
   readonly role: RoleKind;
-  /** Whether it is a learner that the cluster needs as a voter, and that gets its vote once it has caught up. */
+  /** Whether the node is a learner that is needed as a voter once it has caught up. */
   readonly awaitsVote: boolean;
   readonly leaderId: number | undefined;
   readonly leaderReady: boolean;
-  /** How long no leader was heard, on a node that does not lead. */
+  /** Time since a non-leader last heard from a leader. */
   readonly leaderSilentMs: number;
-  /** How long the disk has been at work on what it was given first. */
+  /** How long the oldest pending disk write has been in progress. */
   readonly diskWaitMs: number;
-  /** Whether the disk has room for another segment of the log. */
+  /** Whether the disk has space for another log segment. */
   readonly hasRoom: boolean;
-  /** Blocked time of the event loop that was not made up for by as much free time. */
+  /** Time the event loop was blocked, minus the unblocked time since then. */
   readonly loopOwedMs: number;
 }
 
 export interface Health {
-  /** Whether it should be left alone; one that is not should be started again. */
+  /** False if the node should be restarted. */
   readonly live: boolean;
-  /** Whether callers should be sent to it. */
+  /** Whether the node should receive traffic. */
   readonly ready: boolean;
-  /** Leads, and can serve. */
+  /** Whether the node is a ready leader. */
   readonly primary: boolean;
-  /** Serves, and follows a leader. */
+  /** Whether the node is ready and follows a leader. */
   readonly replica: boolean;
-  /** What is wrong with it, for people: also what leaves it ready, as a full disk does. */
+  /** Human-readable problems, including those that leave the node ready, such as a full disk. */
   readonly reasons: readonly string[];
 }
 
-/** A write that takes longer than this is taken for a disk that hangs. */
+/** A disk counts as hung when a write takes this long. */
 export const DISK_HANG_MS = 10_000;
-/** Longer than an election takes, even an unlucky one, with the usual timeout of a second. */
+/** Longer than even an unlucky election takes with the default one-second timeout. */
 export const LEADER_SILENT_MS = 5_000;
-/** An event loop that owes more than this was blocked for most of the last seconds. */
+/** A larger `loopOwedMs` means the event loop was blocked for most of the last few seconds. */
 export const LOOP_OWED_MS = 5_000;
 
 /**
- * Judges a node, for every port alike. One whose event loop hangs does not come here: whoever asks
- * is not answered in time, and hears of it afterwards. A thread of its own for health would answer
- * for a node that serves nobody. Only what another start may mend makes a node not live, so a full
- * disk does not.
+ * Computes node health for all health endpoints. A hung event loop never reaches this code: the
+ * probe times out, and later probes report the stall. A separate health thread would be wrong, as
+ * it would respond for a node that serves no requests. Only problems that a restart might fix make
+ * a node not live, so a full disk does not.
  */
 export function judgeHealth(facts: HealthFacts): Health {
   const fatal = whyNotLive(facts);
   const hindering = whyNotReady(facts);
-  const harmless = facts.hasRoom ? [] : ["the disk is full: as a leader it refuses writes"];
+  const harmless = facts.hasRoom
+    ? []
+    : ["the disk is full: the node rejects writes while it is leader"];
   const live = fatal.length === 0;
   const ready = live && hindering.length === 0;
   const leads = facts.role === "leader";
@@ -58,12 +60,12 @@ export function judgeHealth(facts: HealthFacts): Health {
   return { live, ready, primary: ready && leads, replica: ready && !leads, reasons };
 }
 
-/** What another start may mend. A full disk is as full afterwards. */
+/** Lists the problems that a restart might fix, which excludes a full disk. */
 function whyNotLive({ state, diskWaitMs, hasRoom }: HealthFacts): string[] {
   const reasons: string[] = [];
-  if (state !== "running") reasons.push(`the node is ${state}`);
+  if (state !== "running") reasons.push(`the node state is ${state}`);
   if (diskWaitMs >= DISK_HANG_MS && hasRoom) {
-    reasons.push(`the disk has not finished a write for ${secondsOf(diskWaitMs)}`);
+    reasons.push(`a disk write has been stalled for ${secondsOf(diskWaitMs)}`);
   }
   return reasons;
 }
@@ -74,20 +76,20 @@ function whyNotReady(facts: HealthFacts): string[] {
   if (facts.waitsFor !== undefined) return [facts.waitsFor];
   const reasons: string[] = [];
   if (role === "leader") {
-    if (!leaderReady) reasons.push("it leads but cannot serve yet");
+    if (!leaderReady) reasons.push("the node is leader but cannot serve yet");
   } else if (leaderId === undefined) {
-    reasons.push("it does not know a leader");
+    reasons.push("the node has no leader");
   } else if (leaderSilentMs >= LEADER_SILENT_MS) {
-    reasons.push(`it has heard no leader for ${secondsOf(leaderSilentMs)}`);
+    reasons.push(`no contact with a leader for ${secondsOf(leaderSilentMs)}`);
   } else if (awaitsVote) {
-    // Whoever restarts one node after the other must not take the next one yet: it may be one too many.
-    reasons.push("it is catching up, and has no vote yet");
+    // A rolling restart must not move on to the next node yet, or it could break quorum.
+    reasons.push("the node is catching up and is not a voter yet");
   }
   if (diskWaitMs >= DISK_HANG_MS && !hasRoom) {
-    reasons.push(`its log has waited for room on the disk for ${secondsOf(diskWaitMs)}`);
+    reasons.push(`the log has been waiting for disk space for ${secondsOf(diskWaitMs)}`);
   }
   if (loopOwedMs > LOOP_OWED_MS) {
-    reasons.push("its event loop was blocked for most of the last seconds");
+    reasons.push("the event loop was blocked for most of the last few seconds");
   }
   return reasons;
 }

@@ -15,18 +15,18 @@ async function afterTicks(delaysMs: readonly number[]): Promise<LoopWatch> {
 const free = (seconds: number): number[] => Array<number>(seconds * 100).fill(0);
 
 describe("LoopWatch", () => {
-  it("takes short delays for ordinary work", async () => {
+  it("ignores short delays", async () => {
     const watch = await afterTicks([5, 99, 20]);
     expect([watch.blockedMs, watch.owedMs]).toEqual([0, 0]);
   });
 
-  it("forgives a block after as long a time without one, and ten seconds at most", async () => {
+  it("forgets a stall after an equal unblocked time, or ten seconds at most", async () => {
     expect((await afterTicks([4_000, ...free(3)])).owedMs).toBe(1_000);
     expect((await afterTicks([60_000, ...free(6)])).owedMs).toBe(4_000);
     expect((await afterTicks([60_000, ...free(10)])).owedMs).toBe(0);
   });
 
-  it("owes more and more when it is blocked for most of the time", async () => {
+  it("accumulates blocked time while the loop is blocked more often than not", async () => {
     const most = Array.from({ length: 5 }, () => [3_000, ...free(1)]).flat();
     const watch = await afterTicks(most);
     expect(watch.owedMs).toBe(9_000);

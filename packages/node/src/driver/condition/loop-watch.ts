@@ -1,16 +1,16 @@
 import type { Clock } from "@d-engine/core";
 
-/** Less than this is ordinary work. */
+/** Shorter delays are normal work and do not count as stalls. */
 const delayMsMin = 100;
-/** Of what was lost, this much is remembered at most. */
+/** Upper limit of `owedMs`. */
 const owedMsMax = 10_000;
 
 /**
- * Measures how long the event loop was blocked, by ticks that came late: nobody was answered
- * meanwhile. A suspended process looks the same.
+ * Measures event-loop stalls by how late the ticks are. No request is served during a stall. A
+ * suspended process looks the same.
  */
 export class LoopWatch {
-  /** All of it since the start. */
+  /** Total blocked time since startup. */
   blockedMs = 0;
   readonly #clock: Clock;
   #tickedMs: number;
@@ -21,7 +21,7 @@ export class LoopWatch {
     this.#tickedMs = clock.nowMs();
   }
 
-  /** Returns by how much this tick is late; 0 for less than what ordinary work takes. */
+  /** Returns how late this tick is, or 0 if the delay is too short to count. */
   tick(lateMs: number): number {
     const nowMs = this.#clock.nowMs();
     const elapsedMs = nowMs - this.#tickedMs;
@@ -36,8 +36,8 @@ export class LoopWatch {
   }
 
   /**
-   * Blocked time that was not made up for by as much free time, up to ten seconds. It grows when
-   * the loop is blocked for more than half of the time.
+   * Blocked time minus the unblocked time since then, capped at ten seconds. It grows when the loop
+   * is blocked more than half of the time.
    */
   get owedMs(): number {
     return this.#owedMs;

@@ -1,71 +1,73 @@
 import type { NodeIdentity, RaftOptions } from "@d-engine/core";
 import type { LeaderSilence } from "../leadership/leader-silence.js";
-import { DiskFailover, type ReliefSetup } from "./disk-failover.js";
+import { DiskFailover, type DiskFailoverSetup } from "./disk-failover.js";
 import type { HealthFacts } from "./health.js";
 import { LoopWatch } from "./loop-watch.js";
 import { TurnWatch, type TurnWatchSetup } from "./turn-watch.js";
 
-export interface NodeConditionSetup extends ReliefSetup, TurnWatchSetup {
+export interface NodeConditionSetup extends DiskFailoverSetup, TurnWatchSetup {
   readonly storage: { readonly identity: Pick<NodeIdentity, "joinedAt"> };
   readonly raftOptions: Pick<RaftOptions, "autoPromote">;
   readonly silence: LeaderSilence;
 }
 
-/** A block of the event loop that people are told of. */
-const toldMsMin = 3_000;
+/** Event-loop stalls at least this long are logged. */
+const warnMsMin = 3_000;
 
-/** What keeps a node from its work: its disk, its event loop, a leader that is not heard. */
+/** Monitors what can impair a node: its disk, its event loop and its contact with the leader. */
 export class NodeCondition {
-  /** How long turns of the event loop are. */
+  /** Measures the duration of event-loop iterations. */
   readonly turns: TurnWatch;
   readonly #setup: NodeConditionSetup;
-  readonly #relief: DiskFailover;
+  readonly #failover: DiskFailover;
   readonly #loop: LoopWatch;
 
   constructor(setup: NodeConditionSetup) {
     this.#setup = setup;
-    this.#relief = new DiskFailover(setup);
+    this.#failover = new DiskFailover(setup);
     this.#loop = new LoopWatch(setup.clock);
     this.turns = new TurnWatch(setup);
   }
 
-  /** How long the event loop was blocked since the start, all in all. */
+  /** Total time the event loop has been blocked since startup. */
   get loopBlockedMs(): number {
     return this.#loop.blockedMs;
   }
 
-  /** Whether the disk has room for more than upkeep. */
+  /** Whether the disk has space for more than maintenance writes. */
   get hasRoom(): boolean {
     return this.#setup.loop.room.available;
   }
 
-  /** Whether new writes are refused for want of room: not while somebody else can take them. */
+  /** Whether a full disk makes this leader reject writes. False during a leadership transfer. */
   get refusesWrites(): boolean {
-    return !this.hasRoom && this.#setup.node.isLeader && !this.#relief.isUnderWay;
+    return !this.hasRoom && this.#setup.node.isLeader && !this.#failover.inProgress;
   }
 
-  /** Time has passed; the event loop was kept by something else for `lateMs`. */
+  /** Handles a tick that the event loop delayed by `lateMs`. */
   tick(lateMs = 0): void {
     this.turns.tick(lateMs);
     const blockedMs = this.#loop.tick(lateMs);
-    if (blockedMs >= toldMsMin) {
+    if (blockedMs >= warnMsMin) {
       const seconds = (blockedMs / 1_000).toFixed(1);
-      this.#setup.logger.warn(`the event loop was blocked for ${seconds} s: nobody was answered`);
+      this.#setup.logger.warn(
+        `the event loop was blocked for ${seconds} s; no requests were served`,
+      );
     }
-    this.#relief.review();
+    this.#failover.review();
   }
 
-  /** Returns whether new writes are refused from now on. */
+  /** Records a change in free disk space. Returns whether new writes are now rejected. */
   roomChanged(available: boolean): boolean {
     const { loop, logger } = this.#setup;
     loop.room.available = available;
-    if (available) logger.info("the disk has room again for the log; writes are accepted");
-    else logger.warn("the disk has no room for another log segment: this node takes no writes");
-    this.#relief.review();
+    if (available) logger.info("disk space for the log is available again; accepting writes");
+    else logger.warn("the disk has no room for another log segment: this node is rejecting writes");
+    this.#failover.review();
     return this.refusesWrites;
   }
 
-  /** All but the state of the node, and whether it takes part. */
+  /** Returns the health inputs, except the lifecycle state and the bootstrap status. */
   facts(): Omit<HealthFacts, "state" | "waitsFor"> {
     const { node, clock, loop, silence } = this.#setup;
     const { role, leaderId, leaderReady } = node.status();
@@ -81,12 +83,12 @@ export class NodeCondition {
     };
   }
 
-  /** As in `HealthFacts`. Leaders see to an odd number of voters (rule R12). */
+  /** See `HealthFacts.awaitsVote`. Leaders promote learners to keep the voter count odd. */
   get awaitsVote(): boolean {
     const { node, storage, raftOptions } = this.#setup;
     const { id: self, last, configuration } = node.status();
     if (!raftOptions.autoPromote) return false;
-    // It does not even know yet who the members are.
+    // The node has not yet received the entry that added it, so it cannot know the members.
     if (last.index < storage.identity.joinedAt) return true;
     const { members } = configuration;
     const isPromotable = members.some(({ id, status }) => id === self && status === "promotable");

@@ -4,32 +4,29 @@ export interface TurnWatchSetup {
   readonly clock: Clock;
   readonly logger: Logger;
   /**
-   * CPU time that the process has used, in milliseconds. A process that was suspended, or kept
-   * waiting for a processor, used none, and its turn was not long. Without it time alone counts.
+   * Returns the CPU time used by the process, in milliseconds, so that a suspended or CPU-starved
+   * process is not mistaken for a long iteration. If omitted, elapsed time is used.
    */
   readonly cpuMs?: (() => number) | undefined;
 }
 
-/** What waits for a turn that is longer comes late: heartbeats, votes, answers. */
+/** An event-loop iteration longer than this delays heartbeats, votes and responses. */
 export const LONG_TURN_MS = 50;
-/** People are told of one in this time, and of how many there were. */
-const toldEveryMs = 10_000;
+/** Minimum interval between warnings. Each warning counts those that were suppressed. */
+const warnIntervalMs = 10_000;
 
-/**
- * Measures turns of the event loop by how late ticks are that one of them keeps from coming, and says
- * what the long ones were spent on.
- */
+/** Times event-loop iterations by how late ticks are, and logs the causes of long ones. */
 export class TurnWatch {
-  /** The longest since the start. */
+  /** The longest iteration since startup. */
   longestMs = 0;
-  /** How many were longer than `LONG_TURN_MS`. */
+  /** Number of iterations longer than `LONG_TURN_MS`. */
   longTurns = 0;
   readonly #setup: TurnWatchSetup;
   #cpuMs: number;
   #work: WorkDone = workDone();
-  #toldMs = Number.NEGATIVE_INFINITY;
-  /** Long ones since people were told of one. */
-  #untold = 0;
+  #warnedMs = Number.NEGATIVE_INFINITY;
+  /** Long iterations since the last warning. */
+  #suppressed = 0;
 
   constructor(setup: TurnWatchSetup) {
     this.#setup = setup;
@@ -47,22 +44,22 @@ export class TurnWatch {
 
   #long(turnMs: number, nowMs: number): void {
     this.longTurns += 1;
-    if (nowMs - this.#toldMs < toldEveryMs) {
-      this.#untold += 1;
+    if (nowMs - this.#warnedMs < warnIntervalMs) {
+      this.#suppressed += 1;
       return;
     }
     const others =
-      this.#untold === 0 ? "" : `; there were ${this.#untold} more since the last such line`;
-    const line = `a turn of the event loop took ${Math.round(turnMs)} ms: ${this.#causes()}${others}`;
+      this.#suppressed === 0 ? "" : `; ${this.#suppressed} more since the last warning`;
+    const line = `an event-loop iteration took ${Math.round(turnMs)} ms: ${this.#causes()}${others}`;
     this.#setup.logger.warn(line);
-    this.#toldMs = nowMs;
-    this.#untold = 0;
+    this.#warnedMs = nowMs;
+    this.#suppressed = 0;
   }
 
   #causes(): string {
     const causes = workSince(this.#work).slice(0, causesMax);
     if (causes.length === 0) {
-      return "no work of the node, but the program that it runs in, or the collection of garbage";
+      return "application code or garbage collection, not d-engine";
     }
     return causes.map(([kind, steps]) => `${kind} (${Math.ceil(steps)} steps)`).join(", ");
   }

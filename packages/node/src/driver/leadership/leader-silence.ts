@@ -5,17 +5,17 @@ export interface LeaderSilenceSetup {
   readonly transport: Transport;
   readonly clock: Clock;
   readonly electionTimeoutMs: number;
-  /** Told each time that the members are greeted. */
+  /** Called each time the node contacts the members. */
   readonly onLeaderSilence?: (() => void) | undefined;
 }
 
-/** Silence of this many election timeouts is more than an election takes, even an unlucky one. */
+/** Election timeouts of silence before acting. Even an unlucky election takes less. */
 const silentTimeouts = 5;
 
 /**
- * Lets a node that has not heard a leader for long show itself to the members. A leader tells a
- * removed node of its removal for an election timeout and no longer (rule R12); whoever was away
- * then would wait for ever, as a learner calls nobody by itself.
+ * Makes a node contact the members when it has not heard from a leader for a long time. A leader
+ * notifies a removed node for only one election timeout. A learner that was down during that time
+ * would otherwise wait forever, because learners never initiate calls.
  */
 export class LeaderSilence {
   readonly #setup: LeaderSilenceSetup;
@@ -28,7 +28,7 @@ export class LeaderSilence {
     this.#heardMs = this.#sinceMs;
   }
 
-  /** How long no leader was heard; 0 of a node that leads. A learner never gives its leader up. */
+  /** Time since a leader was last heard, or 0 on a leader. Learners never time out a leader. */
   get leaderMs(): number {
     return this.#setup.clock.nowMs() - this.#heardMs;
   }
@@ -37,7 +37,7 @@ export class LeaderSilence {
     if (kind === "appendEntries" || kind === "installSnapshot") this.#heard();
   }
 
-  /** Called every now and then. Asks at most once in as many election timeouts. */
+  /** Called periodically. Contacts the members once per `silentTimeouts` election timeouts. */
   review(): void {
     const { node, transport, clock, electionTimeoutMs, onLeaderSilence } = this.#setup;
     if (node.isLeader) this.#heard();

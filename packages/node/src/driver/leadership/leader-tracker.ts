@@ -3,8 +3,8 @@ import type { LeaderInfo } from "@d-engine/client";
 export type LeaderListener = (leader: LeaderInfo | undefined) => void;
 
 /**
- * Who leads and can serve, as this node knows it, and who wants to hear of changes. Listeners are
- * called once for each change, never twice with equal values, and a last time when the node ends.
+ * Tracks the current ready leader as seen by this node. Listeners are called once per change, never
+ * twice with the same value, and one last time when the node stops.
  */
 export class LeaderTracker {
   #current: LeaderInfo | undefined;
@@ -15,12 +15,12 @@ export class LeaderTracker {
     return this.#current;
   }
 
-  /** The node has ended: there will be no leader, and no further call. */
+  /** Whether the node has stopped, after which listeners are never called again. */
   get ended(): boolean {
     return this.#ended;
   }
 
-  /** Calls back on every change from now on; the returned function ends that. */
+  /** Calls `listener` on every future change. Returns an unsubscribe function. */
   subscribe(listener: LeaderListener): () => void {
     this.#listeners.add(listener);
     return () => {

@@ -13,15 +13,15 @@ export interface LeadershipSetup {
   readonly observer?: DriverObserver | undefined;
 }
 
-/** Tells a tracker, and people, who leads: a leader counts from when it can serve. */
+/** Reports leader changes to the tracker and the logger. A leader counts once it can serve. */
 export class Leadership {
   readonly #node: RaftNode;
   readonly #tracker: LeaderTracker;
   readonly #setup: LeadershipSetup;
   readonly #log: RoleLog;
-  /** Who led last, also while nobody does. */
+  /** The most recent leader, kept even while there is none. */
   #lastLeader: LeaderInfo | undefined;
-  /** This node leads, but its noop is not applied: it must be asked again after each step. */
+  /** True while this node leads but has not applied its noop. Rechecked after each step. */
   #becomingReady = false;
 
   constructor(tracker: LeaderTracker, setup: LeadershipSetup) {
@@ -51,7 +51,7 @@ export class Leadership {
     this.#tracker.update(leader);
   }
 
-  /** For itself, a node knows when its noop is applied. */
+  /** Returns the known leader, counting this node only once it has applied its noop. */
   #usable(): LeaderInfo | undefined {
     const { leaderId, term } = this.#node;
     if (leaderId === undefined) return undefined;
@@ -63,7 +63,7 @@ export class Leadership {
   }
 }
 
-/** Where the leader is, as far as the node knows. */
+/** Returns the leader's ID and address, if the node knows them. */
 export function leaderHintOf(node: RaftNode, places: MemberPlaces): LeaderHint | undefined {
   const { leaderId, configuration } = node;
   if (leaderId === undefined) return undefined;

@@ -11,8 +11,8 @@ export interface ReadyLeaderParts {
 }
 
 /**
- * The leader, as long as other nodes may be restarted for all that this one knows: `undefined` while it is
- * about to get a vote that the cluster needs.
+ * Reports the leader only when this node considers it safe to restart other nodes. The value is
+ * `undefined` while this node is a learner whose promotion the cluster needs.
  */
 export class ReadyLeader implements ChangeSource<LeaderInfo | undefined> {
   readonly #parts: ReadyLeaderParts;
@@ -29,7 +29,7 @@ export class ReadyLeader implements ChangeSource<LeaderInfo | undefined> {
     return this.#parts.leader.ended;
   }
 
-  /** Whether only that vote is missing. */
+  /** Whether there is a leader and only this node's promotion is pending. */
   get awaitsVote(): boolean {
     const { leader, condition } = this.#parts;
     return leader.current !== undefined && condition.awaitsVote;

@@ -7,7 +7,7 @@ interface Line {
   readonly fields: LogFields | undefined;
 }
 
-/** A logger that keeps what is said of roles. */
+/** Creates a logger that collects role change lines. */
 function roleLines() {
   const lines: Line[] = [];
   const keep = (message: string, fields?: LogFields): void => {
@@ -17,14 +17,15 @@ function roleLines() {
 }
 
 describe("RoleLog", () => {
-  it("tells each change of role once, with its reason in words and as fields", async () => {
+  it("logs each role change once, with its reason as text and as fields", async () => {
     const { lines, logger } = roleLines();
     const { clock } = await startKvNode({ logger });
     await clock.advance(1_000);
     const fields = { event: "roleChange", node: 1, term: 1 };
     expect(lines).toEqual([
       {
-        message: "candidate in term 1, no leader: nobody leads, and it votes alone",
+        message:
+          "candidate in term 1, no leader: no leader is known, and this node is the only voter",
         fields: { ...fields, role: "candidate", leader: null, reason: "electionTimeout" },
       },
       {
@@ -34,7 +35,7 @@ describe("RoleLog", () => {
     ]);
   });
 
-  it("tells of pre-votes that go on and on ever more seldom", async () => {
+  it("logs repeated pre-votes less and less often", async () => {
     const { lines, logger } = roleLines();
     const { clock, node } = await startKvNode({ logger, voters: ["a:1", "b:2", "c:3"] });
     await clock.advance(120_000);
@@ -42,11 +43,11 @@ describe("RoleLog", () => {
     expect(roleChanges).toBeGreaterThan(60);
     expect(lines).toHaveLength(Math.floor(Math.log2(roleChanges)) + 1);
     expect(lines.slice(0, 3).map(({ message }) => message)).toEqual([
-      "preCandidate in term 0, no leader: no leader heard for 1501 ms",
-      "preCandidate in term 0, no leader: no leader heard for 3002 ms, and no answer from 2, 3 " +
-        "(2 times since a leader was known)",
-      "preCandidate in term 0, no leader: no leader heard for 6004 ms, and no answer from 2, 3 " +
-        "(4 times since a leader was known)",
+      "preCandidate in term 0, no leader: no contact with a leader for 1501 ms",
+      "preCandidate in term 0, no leader: no contact with a leader for 3002 ms, and no response from 2, " +
+        "3 (2 times since the last known leader)",
+      "preCandidate in term 0, no leader: no contact with a leader for 6004 ms, and no response from 2, " +
+        "3 (4 times since the last known leader)",
     ]);
   });
 });

@@ -1,14 +1,13 @@
 import type { Logger, NodeId, RoleChange, RoleChangeCode } from "@d-engine/core";
 
 /**
- * Writes one line for each change of role, saying why. A node that finds no leader asks for one
- * again and again, for days if need be: while that lasts, what repeats itself is told the first
- * time, the second, the fourth, and so on.
+ * Logs each role change with its reason. A node without a leader may keep campaigning for days, so
+ * a repeated change is logged only the first, second, fourth time, and so on.
  */
 export class RoleLog {
   readonly #node: NodeId;
   readonly #logger: Logger;
-  /** How often each thing has happened since a leader was known. */
+  /** Occurrences of each reason since a leader was last known. */
   readonly #repeated = new Map<RoleChangeCode, number>();
 
   constructor(node: NodeId, logger: Logger) {
@@ -22,7 +21,7 @@ export class RoleLog {
     if (leaderId === undefined) this.#repeated.set(code, times);
     if (!isPowerOfTwo(times)) return;
     const follows = leaderId === undefined ? "no leader" : `leader ${leaderId}`;
-    const again = times === 1 ? "" : ` (${times} times since a leader was known)`;
+    const again = times === 1 ? "" : ` (${times} times since the last known leader)`;
     this.#logger.info(`${role} in term ${term}, ${follows}: ${reason}${again}`, {
       event: "roleChange",
       node: this.#node,

@@ -1,7 +1,7 @@
 import type { Logger } from "@d-engine/core";
 import { isEngineError, type NodeId, type PeerStatus, type RaftStatus } from "@d-engine/core";
 
-/** A node may stop without a successor, too: the others then elect one by themselves. */
+/** Tries to transfer leadership. A failure is only logged, as the others can hold an election. */
 export async function handOver(
   node: { transferLeadership(target: NodeId): Promise<void> },
   successor: NodeId,
@@ -11,13 +11,14 @@ export async function handOver(
     await node.transferLeadership(successor);
   } catch (error) {
     if (!isEngineError(error)) throw error;
-    logger.info(`closing without handing leadership over: ${error.message}`);
+    logger.info(`closing without transferring leadership: ${error.message}`);
   }
 }
 
 /**
- * The voter that could lead soonest: replicating, heard lately, and with the longest log, of those
- * that are accepted. `undefined` on a node that does not lead, or leads nobody who could follow it.
+ * Picks the voter that could take over soonest: the one with the longest log among those that are
+ * replicating, recently heard from and pass `accepts`. Returns `undefined` if this node is not the
+ * leader or no voter qualifies.
  */
 export function successorOf(
   status: RaftStatus,
@@ -36,5 +37,5 @@ export function successorOf(
   return candidates[0]?.id;
 }
 
-/** A peer silent for longer would most likely not take over. */
+/** A peer that has been silent for longer is unlikely to take over. */
 const silentMsMax = 1000;

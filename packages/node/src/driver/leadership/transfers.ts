@@ -5,11 +5,11 @@ interface Waiting {
   readonly reject: (error: Error) => void;
 }
 
-/** Transfers of leadership that callers wait for. The core ends each of them, in time. */
+/** Pending leadership transfers. The core completes or times out each one. */
 export class Transfers {
   readonly #waiting = new Map<RequestId, Waiting>();
 
-  /** Asks the core to hand over; settles by `transferred` or `refused`. */
+  /** Asks the core to transfer leadership. `transferred` or `refused` settles the promise. */
   start(requestId: RequestId, target: NodeId, post: (event: InputEvent) => void): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#waiting.set(requestId, { resolve, reject });
@@ -22,7 +22,7 @@ export class Transfers {
     this.#waiting.delete(requestId);
   }
 
-  /** False when `requestId` is not a transfer. */
+  /** Returns false if `requestId` is not a transfer. */
   refused(requestId: RequestId, error: Error): boolean {
     const waiting = this.#waiting.get(requestId);
     this.#waiting.delete(requestId);

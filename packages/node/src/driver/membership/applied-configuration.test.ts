@@ -30,7 +30,7 @@ const entry = (index: number, change?: MembershipChange): Entry => ({
 const ids = ({ current }: AppliedConfiguration) => current.members.map(({ id }) => id);
 
 describe("AppliedConfiguration.follow", () => {
-  it("follows the changes of the log and says which entry made the current one", () => {
+  it("applies membership changes and records the entry that made the current configuration", () => {
     const applied = new AppliedConfiguration(one);
     expect(applied.follow(entry(1))).toBe(false);
     expect(applied.follow(entry(2, add(2)))).toBe(true);
@@ -39,7 +39,7 @@ describe("AppliedConfiguration.follow", () => {
     expect(applied.current.logId).toEqual({ term: 1, index: 3 });
   });
 
-  it("does not repeat a change that a newer snapshot holds already", () => {
+  it("skips a change that a newer snapshot already includes", () => {
     const applied = new AppliedConfiguration(one);
     applied.replace({ ...one, logId: { term: 1 as Term, index: 5 as LogIndex } });
     expect(applied.follow(entry(4, add(2)))).toBe(false);
@@ -48,7 +48,7 @@ describe("AppliedConfiguration.follow", () => {
     expect(ids(applied)).toEqual([1, 3]);
   });
 
-  it("stops at a leave outside of a joint configuration (rule R12)", () => {
+  it("throws on leaveJoint outside a joint configuration", () => {
     const applied = new AppliedConfiguration(one);
     expect(() => applied.follow(entry(1, { kind: "leaveJoint" }))).toThrow(/leav/);
   });

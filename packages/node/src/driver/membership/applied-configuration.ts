@@ -1,14 +1,13 @@
 import { changeConfiguration, type Entry, type MembershipConfiguration } from "@d-engine/core";
 
 /**
- * The configuration as of the entry applied last. The core is ahead of it, as a change takes effect
- * there when it is appended; this one is committed, so it is what snapshots hold (scenario 28) and
- * what others are told.
+ * The configuration as of the last applied entry. The core may be ahead, because it adopts a change
+ * on append. This one is committed, so it is the one stored in snapshots and published.
  */
 export class AppliedConfiguration {
   #current: MembershipConfiguration;
 
-  /** `start` is a snapshot's, or that of the bootstrap. */
+  /** `start` is the configuration of a snapshot, or the bootstrap configuration. */
   constructor(start: MembershipConfiguration) {
     this.#current = start;
   }
@@ -18,10 +17,10 @@ export class AppliedConfiguration {
   }
 
   /**
-   * Takes in an applied entry; true when it changed the members. An entry that is part of the
-   * current configuration changes nothing, as behind a snapshot that is newer than the log's start.
+   * Processes an applied entry and returns whether it changed the members. Entries that the current
+   * configuration already includes are ignored, which happens when a snapshot overlaps the log.
    *
-   * @throws InvariantViolation for a change that no leader can have proposed (rule R12)
+   * @throws InvariantViolation for a change that no leader could have proposed
    */
   follow({ term, index, payload }: Entry): boolean {
     if (payload.kind !== "config" || index <= this.#current.logId.index) return false;
@@ -29,7 +28,7 @@ export class AppliedConfiguration {
     return true;
   }
 
-  /** Takes over that of an installed snapshot. */
+  /** Adopts the configuration of an installed snapshot. */
   replace(configuration: MembershipConfiguration): void {
     this.#current = configuration;
   }

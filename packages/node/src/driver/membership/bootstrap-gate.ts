@@ -1,41 +1,41 @@
 import type { EngineError, Entry, MembershipConfiguration, Term } from "@d-engine/core";
 
-/** What is asked of a node that may not take part yet. */
+/** The operations that a `BootstrapGate` needs from its node. */
 export interface WaitingNode {
   term(): Term;
-  /** The members as they are applied there. */
+  /** Returns the node's applied configuration. */
   configuration(): MembershipConfiguration;
-  /** Votes for nobody in this term, nor in any before. */
+  /** Prevents the node from voting in this term or any earlier one. */
   abstain(term: Term): void;
-  /** Ends the node, as it must never take part. */
+  /** Stops a node that must never participate. */
   expel(error: EngineError): void;
 }
 
 /**
- * Whether a node may take part in its cluster yet. As long as it may not, it neither votes nor campaigns,
- * takes no entries, and serves nobody.
+ * Decides whether a node may participate in its cluster yet. Until then, the node does not vote,
+ * campaign, accept entries or serve requests.
  */
 export interface BootstrapGate {
-  /** What calls are refused with at this moment; `undefined` once it takes part. */
+  /** The error that calls are rejected with, or `undefined` once the node participates. */
   readonly refusal: EngineError | undefined;
-  /** The node runs. */
+  /** Called when the node has started. */
   begin(node: WaitingNode): void;
-  /** The node has ended. */
+  /** Called when the node has stopped. */
   end(): void;
-  /** These entries are in the log, committed or not. */
+  /** Called with entries added to the log, committed or not. */
   logged(entries: readonly Entry[]): void;
-  /** Whether a leader may take commands of clients now. */
+  /** Whether a leader may accept client commands now. */
   readonly takesCommands: boolean;
   /**
-   * Resolves when it may.
+   * Resolves once a leader may accept client commands.
    *
-   * @throws EngineError `CLUSTER_UNAVAILABLE` after `timeoutMs`, with what is missing
+   * @throws EngineError `CLUSTER_UNAVAILABLE` after `timeoutMs`, stating what is missing
    */
   whenTakingCommands(timeoutMs: number): Promise<void>;
 }
 
-/** Of a node that nothing keeps from taking part. */
-export const TAKES_PART: BootstrapGate = {
+/** A gate that is always open. */
+export const OPEN_GATE: BootstrapGate = {
   refusal: undefined,
   begin: () => undefined,
   end: () => undefined,

@@ -14,7 +14,7 @@ const recordsOf = (places: Record<number, { address: string; zone: string }>) =>
   onPlaced: undefined,
 });
 
-it("shows members, and those that leave, at their present addresses and in their zones", () => {
+it("shows current and leaving members with their latest addresses and zones", () => {
   const places = new MemberPlaces(
     recordsOf({ 1: { address: "new:1", zone: "a" }, 3: { address: "new:3", zone: "" } }),
   );
@@ -27,12 +27,12 @@ it("shows members, and those that leave, at their present addresses and in their
   expect(outgoingVoters).toEqual([1, 2, 3]);
 });
 
-it("shows the configuration itself while nobody has moved", () => {
+it("returns the same configuration object if no member has moved", () => {
   expect(new MemberPlaces(recordsOf({})).shown(configuration)).toBe(configuration);
   expect(new MemberPlaces(undefined).shown(configuration)).toBe(configuration);
 });
 
-it("shows clients where members are that have moved and were reached, recorded or not", () => {
+it("shows clients a new address once it has been reached, even if it is not recorded", () => {
   const said = { 1: { address: "newer:1", zone: "" }, 2: { address: "unreached:2", zone: "" } };
   const places = new MemberPlaces(recordsOf({ 1: { address: "new:1", zone: "" } }), {
     announced: (id) => (said as Record<number, { address: string; zone: string }>)[id],

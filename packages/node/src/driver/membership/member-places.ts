@@ -1,26 +1,27 @@
 import type { Member, MembershipConfiguration, NodeId } from "@d-engine/core";
 
-/** Where members are, as they have said since they were added. */
+/** The addresses and zones recorded for members since they were added. */
 export interface PlaceRecords {
-  /** `undefined` for a member that is where its configuration says. */
+  /** Returns `undefined` for a member that is still at its configured address. */
   placeOf(id: NodeId): { readonly address: string; readonly zone: string } | undefined;
-  /** Called after a record was added or changed, in the turn in which that is applied. */
+  /** Called synchronously when applying an entry adds or changes a record. */
   onPlaced: (() => void) | undefined;
 }
 
-/** Where members say that they are at this moment, before anybody has recorded it. */
+/** The addresses that members currently announce, which may not be recorded yet. */
 export interface AnnouncedPlaces {
-  /** `undefined`: it does not say. */
+  /** Returns `undefined` if the member has announced no address. */
   announced(id: NodeId): { readonly address: string; readonly zone: string } | undefined;
-  /** Whether that was found to be true, by this node of others, and by others of this node. */
+  /** Whether the member, which may be this node, was actually reached at the address. */
   isReachedAt(id: NodeId, address: string): boolean;
 }
 
 type PlaceOf = (member: Member) => { readonly address: string; readonly zone: string } | undefined;
 
 /**
- * Shows configurations with the present addresses and zones of their members. The log keeps the address under
- * which a member was added, because the contract has no change for another one (rule R4).
+ * Overlays configurations with the current addresses and zones of their members. A configuration
+ * keeps the address that a member was added with, because the wire protocol has no membership
+ * change that updates an address.
  */
 export class MemberPlaces {
   readonly #records: PlaceRecords | undefined;
@@ -31,22 +32,23 @@ export class MemberPlaces {
     this.#announced = announced;
   }
 
-  /** Calls `listener` whenever a recorded place has changed. */
+  /** Calls `listener` whenever a recorded address or zone changes. */
   set onChange(listener: () => void) {
     if (this.#records !== undefined) this.#records.onPlaced = listener;
   }
 
   /**
-   * For clients: also with what is not recorded yet. While a member is away that might not know such records,
-   * nothing is, and the others may have moved. The same object if every member is where the configuration says.
+   * Returns the view for clients, which includes unrecorded addresses. Those matter because nothing
+   * is recorded while a member that might not support address records is down. Returns the same
+   * object if no member has moved.
    */
   shown(configuration: MembershipConfiguration): MembershipConfiguration {
-    return withPlaces(configuration, this.#present);
+    return withAddresses(configuration, this.#present);
   }
 
-  /** As the log has it. */
+  /** Returns the configuration with only the addresses recorded in the log. */
   recorded(configuration: MembershipConfiguration): MembershipConfiguration {
-    return withPlaces(configuration, this.#recorded);
+    return withAddresses(configuration, this.#recorded);
   }
 
   readonly #recorded: PlaceOf = ({ id }) => this.#records?.placeOf(id);
@@ -54,13 +56,14 @@ export class MemberPlaces {
   readonly #present: PlaceOf = (member) => {
     const { id } = member;
     const recorded = this.#recorded(member);
-    const said = this.#announced?.announced(id);
-    if (said === undefined || said.address === (recorded ?? member).address) return recorded;
-    return this.#announced?.isReachedAt(id, said.address) ? said : recorded;
+    const announced = this.#announced?.announced(id);
+    if (announced === undefined || announced.address === (recorded ?? member).address)
+      return recorded;
+    return this.#announced?.isReachedAt(id, announced.address) ? announced : recorded;
   };
 }
 
-function withPlaces(
+function withAddresses(
   configuration: MembershipConfiguration,
   placeOf: PlaceOf,
 ): MembershipConfiguration {

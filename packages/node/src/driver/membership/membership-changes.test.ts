@@ -27,7 +27,7 @@ const entry = (index: number, term: number): Entry => ({
 });
 const settled = () => new Promise((resolve) => setImmediate(resolve));
 
-/** One change that the core took in at entry 5 of term 2. */
+/** Starts a change that the core has proposed at index 5 in term 2. */
 function proposed(changes = new MembershipChanges(), signal?: AbortSignal) {
   const posted: InputEvent[] = [];
   const requestId = 1 as RequestId;
@@ -42,7 +42,7 @@ function proposed(changes = new MembershipChanges(), signal?: AbortSignal) {
 }
 
 describe("MembershipChanges", () => {
-  it("resolve with the configuration when the entry is applied", async () => {
+  it("resolves with the configuration when the entry is applied", async () => {
     const { changes, call } = proposed();
     changes.applied(entry(4, 2), simple);
     await settled();
@@ -53,26 +53,26 @@ describe("MembershipChanges", () => {
     expect(changes.gauge.count).toBe(0);
   });
 
-  it("of several voters resolve when the joint configuration is left (scenario 26)", async () => {
+  it("resolves a change of several voters when the joint configuration ends", async () => {
     const { changes, call } = proposed();
     changes.applied(entry(5, 2), joint);
     changes.applied(entry(6, 2), joint);
     await settled();
     expect(told(call())).toBe("pending");
-    // Another leader may be the one that leaves it.
+    // A different leader may end the joint configuration.
     changes.applied(entry(7, 3), simple);
     await settled();
     expect(call()).toEqual({ kind: "resolved", value: simple });
   });
 
-  it("have no effect once a later leader committed another entry in their place", async () => {
+  it("rejects a change once a later leader commits a conflicting entry", async () => {
     const { changes, call } = proposed();
     changes.applied(entry(4, 3), simple);
     await settled();
     expect(told(call())).toBe("PROPOSE_FAILED rejected");
   });
 
-  it("have no effect either when what stands in their place is of an older term (figure 8)", async () => {
+  it("rejects a change replaced by an entry from an older term (Raft figure 8)", async () => {
     const { changes, call } = proposed();
     changes.applied(entry(4, 1), simple);
     await settled();
@@ -82,7 +82,7 @@ describe("MembershipChanges", () => {
     expect(told(call())).toBe("PROPOSE_FAILED rejected");
   });
 
-  it("survive the loss of leadership when the next leader commits them", async () => {
+  it("resolves a change that the next leader commits", async () => {
     const { changes, call } = proposed();
     changes.applied(entry(4, 2), simple);
     changes.applied(entry(5, 2), simple);
@@ -91,7 +91,7 @@ describe("MembershipChanges", () => {
     expect(told(call())).toBe("resolved");
   });
 
-  it("are of unknown outcome when their time is over, the log was replaced, or the node ends", async () => {
+  it("reports an unknown outcome on timeout, snapshot install or shutdown", async () => {
     const late = proposed();
     late.changes.expire(99);
     late.changes.expire(100);
@@ -112,7 +112,7 @@ describe("MembershipChanges", () => {
     ]);
   });
 
-  it("refused by the core end with its reason; other ids are not theirs", async () => {
+  it("rejects with the core's refusal and ignores unknown request IDs", async () => {
     const changes = new MembershipChanges();
     const requestId = 9 as RequestId;
     const change = { kind: "removeNode", nodeId: 3 as NodeId } as const;
@@ -125,7 +125,7 @@ describe("MembershipChanges", () => {
     expect(changes.proposed(requestId, 1 as Term, 1 as LogIndex)).toBe(false);
   });
 
-  it("that are aborted are forgotten", async () => {
+  it("forgets an aborted change", async () => {
     const controller = new AbortController();
     const { changes, call } = proposed(new MembershipChanges(), controller.signal);
     controller.abort("enough");

@@ -14,7 +14,7 @@ import { expireWaiters, Gauge, Waiter } from "../waiter.js";
 export interface MembershipRequest {
   readonly requestId: RequestId;
   readonly change: MembershipChange;
-  /** Refused when the members are of another version; `undefined` takes any. */
+  /** The expected configuration version, or `undefined` to accept any. */
   readonly version: LogIndex | undefined;
   readonly deadlineMs: number;
   readonly signal: CancelSignal | undefined;
@@ -24,21 +24,21 @@ interface Proposed {
   readonly waiter: Waiter<MembershipConfiguration>;
   readonly term: Term;
   readonly index: LogIndex;
-  /** The entry is applied; the leave of the joint configuration that it made is not. */
+  /** True once the entry is applied, until the joint configuration that it created ends. */
   joint: boolean;
 }
 
 /**
- * Changes of the members that callers wait for: until their entry is applied, and for a joint one
- * until its leave is, as only then the change is done. The core lets through one at a time, so
- * only those that a lost leader left behind ever gather, until their deadlines.
+ * Tracks pending membership changes until their entry is applied and any joint configuration has
+ * ended. The core allows one change at a time, so changes accumulate only after a loss of
+ * leadership, and only until their deadlines.
  */
 export class MembershipChanges {
   readonly gauge = new Gauge();
   readonly #asked = new Map<RequestId, Waiter<MembershipConfiguration>>();
   #proposed: Proposed[] = [];
 
-  /** Asks the core; resolves with the configuration that the change made. */
+  /** Submits the change to the core and resolves with the resulting configuration. */
   start(
     request: MembershipRequest,
     post: (event: InputEvent) => void,
@@ -50,7 +50,7 @@ export class MembershipChanges {
     return waiter.promise as Promise<MembershipConfiguration>;
   }
 
-  /** False when `requestId` is not a change of the members. */
+  /** Returns false if `requestId` is not a membership change. */
   proposed(requestId: RequestId, term: Term, index: LogIndex): boolean {
     const waiter = this.#asked.get(requestId);
     if (waiter === undefined) return false;
@@ -59,7 +59,7 @@ export class MembershipChanges {
     return true;
   }
 
-  /** False when `requestId` is not a change of the members. */
+  /** Returns false if `requestId` is not a membership change. */
   refused(requestId: RequestId, error: Error): boolean {
     const waiter = this.#asked.get(requestId);
     this.#asked.delete(requestId);
@@ -67,7 +67,7 @@ export class MembershipChanges {
     return waiter !== undefined;
   }
 
-  /** Called for every applied entry in log order, with the configuration as of it. */
+  /** Called for every applied entry in log order, with the configuration as of that entry. */
   applied(entry: Entry, configuration: MembershipConfiguration): void {
     if (this.#proposed.length === 0) return;
     this.#proposed = this.#proposed.filter((proposed) => {
@@ -77,19 +77,20 @@ export class MembershipChanges {
         if (!proposed.joint) waiter.complete(configuration);
         return proposed.joint;
       }
-      // A later leader committed an entry at or before ours, or any leader's entry stands in our
-      // place, which may be of an older term too (figure 8): ours never can commit (paper §5.3).
+      // Our entry can never commit (Raft §5.3): either a later leader committed an entry at or
+      // before its index, or a different entry holds its index, possibly from an older term (figure
+      // 8).
       if (entry.term <= term && entry.index < index) return true;
       waiter.fail(overwritten(proposed, entry));
       return false;
     });
   }
 
-  /** A snapshot replaced the log up to `index`: what came of a change in it cannot be told. */
+  /** Fails changes whose outcome is unknown because a snapshot replaced the log up to `index`. */
   skipped(index: LogIndex): void {
     const error = new EngineError(
       "OUTCOME_UNKNOWN",
-      `a snapshot up to entry ${index} replaced the log that held this change of the members`,
+      `a snapshot up to entry ${index} replaced the log that contained this membership change`,
     );
     this.#proposed = this.#proposed.filter(({ waiter, index: at, joint }) => {
       if (at > index && !joint) return true;
@@ -98,7 +99,7 @@ export class MembershipChanges {
     });
   }
 
-  /** Ends what is due or was given up. The core answers at once, so all of it is proposed. */
+  /** Removes expired and aborted changes. The core replies synchronously, so all are proposed. */
   expire(nowMs: number): void {
     if (this.#proposed.length === 0) return;
     expireWaiters(
@@ -109,7 +110,7 @@ export class MembershipChanges {
     this.#proposed = this.#proposed.filter(({ waiter }) => waiter.open);
   }
 
-  /** Ends every wait: `asked` for what the core has not answered, `proposed` for what it took. */
+  /** Fails all changes: with `asked` if the core has not replied yet, otherwise with `proposed`. */
   failAll(asked: Error, proposed: Error): void {
     for (const waiter of this.#asked.values()) waiter.fail(asked);
     for (const { waiter } of this.#proposed) waiter.fail(proposed);
@@ -117,7 +118,7 @@ export class MembershipChanges {
     this.#proposed = [];
   }
 
-  /** What everyone who waits at this moment was given. */
+  /** Returns the promises of all pending changes. */
   promises(): Promise<unknown>[] {
     return [...this.#asked.values(), ...this.#proposed.map(({ waiter }) => waiter)].map(
       ({ promise }) => promise,
@@ -132,15 +133,15 @@ function asIs(configuration: MembershipConfiguration): MembershipConfiguration {
 function overwritten({ term, index }: Proposed, entry: Entry): EngineError {
   return new EngineError(
     "PROPOSE_FAILED",
-    `proposed in term ${term} at entry ${index}, but an entry of term ${entry.term} was committed ` +
-      `at ${entry.index}: the members are not changed by it, ask again`,
+    `membership change proposed at entry ${index} in term ${term} had no effect, because ` +
+      `entry ${entry.index} was committed in term ${entry.term}; retry the change`,
   );
 }
 
 function expired(): EngineError {
   return new EngineError(
     "OUTCOME_UNKNOWN",
-    "timed out after the change of the members was proposed: it may still take effect, look at " +
-      "the members before asking again",
+    "timed out after the membership change was proposed; it may still take effect, so " +
+      "check the member list before retrying",
   );
 }

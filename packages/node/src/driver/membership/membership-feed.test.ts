@@ -7,7 +7,7 @@ const configuration = (index: number) =>
   ({ logId: { index }, members: [] }) as unknown as MembershipConfiguration;
 
 describe("MembershipFeed", () => {
-  it("tells of each change once, and of none to who came after it or has left", async () => {
+  it("delivers each change once, skipping listeners that subscribed later or unsubscribed", async () => {
     const clock = new VirtualClock();
     const feed = new MembershipFeed(clock);
     const heard: string[] = [];
@@ -16,7 +16,7 @@ describe("MembershipFeed", () => {
     subscribe("first");
     const leave = subscribe("leaving");
     feed.publish(configuration(3));
-    subscribe("second"); // sees 3 as the present one
+    subscribe("second"); // already sees configuration 3 as current
     feed.publish(configuration(4));
     leave();
     await clock.advance(0);

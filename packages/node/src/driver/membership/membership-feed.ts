@@ -2,28 +2,28 @@ import type { Clock, MembershipConfiguration } from "@d-engine/core";
 
 export type MembershipListener = (configuration: MembershipConfiguration) => void;
 
-interface Untold {
+interface PendingChange {
   readonly configuration: MembershipConfiguration;
-  /** Who came later has seen it as the present one. */
+  /** The listeners at publish time. Later subscribers already see this configuration as current. */
   readonly listeners: readonly MembershipListener[];
 }
 
 /**
- * Tells of every applied change of the members, once each and in order. In a turn of its own, so
- * that a listener may call into the node.
+ * Notifies listeners of each applied membership change, once and in order. Delivery is deferred so
+ * that a listener can call back into the node.
  */
 export class MembershipFeed {
   readonly #clock: Clock;
   readonly #listeners = new Set<MembershipListener>();
-  /** Changes that were not told yet; there are few, as one at a time is under way. */
-  #untold: Untold[] = [];
+  /** Undelivered changes. There are few, since only one change is in progress at a time. */
+  #pending: PendingChange[] = [];
   #ended = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Calls back on every change from now on; the returned function ends that. */
+  /** Calls `listener` on every future change. Returns an unsubscribe function. */
   subscribe(listener: MembershipListener): () => void {
     this.#listeners.add(listener);
     return () => {
@@ -33,21 +33,21 @@ export class MembershipFeed {
 
   publish(configuration: MembershipConfiguration): void {
     if (this.#listeners.size === 0 || this.#ended) return;
-    this.#untold.push({ configuration, listeners: [...this.#listeners] });
-    if (this.#untold.length === 1) this.#clock.defer(() => this.#tell());
+    this.#pending.push({ configuration, listeners: [...this.#listeners] });
+    if (this.#pending.length === 1) this.#clock.defer(() => this.#notify());
   }
 
-  /** Nothing is told any more. */
+  /** Stops all further notifications. */
   end(): void {
     this.#ended = true;
-    this.#untold = [];
+    this.#pending = [];
     this.#listeners.clear();
   }
 
-  #tell(): void {
-    const untold = this.#untold;
-    this.#untold = [];
-    for (const { configuration, listeners } of untold) {
+  #notify(): void {
+    const pending = this.#pending;
+    this.#pending = [];
+    for (const { configuration, listeners } of pending) {
       for (const listener of listeners) if (this.#listeners.has(listener)) listener(configuration);
     }
   }

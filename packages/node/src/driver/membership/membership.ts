@@ -8,19 +8,19 @@ import type {
 } from "@d-engine/core";
 import { AppliedConfiguration } from "./applied-configuration.js";
 import { MembershipFeed } from "./membership-feed.js";
-import { removalOf, toldRemoval } from "./removal.js";
+import { removalOf, reportedRemoval } from "./removal.js";
 
 export interface MembershipSetup {
   readonly identity: NodeIdentity;
-  /** As of what recovery has applied. */
+  /** The configuration applied by recovery. */
   readonly configuration: MembershipConfiguration;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** What a leader that was removed has for handing over: others would take as long. */
+  /** How long a removed leader may try to transfer leadership. An election would take as long. */
   readonly electionTimeoutMs: number;
 }
 
-/** The members as this node has applied them, whom it tells, and whether it is one of them. */
+/** Tracks the applied membership, publishes its changes, and detects this node's removal. */
 export class Membership {
   readonly applied: AppliedConfiguration;
   readonly feed: MembershipFeed;
@@ -33,7 +33,7 @@ export class Membership {
     this.feed = new MembershipFeed(setup.clock);
   }
 
-  /** Another configuration is applied, by an entry or by a snapshot. */
+  /** Called after an entry or a snapshot changes the applied configuration. */
   changed(): void {
     const { identity, clock, logger, electionTimeoutMs } = this.#setup;
     const { current } = this.applied;
@@ -44,14 +44,14 @@ export class Membership {
     this.#removal ??= { error, byMs: clock.nowMs() + electionTimeoutMs };
   }
 
-  /** Another member says that the entry `by` removed this node, which did not hear of it itself. */
+  /** Handles a peer's report that entry `by`, which this node missed, removed this node. */
   told(by: LogIndex): void {
     const { identity, clock } = this.#setup;
-    const error = toldRemoval(identity, this.applied.current, by);
+    const error = reportedRemoval(identity, this.applied.current, by);
     if (error !== undefined) this.#removal ??= { error, byMs: clock.nowMs() };
   }
 
-  /** Why this node must end now: it was removed, and does not lead or could not hand over. */
+  /** Returns the removal error once the node must stop. A leader first gets time for a transfer. */
   mustEnd(isLeader: boolean): EngineError | undefined {
     if (this.#removal === undefined) return undefined;
     const { error, byMs } = this.#removal;
@@ -64,7 +64,6 @@ function describe({ logId, members, outgoingVoters }: MembershipConfiguration): 
   const learners = members.filter(({ status }) => status !== "active").map(({ id }) => id);
   const parts = [`voters ${voters.join(", ") || "none"}`];
   if (learners.length > 0) parts.push(`learners ${learners.join(", ")}`);
-  if (outgoingVoters !== undefined)
-    parts.push(`until it is left also ${outgoingVoters.join(", ")}`);
+  if (outgoingVoters !== undefined) parts.push(`outgoing voters ${outgoingVoters.join(", ")}`);
   return `members as of entry ${logId.index}: ${parts.join("; ")}`;
 }

@@ -2,16 +2,15 @@ import type { Member, MembershipConfiguration, RaftNode, Transport } from "@d-en
 import type { MemberPlaces } from "./member-places.js";
 
 /**
- * Tells the transport whom this node may have to speak to: the members in effect, the voters that
- * a joint configuration is about to lose, and whom a leader still sends to after their removal, so
- * that they hear of it (rule R12).
+ * Keeps the transport's peer list up to date. It includes the current members, the outgoing voters
+ * of a joint configuration, and removed nodes that the leader is still notifying of their removal.
  */
 export class ReachableMembers {
   readonly #node: RaftNode;
   readonly #transport: Transport;
   readonly #places: MemberPlaces;
-  #told: readonly Member[] = [];
-  /** Members no more, but still sent to. */
+  #registered: readonly Member[] = [];
+  /** Removed members that the leader still replicates to. */
   #departing: readonly Member[] = [];
 
   constructor(node: RaftNode, transport: Transport, places: MemberPlaces) {
@@ -20,18 +19,18 @@ export class ReachableMembers {
     this.#places = places;
   }
 
-  /** Another configuration is in effect, a member has moved, or the node starts. */
+  /** Called at startup, when the configuration changes and when a member moves. */
   update(configuration: MembershipConfiguration): void {
     const { members, leaving = [] } = this.#places.recorded(configuration);
     const current = [...members, ...leaving];
     const ids = new Set(current.map(({ id }) => id));
-    const former = this.#told.filter(({ id }) => !ids.has(id));
+    const former = this.#registered.filter(({ id }) => !ids.has(id));
     this.#departing = former.filter(({ id }) => this.#isSentTo(id));
-    this.#told = [...current, ...this.#departing];
-    this.#transport.setMembers(this.#told);
+    this.#registered = [...current, ...this.#departing];
+    this.#transport.setMembers(this.#registered);
   }
 
-  /** Lets go of those who have left for good. Called every now and then. */
+  /** Drops removed members that are no longer replicated to. Called periodically. */
   review(): void {
     if (this.#departing.every(({ id }) => this.#isSentTo(id))) return;
     this.update(this.#node.configuration);

@@ -7,9 +7,9 @@ import {
 } from "@d-engine/core";
 
 /**
- * The error of a node that a committed configuration has removed; `undefined` while it belongs to
- * the cluster. A configuration from before this directory was admitted speaks of a predecessor, and
- * a voter of the old half of a joint one has its say until that is left (rule R12).
+ * Returns an error if a committed configuration has removed this node. A configuration from before
+ * this directory joined refers to a predecessor and is ignored. An outgoing voter remains a member
+ * until the joint configuration ends (rule: membership-changes).
  */
 export function removalOf(
   { nodeId, joinedAt }: NodeIdentity,
@@ -17,27 +17,27 @@ export function removalOf(
 ): EngineError | undefined {
   if (logId.index <= joinedAt) return undefined;
   if (members.some(({ id }) => id === nodeId) || outgoingVoters?.includes(nodeId)) return undefined;
-  return removed(nodeId, `log entry ${logId.index} or before`);
+  return removed(nodeId, `log entry ${logId.index} or earlier`);
 }
 
 /**
- * The error of a node that a member has told of its removal by the entry `by`; `undefined` when
- * this node knows better: it was admitted later, or has applied that entry and is still a member.
- * To be told so spares the others connections to removed nodes for as long as those may come back.
+ * Returns an error for a peer's report that entry `by` removed this node. The report is ignored if
+ * the node joined later, or has applied that entry and is still a member. These reports mean that
+ * members need not keep connections to removed nodes that might come back.
  */
-export function toldRemoval(
+export function reportedRemoval(
   { nodeId, joinedAt }: NodeIdentity,
   { logId }: MembershipConfiguration,
   by: LogIndex,
 ): EngineError | undefined {
   if (by <= joinedAt || by <= logId.index) return undefined;
-  return removed(nodeId, `log entry ${by}, as another member says`);
+  return removed(nodeId, `log entry ${by}, as reported by another member`);
 }
 
 function removed(id: NodeId, by: string): EngineError {
   return new EngineError(
     "NODE_REMOVED",
-    `node ${id} was removed from the cluster by ${by}: it stops; ` +
-      'delete its data directory, and to have it back start it anew after "d-engine member add"',
+    `node ${id} was removed from the cluster by ${by} and is stopping; delete its data ` +
+      'directory, and to bring it back, run "d-engine member add" and start it again',
   );
 }

@@ -1,7 +1,7 @@
 import { assertNever, EngineError, type NodeId, nodeId } from "@d-engine/core";
 import { create, fromBinary, system, toBinary } from "@d-engine/proto";
 
-/** What a node writes into the log for itself (rule R14). */
+/** An internal command that a node writes to the log. */
 export type SystemCommand = RegisterInstance | RaiseLevel | PlaceMember;
 
 export interface RegisterInstance {
@@ -11,13 +11,13 @@ export interface RegisterInstance {
   readonly instanceId: string;
 }
 
-/** Every member has announced that it knows this level (rule R14). */
+/** Raises the cluster's feature level after every member has announced support for it. */
 export interface RaiseLevel {
   readonly kind: "raiseLevel";
   readonly level: number;
 }
 
-/** Where a member is now; without effect unless the id belongs to this data directory. */
+/** Records a member's address. Has no effect unless `instanceId` is registered for `nodeId`. */
 export interface PlaceMember extends Place {
   readonly kind: "placeMember";
   readonly nodeId: NodeId;
@@ -25,22 +25,22 @@ export interface PlaceMember extends Place {
   readonly instanceId: string;
 }
 
-/** Where a member is, as it says itself. */
+/** The address and zone that a member announces. */
 export interface Place {
   /** `host:port` */
   readonly address: string;
-  /** A label such as the name of a data center; empty for none. */
+  /** A label such as a data center name. Empty if not set. */
   readonly zone: string;
 }
 
 /**
- * The tag of a system command: field 100, or one from 108 to 111, of bytes. What clients send
- * begins with one of its fields, 1 to 3 or 101 to 107.
+ * A system command starts with the protobuf tag of length-delimited field 100 or 108 to 111. Client
+ * commands start with field 1 to 3 or 101 to 107.
  */
 const secondTagByte = 0x06;
 const firstTagBytes: readonly number[] = [0xa2, 0xe2, 0xea, 0xf2, 0xfa];
 
-/** Whether the bytes of a log command are the system's own, told by their first two bytes. */
+/** Detects a system command by its first two bytes. */
 export function isSystemCommand(command: Uint8Array): boolean {
   return command[1] === secondTagByte && firstTagBytes.includes(command[0]!);
 }
@@ -49,8 +49,8 @@ export function isSystemCommand(command: Uint8Array): boolean {
 const opaqueMark = 0x00;
 
 /**
- * Marks a command of a state machine of the user's own, whose bytes may be anything, so that none
- * is ever taken for one of the system's.
+ * Prefixes a command of a custom state machine, which may contain any bytes, so that it is never
+ * mistaken for a system command.
  */
 export function wrapOpaque(command: Uint8Array): Uint8Array {
   const marked = new Uint8Array(command.length + 1);
@@ -64,7 +64,7 @@ export function isOpaque(command: Uint8Array): boolean {
   return command[0] === opaqueMark;
 }
 
-/** The command as its state machine knows it; a view. */
+/** Returns a view of the command without the `wrapOpaque` prefix. */
 export function unwrapOpaque(command: Uint8Array): Uint8Array {
   return command[0] === opaqueMark ? command.subarray(1) : command;
 }
@@ -95,21 +95,21 @@ function messageOf(command: SystemCommand) {
 }
 
 /**
- * @throws EngineError `VERSION_MISMATCH` for a command that this build does not know: the node
- *   must stop rather than skip what others execute; `DATA_CORRUPTION` for a malformed one
+ * @throws EngineError `VERSION_MISMATCH` for an unknown command, because the node must stop rather
+ *   than skip a command that others apply; `DATA_CORRUPTION` for a malformed one
  */
 export function decodeSystemCommand(bytes: Uint8Array): SystemCommand {
   let command: SystemCommand | undefined;
   try {
     command = knownCommand(bytes);
   } catch (cause) {
-    const message = `a system command is malformed: ${(cause as Error).message}`;
+    const message = `malformed system command: ${(cause as Error).message}`;
     throw new EngineError("DATA_CORRUPTION", message, { cause });
   }
   if (command !== undefined) return command;
   throw new EngineError(
     "VERSION_MISMATCH",
-    "the log holds a system command that this version does not know; install a newer version",
+    "the log contains a system command that this version does not support; install a newer version",
   );
 }
 
@@ -136,7 +136,7 @@ function knownCommand(bytes: Uint8Array): SystemCommand | undefined {
 
 const instanceBytes = 16;
 
-/** 32 hexadecimal digits of an instance id's 16 bytes. */
+/** Encodes a 16-byte instance ID as 32 hexadecimal digits. */
 export function toHex(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }

@@ -3,7 +3,7 @@ import { Latencies } from "./latencies.js";
 import { LatencyHistogram } from "./latency-histogram.js";
 
 describe("Latencies", () => {
-  it("measures each batch from writing to durability, in whatever groups that is told", () => {
+  it("measures each batch until it is durable, even when several are reported together", () => {
     const latencies = new Latencies();
     latencies.written(1, 0);
     latencies.written(2, 3);
@@ -16,7 +16,7 @@ describe("Latencies", () => {
     expect(latencies.diskWaitMs(40)).toBe(0);
   });
 
-  it("counts a commit once for each entry, and none of a leader that was deposed", () => {
+  it("counts each committed entry once, and none after losing leadership", () => {
     const latencies = new Latencies();
     latencies.proposed(10, 3, 0);
     latencies.proposed(12, 2, 1);
@@ -27,7 +27,7 @@ describe("Latencies", () => {
     expect(latencies.readings().commit.count).toBe(3);
   });
 
-  it("measures from commit to application on every role, in whatever slices that is done", () => {
+  it("measures commit-to-apply time on any role, across slices", () => {
     const latencies = new Latencies();
     latencies.committed(10, 10, 0);
     latencies.committed(12, 2, 5);
@@ -39,7 +39,7 @@ describe("Latencies", () => {
 });
 
 describe("LatencyHistogram", () => {
-  it("puts a duration into the first bound that it does not pass, and the longest into none", () => {
+  it("counts a duration in the first bucket that fits, and an overflow in none", () => {
     const histogram = new LatencyHistogram();
     histogram.observe(0.1);
     histogram.observe(0.11, 2);

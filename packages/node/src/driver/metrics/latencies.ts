@@ -1,29 +1,29 @@
 import { Fifo } from "../fifo.js";
 import { type HistogramReading, LatencyHistogram } from "./latency-histogram.js";
 
-/** How long things take, in milliseconds, since the start of a node. */
+/** Latency histograms in milliseconds, since the node started. */
 export interface LatencyReadings {
-  /** From the call of a write until it is answered. */
+  /** Time from a write call to its result. */
   readonly write: HistogramReading;
-  /** From the call of a linearizable read until it is served. Other reads do not wait. */
+  /** Time from a linearizable read call until it is served. Other reads do not wait. */
   readonly read: HistogramReading;
-  /** From handing a batch to the log until it is durable. */
+  /** Time from submitting a batch to the log until it is durable. */
   readonly sync: HistogramReading;
-  /** From taking up commands as the leader until a majority has them, once for each entry. */
+  /** Time from proposing on the leader until a majority has the entry, counted per entry. */
   readonly commit: HistogramReading;
-  /** From knowing that entries are committed until they are applied here. */
+  /** Time from learning that entries are committed until they are applied locally. */
   readonly apply: HistogramReading;
 }
 
-/** Measures callers that wait together, by the one that waits longest. */
+/** Times a batch of callers by the one that waited longest. */
 export interface WaitTimer {
   nowMs(): number;
   ended(tookMs: number, count: number): void;
 }
 
 /**
- * Measures batches, not calls: one number per batch is kept, so that a node with a thousand callers
- * pays for it as one with a single caller does.
+ * Records one timestamp per batch rather than per call, so measuring a thousand callers costs no
+ * more than measuring one.
  */
 export class Latencies {
   readonly write = new LatencyHistogram();
@@ -34,7 +34,7 @@ export class Latencies {
   readonly #sync = new LatencyHistogram();
   readonly #commit = new LatencyHistogram();
   readonly #apply = new LatencyHistogram();
-  /** Batches that are not durable yet, the oldest first. */
+  /** Batches that are not durable yet, oldest first. */
   readonly #batches = new Fifo<{ readonly batch: number; readonly sinceMs: number }>();
   readonly #uncommitted = new Fifo<EntryRun>();
   readonly #unapplied = new Fifo<EntryRun>();
@@ -49,7 +49,7 @@ export class Latencies {
     };
   }
 
-  /** How long the log has been at work on the oldest batch that is not durable; 0 when idle. */
+  /** Returns how long the oldest pending batch has been waiting for the disk, or 0 if idle. */
   diskWaitMs(nowMs: number): number {
     const oldest = this.#batches.peek();
     return oldest === undefined ? 0 : Math.max(0, nowMs - oldest.sinceMs);
@@ -59,7 +59,7 @@ export class Latencies {
     this.#batches.push({ batch, sinceMs: nowMs });
   }
 
-  /** All batches up to this one are durable. Returns the longest time that one of them took. */
+  /** Marks all batches through `batch` as durable and returns the longest write time among them. */
   persisted(batch: number, nowMs: number): number {
     let longestMs = 0;
     for (let oldest = this.#batches.peek(); oldest !== undefined; oldest = this.#batches.peek()) {
@@ -73,12 +73,12 @@ export class Latencies {
     return longestMs;
   }
 
-  /** A leader has taken up `count` commands; the last is the entry `last`. */
+  /** Records that the leader proposed `count` commands, ending at index `last`. */
   proposed(last: number, count: number, nowMs: number): void {
     this.#uncommitted.push({ last, count, sinceMs: nowMs });
   }
 
-  /** `count` more entries are committed, up to the entry `last`. */
+  /** Records that `count` more entries are committed, ending at index `last`. */
   committed(last: number, count: number, nowMs: number): void {
     const oldest = this.#uncommitted.peek();
     if (oldest !== undefined && oldest.last <= last) {
@@ -92,7 +92,7 @@ export class Latencies {
     observeUpTo(this.#unapplied, upTo, this.#apply, nowMs);
   }
 
-  /** It leads no more: what it proposed may never be committed, and is another's to measure. */
+  /** Stops timing uncommitted proposals after a loss of leadership, as they may never commit. */
   deposed(): void {
     this.#uncommitted.retain(() => false);
   }

@@ -1,12 +1,12 @@
-/** Counts by upper bound, the way Prometheus wants them: each bound includes those below it. */
+/** A Prometheus-style histogram, in which bucket counts are cumulative. */
 export interface HistogramReading {
-  /** `[bound in milliseconds, how many took at most so long]`. */
+  /** Pairs of `[upper bound in milliseconds, number of durations up to that bound]`. */
   readonly buckets: readonly (readonly [number, number])[];
   readonly count: number;
   readonly sumMs: number;
 }
 
-/** Durations by bounds that double, from a tenth of a millisecond to beyond half a minute. */
+/** A histogram of durations, with buckets that double from 0.1 ms to over 30 seconds. */
 export class LatencyHistogram {
   readonly #counts = new Array<number>(boundsMs.length + 1).fill(0);
   #sumMs = 0;

@@ -1,103 +1,103 @@
-/** Counts since the start of a node. Plain numbers, so that counting costs one addition. */
+/** Counters since the node started. They are plain numbers, so counting costs one addition. */
 export class Counters {
-  /** Steps of the core. */
+  /** Inputs processed by the Raft core. */
   steps = 0;
-  /** Commands taken into the queue. */
+  /** Commands accepted into the proposal queue. */
   proposals = 0;
-  /** Commands and reads turned away at a bound with `RATE_LIMITED`. */
+  /** Commands and reads rejected with `RATE_LIMITED`. */
   rateLimited = 0;
-  /** Commands turned away because the disk has no room. */
+  /** Commands rejected because the disk is full. */
   diskFull = 0;
-  /** Commands that the core refused, mostly because this node does not lead. */
+  /** Commands rejected by the core, usually because this node is not the leader. */
   proposalsRefused = 0;
-  /** Commands by which the leader ended leases that were due. */
+  /** Commands that the leader proposed to expire leases. */
   expiries = 0;
-  /** Commands by which it wrote nothing but the time. */
+  /** Commands that the leader proposed only to record the cluster time. */
   timeEntries = 0;
-  /** Commands by which it gave up old history of its own accord. */
+  /** Commands that the leader proposed for automatic history compaction. */
   compactions = 0;
-  /** Commands of these kinds that were refused, and those of which the outcome is not known. */
+  /** Maintenance commands that were rejected, and those with an unknown outcome. */
   upkeepRefused = 0;
   upkeepUnknown = 0;
-  /** Entries handed to the log. */
+  /** Entries submitted to the log. */
   entriesAppended = 0;
-  /** Batches handed to the log. */
+  /** Batches submitted to the log. */
   batchesWritten = 0;
-  /** Entries applied, those of recovery not included. */
+  /** Entries applied, excluding those replayed during recovery. */
   entriesApplied = 0;
-  /** Reads by how they were served. */
+  /** Reads served at each consistency level. */
   readsEventual = 0;
   readsLease = 0;
   readsLinearizable = 0;
-  /** Lease reads that found no lease and took the linearizable way. */
+  /** Lease reads that fell back to a linearizable read because there was no valid lease. */
   leaseFallbacks = 0;
   messagesSent = 0;
   messagesReceived = 0;
   roleChanges = 0;
-  /** Leaders that this node has known to serve, each term anew. */
+  /** Number of terms in which this node has seen a ready leader. */
   leaderChanges = 0;
-  /** Batches for which the log took `SLOW_WRITE_MS` or longer. */
+  /** Batches that took `SLOW_WRITE_MS` or longer to write. */
   slowWrites = 0;
-  /** Times that wall and monotonic clock disagreed. */
+  /** Times that the wall clock jumped relative to the monotonic clock. */
   clockJumps = 0;
-  /** Old entries that could not be read back for a peer. */
+  /** Failed attempts to read old entries from disk for a peer. */
   logReadFailures = 0;
-  /** Snapshots of this node's own state that became durable, and their bytes. */
+  /** Number and total size of the local snapshots saved. */
   snapshotsMade = 0;
   snapshotBytesMade = 0;
-  /** Attempts that failed, mostly for want of room. */
+  /** Failed snapshot attempts, usually due to a full disk. */
   snapshotsFailed = 0;
   logPurges = 0;
   logPurgeFailures = 0;
-  /** Purges at `logBytesMax` that left no tail for slow followers. */
+  /** Purges at `logBytesMax` that dropped the tail kept for slow followers. */
   logTailsDropped = 0;
-  /** Purges at `logBytesMax` that took away what follows a snapshot in transfer. */
+  /** Purges at `logBytesMax` that dropped the entries after a snapshot being sent. */
   transferHoldsDropped = 0;
-  /** Commands turned away because the log is at `logBytesMax`. */
+  /** Commands rejected because the log reached `logBytesMax`. */
   logFull = 0;
-  /** Snapshots that a peer has installed. */
+  /** Snapshots that were sent to a peer and installed there. */
   snapshotsSent = 0;
   snapshotSendFailures = 0;
   snapshotChunksSent = 0;
   snapshotBytesSent = 0;
-  /** Times that a peer was asked which chunk it wants, at the beginning and after silences. */
+  /** Probes asking a peer for its next chunk, sent at the start and after each timeout. */
   snapshotQuestions = 0;
-  /** Snapshots of other nodes that replaced the state of this one. */
+  /** Snapshots received from other nodes and installed. */
   snapshotsInstalled = 0;
   snapshotChunksReceived = 0;
-  /** Chunks whose CRC was wrong. */
+  /** Received chunks with a bad CRC. */
   snapshotChunksDamaged = 0;
-  /** Whole snapshots whose checksum was wrong. */
+  /** Fully received snapshots with a bad checksum. */
   snapshotReceiptsDamaged = 0;
-  /** Receipts that the disk ended, mostly for want of room. */
+  /** Incoming transfers that failed with a disk error, usually a full disk. */
   snapshotReceiptFailures = 0;
   snapshotMessagesMalformed = 0;
 }
 
-/** A reading of the counters, and of what waits at this moment. */
+/** The counters together with the current gauge values. */
 export type DriverMetrics = Readonly<Counters> & {
-  /** How often applying was interrupted to keep the event loop free. */
+  /** Number of times that applying paused to yield to the event loop. */
   readonly applySlices: number;
-  /** How often reads were left for another turn, likewise. */
+  /** Number of times that serving reads paused to yield to the event loop. */
   readonly readSlices?: number;
-  /** How often a busy leader proposed gathered writes because their wait was used up. */
+  /** Number of times that a busy leader proposed a batch because its linger time expired. */
   readonly gatheringsExpired?: number;
   readonly pendingProposals: number;
   readonly pendingProposalBytes: number;
   readonly pendingReads: number;
-  /** Writes that were never proposed before their time was over. */
+  /** Writes that timed out before they were proposed. */
   readonly proposalsExpired: number;
-  /** Writes whose place in the log went to another leader's entry. */
+  /** Writes whose log entry was overwritten by another leader. */
   readonly proposalsOverwritten: number;
-  /** Writes of which nobody can say whether they take effect. */
+  /** Writes with an unknown outcome. */
   readonly proposalsUnknown: number;
   readonly heldMessages: number;
   readonly heldMessagesDropped: number;
   readonly logBytes: number;
-  /** Snapshots on their way to peers. */
+  /** Snapshots currently being sent to peers. */
   readonly snapshotsSending: number;
   /** 1 while a snapshot is being received, otherwise 0. */
   readonly snapshotsReceiving: number;
-  /** The last entry that the newest snapshot holds; 0 without one. */
+  /** Last index included in the newest snapshot, or 0 if there is none. */
   readonly snapshotIndex: number;
 };

@@ -2,7 +2,7 @@ import type { Consistency } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
 import type { DriverOptions } from "../options.js";
 
-/** The level at which a read is served. Throws `INVALID_REQUEST` for one that may not be asked. */
+/** Resolves a read's consistency level. Throws `INVALID_REQUEST` if it is not allowed. */
 export function consistencyOf(
   asked: Consistency | undefined,
   { defaultConsistency, allowClientOverride }: DriverOptions,

@@ -2,24 +2,24 @@ import { describe, expect, it } from "vitest";
 import { put } from "../testing/commands.js";
 import { startCluster } from "../testing/start-kv-node.js";
 
-/** A cluster, and what its leader has told of its lease at last. */
-async function startTold() {
+/** Starts a cluster and tracks the lease expiry that its leader last published. */
+async function startWithFeed() {
   const cluster = await startCluster();
   const leader = cluster.leader();
   if (leader === undefined) throw new Error("no leader");
-  const told = { untilMs: Number.NaN };
+  const published = { untilMs: Number.NaN };
   leader.lease.subscribe((untilMs) => {
-    told.untilMs = untilMs;
+    published.untilMs = untilMs;
   });
   await cluster.clock.advance(100);
-  expect(told.untilMs).toBeGreaterThan(cluster.clock.nowMs());
-  return { ...cluster, leader, told };
+  expect(published.untilMs).toBeGreaterThan(cluster.clock.nowMs());
+  return { ...cluster, leader, told: published };
 }
 
-/** Who reads elsewhere by the lease must never know less than anybody else (R1, R2). */
+/** A thread that serves lease reads must never return older data than another client has seen. */
 describe("LeaseFeed", () => {
-  it("tells of no lease from a commit on, until that is applied", async () => {
-    const { clock, leader, told } = await startTold();
+  it("suspends the lease from a commit until the entry is applied", async () => {
+    const { clock, leader, told } = await startWithFeed();
     const { store } = leader;
     const seen: number[] = [];
     const apply = store.apply.bind(store);
@@ -34,8 +34,8 @@ describe("LeaseFeed", () => {
     expect(told.untilMs).toBeGreaterThan(clock.nowMs());
   });
 
-  it("tells of no lease before another is asked to lead, nor when the node has ended", async () => {
-    const { clock, network, leader, told, nodes } = await startTold();
+  it("revokes the lease before a leadership transfer and when the node stops", async () => {
+    const { clock, network, leader, told, nodes } = await startWithFeed();
     const target = nodes.find((node) => node !== leader);
     const { disturb } = network;
     const seen: number[] = [];
@@ -50,7 +50,7 @@ describe("LeaseFeed", () => {
     await moved;
     expect(seen).toEqual([Number.NEGATIVE_INFINITY]);
 
-    const other = await startTold();
+    const other = await startWithFeed();
     other.leader.storage.fail(new Error("EIO"));
     await other.clock.advance(10);
     expect(other.told.untilMs).toBe(Number.NEGATIVE_INFINITY);

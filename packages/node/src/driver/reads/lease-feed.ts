@@ -1,15 +1,14 @@
-/** Called with the time until which the lease holds; minus infinity: not at all. */
+/** Called with the lease's expiry time, or minus infinity if there is no lease. */
 export type LeaseListener = (untilMs: number) => void;
 
 /**
- * Until when a node may answer lease reads (`RaftNode.leaseUntilMs`), for who answers them in another
- * thread. Told after each step of the core, before anybody can hear of what the step has changed,
- * and a last time when the node ends.
+ * Publishes `RaftNode.leaseUntilMs` to threads that serve lease reads. Listeners are called after
+ * each step of the core, before the step's effects are visible, and once more when the node stops.
  */
 export class LeaseFeed {
   readonly #listeners = new Set<LeaseListener>();
 
-  /** The returned function ends it. */
+  /** Returns an unsubscribe function. */
   subscribe(listener: LeaseListener): () => void {
     this.#listeners.add(listener);
     return () => {
@@ -22,15 +21,15 @@ export class LeaseFeed {
   }
 
   stepped(node: { readonly leaseUntilMs: number }): void {
-    // It costs a look at all voters, which is for nothing most of the time.
-    if (this.isFollowed) this.#tell(node.leaseUntilMs);
+    // Computing the lease scans all voters, so skip it when there is no listener.
+    if (this.isFollowed) this.#notify(node.leaseUntilMs);
   }
 
   ended(): void {
-    this.#tell(Number.NEGATIVE_INFINITY);
+    this.#notify(Number.NEGATIVE_INFINITY);
   }
 
-  #tell(untilMs: number): void {
+  #notify(untilMs: number): void {
     for (const listener of this.#listeners) listener(untilMs);
   }
 }

@@ -2,9 +2,9 @@ import type { CancelSignal } from "@d-engine/core";
 import { type Gauge, Waiter } from "../waiter.js";
 
 /**
- * The answer of a read that is too long for one turn of the event loop: `steps` does a part of the work
- * each time that it is asked for the next one, and returns the answer at the end. Its parts may lie
- * many writes apart, so it reads a view that does not change.
+ * The result of a read that is too long for one event-loop iteration. Each call to `steps.next()`
+ * does part of the work, and the last returns the result. Writes may be applied between steps, so
+ * the read must use an immutable view.
  */
 export class LongRead<T> {
   readonly steps: Iterator<unknown, T>;
@@ -14,11 +14,11 @@ export class LongRead<T> {
   }
 }
 
-/** Somebody who waits for a read, and how it is served. */
+/** A pending read and the function that serves it. */
 export class PendingRead extends Waiter<unknown> {
-  /** Called once; it may return a `LongRead`. */
+  /** Called once. May return a `LongRead`. */
   readonly serve: () => unknown;
-  /** What is left of a long one that has begun. */
+  /** The remaining steps of a long read that has started. */
   steps: Iterator<unknown, unknown> | undefined;
 
   constructor(

@@ -11,7 +11,7 @@ import { ReadScheduler } from "./read-scheduler.js";
 const at = (index: number) => index as LogIndex;
 const id = (request: number) => request as RequestId;
 
-/** A queue, and how to add a read that notes when it was served. */
+/** Creates a queue, and a function that adds a read and records when it is served. */
 function newQueue(requestsMax = 10, timer: WaitTimer = { nowMs: () => 0, ended: () => undefined }) {
   const clock = new VirtualClock();
   const budget = new TurnBudget(clock, 10);
@@ -25,7 +25,7 @@ function newQueue(requestsMax = 10, timer: WaitTimer = { nowMs: () => 0, ended: 
 }
 
 describe("ReadQueue", () => {
-  it("serves a batch only when its index is applied here (I10, scenario 40)", () => {
+  it("serves a batch only after its read index is applied locally", () => {
     const { queue, gauge, served, read } = newQueue();
     read("a");
     read("b");
@@ -39,7 +39,7 @@ describe("ReadQueue", () => {
     expect(gauge.count).toBe(0);
   });
 
-  it("measures a batch once, from its first read until it is served", () => {
+  it("times a batch once, from its first read until it is served", () => {
     const ended: [number, number][] = [];
     let nowMs = 5;
     const { queue, read } = newQueue(1, {
@@ -52,7 +52,7 @@ describe("ReadQueue", () => {
     expect(ended).toEqual([[3, 3]]);
   });
 
-  it("does not let a later read join a batch that has asked already (I10)", () => {
+  it("does not add a read to a batch that has already requested its index", () => {
     const { queue, served, read } = newQueue();
     read("early");
     queue.ask(id(1));
@@ -65,7 +65,7 @@ describe("ReadQueue", () => {
     expect(served).toEqual(["early", "late"]);
   });
 
-  it("serves answers that come in another order than the questions", () => {
+  it("handles responses that arrive out of order", () => {
     const { queue, served, read } = newQueue();
     read("first");
     queue.ask(id(1));
@@ -79,7 +79,7 @@ describe("ReadQueue", () => {
     expect(served).toEqual(["first", "second"]);
   });
 
-  it("holds further requests back while requestsMax are unanswered", () => {
+  it("holds back new requests while requestsMax are in flight", () => {
     const { queue, read } = newQueue(1);
     read("a");
     queue.ask(id(1));
@@ -89,7 +89,7 @@ describe("ReadQueue", () => {
     expect(queue.wantsIndex).toBe(true);
   });
 
-  it("ends what is due wherever it waits, and serves the rest", async () => {
+  it("expires overdue reads at every stage and serves the rest", async () => {
     const { queue, served, read } = newQueue();
     const calls = [read("asked", 10), read("asked too", 30)];
     queue.ask(id(1));
@@ -97,7 +97,7 @@ describe("ReadQueue", () => {
     queue.expire(10, () => new EngineError("CLUSTER_UNAVAILABLE", "late"));
     queue.confirmed(id(1), at(1), at(1));
     queue.ask(id(2));
-    queue.refused(id(2), new Error("nobody is left to hear this"));
+    queue.refused(id(2), new Error("no read is left to receive this error"));
     await new Promise((resolve) => setImmediate(resolve));
     expect(calls.map((call) => told(call()))).toEqual([
       "CLUSTER_UNAVAILABLE rejected",

@@ -7,38 +7,38 @@ import type { ReadScheduler } from "./read-scheduler.js";
 interface ReadBatch {
   waiters: PendingRead[];
   earliestMs: number;
-  /** When the first of them came. */
+  /** When the first read of the batch arrived. */
   sinceMs: number;
-  /** Entry that must be applied first; `undefined` until the core has said which. */
+  /** The read index, which must be applied first. `undefined` until the core returns it. */
   index: LogIndex | undefined;
 }
 
 /**
- * Everyone who waits for a linearizable read. Reads gather in a batch; a batch asks the core for
- * one read index, and joins the line of those that can be served when that index is applied here. A
- * read never joins a batch that has asked already: the index might be older than a write that was
- * acknowledged before the read began (I10).
+ * Pending linearizable reads. Reads are batched, each batch requests one read index from the core,
+ * and the batch goes to the scheduler once that index is applied. A read never joins a batch that
+ * has already made its request, because the index could predate a write that was acknowledged
+ * before the read began.
  *
- * Bounded by whoever calls `add`, through `gauge`.
+ * Callers of `add` enforce the size limit through `gauge`.
  */
 export class ReadQueue {
   readonly #requestsMax: number;
   readonly #gauge: Gauge;
-  readonly #line: ReadScheduler;
+  readonly #scheduler: ReadScheduler;
   readonly #nowMs: () => number;
   #open: ReadBatch = newBatch();
   readonly #asked = new Map<RequestId, ReadBatch>();
   #confirmed: ReadBatch[] = [];
 
-  /** `requestsMax`: unanswered requests to the core at once; later reads gather meanwhile. */
+  /** `requestsMax` limits the requests in flight to the core. Later reads are batched meanwhile. */
   constructor(requestsMax: number, gauge: Gauge, line: ReadScheduler, nowMs: () => number) {
     this.#requestsMax = requestsMax;
     this.#gauge = gauge;
-    this.#line = line;
+    this.#scheduler = line;
     this.#nowMs = nowMs;
   }
 
-  /** Whether a request to the core is wanted, and allowed. */
+  /** Whether a read-index request is needed and allowed. */
   get wantsIndex(): boolean {
     return this.#open.waiters.length > 0 && this.#asked.size < this.#requestsMax;
   }
@@ -51,18 +51,18 @@ export class ReadQueue {
     return waiter;
   }
 
-  /** The gathered reads ask under this id; those that begin from now on are not part of it. */
+  /** Closes the open batch under `requestId`. Later reads start a new batch. */
   ask(requestId: RequestId): void {
     this.#asked.set(requestId, this.#open);
     this.#open = newBatch();
   }
 
-  /** The core's answer: serves the batch as soon as `index` is applied. */
+  /** Handles the core's response. The batch is served as soon as `index` is applied. */
   confirmed(requestId: RequestId, index: LogIndex, applied: LogIndex): void {
     const batch = this.#answered(requestId);
     if (index <= applied) {
-      this.#line.push(batch);
-      this.#line.run();
+      this.#scheduler.push(batch);
+      this.#scheduler.run();
     } else {
       batch.index = index;
       this.#confirmed.push(batch);
@@ -75,14 +75,14 @@ export class ReadQueue {
 
   applied(upTo: LogIndex): void {
     if (this.#confirmed.length > 0) this.#release(upTo);
-    this.#line.run();
+    this.#scheduler.run();
   }
 
   expire(nowMs: number, error: () => Error): void {
     for (const batch of this.#batches()) {
       if (batch.earliestMs > nowMs) continue;
       batch.earliestMs = expireWaiters(batch.waiters, nowMs, error);
-      // An unanswered batch may stay for long; what nobody waits for need not.
+      // A batch may wait a long time for its response, so release the reads that have settled.
       batch.waiters = batch.waiters.filter((waiter) => waiter.open);
     }
     this.#confirmed = this.#confirmed.filter((batch) => batch.waiters.length > 0);
@@ -106,7 +106,7 @@ export class ReadQueue {
     );
     if (ready.length === 0) return;
     this.#confirmed = this.#confirmed.filter((batch) => !ready.includes(batch));
-    for (const batch of ready) this.#line.push(batch);
+    for (const batch of ready) this.#scheduler.push(batch);
   }
 
   #batches(): ReadBatch[] {
@@ -115,7 +115,7 @@ export class ReadQueue {
 
   #answered(requestId: RequestId): ReadBatch {
     const batch = this.#asked.get(requestId);
-    invariant(batch !== undefined, () => `read ${requestId} was answered twice`);
+    invariant(batch !== undefined, () => `duplicate response for read ${requestId}`);
     this.#asked.delete(requestId);
     return batch;
   }

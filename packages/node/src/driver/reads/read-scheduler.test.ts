@@ -7,13 +7,13 @@ import { Gauge } from "../waiter.js";
 import { LongRead, PendingRead } from "./pending-read.js";
 import { ReadScheduler } from "./read-scheduler.js";
 
-/** A line whose turns give 10 ms to reads, and how to add one that takes some time. */
-function newLine() {
+/** Creates a scheduler with a 10 ms budget, and a function that builds a read of a given cost. */
+function newScheduler() {
   const clock = new VirtualClock();
   const gauge = new Gauge();
   const state = { isHeld: false };
   const ended: [number, number][] = [];
-  const line = new ReadScheduler({
+  const scheduler = new ReadScheduler({
     clock,
     budget: new TurnBudget(clock, 10),
     timer: { nowMs: () => clock.nowMs(), ended: (tookMs, count) => ended.push([tookMs, count]) },
@@ -31,14 +31,14 @@ function newLine() {
       },
       signal,
     );
-  return { clock, gauge, state, line, served, ended, pending };
+  return { clock, gauge, state, line: scheduler, served, ended, pending };
 }
 
 const late = (): Error => new EngineError("CLUSTER_UNAVAILABLE", "late");
 
 describe("ReadScheduler", () => {
-  it("serves in their order as many in a turn as there is time for", async () => {
-    const { clock, line, served, pending } = newLine();
+  it("serves reads in order, as many per event-loop iteration as the budget allows", async () => {
+    const { clock, line, served, pending } = newScheduler();
     const numbers = Array.from({ length: 20 }, (_, at) => at);
     const waiters = numbers.map((at) => pending(at, 4));
     line.push({ waiters, sinceMs: undefined, earliestMs: 1e9 });
@@ -54,16 +54,16 @@ describe("ReadScheduler", () => {
     expect(turns.length).toBeGreaterThan(5);
   });
 
-  it("answers a lone read at once", () => {
-    const { line, served, pending } = newLine();
+  it("serves a single read immediately", () => {
+    const { line, served, pending } = newScheduler();
     line.add(pending("a", 0));
     line.run();
     expect(served).toEqual(["a"]);
     expect(line.isBusy).toBe(false);
   });
 
-  it("does a long read in parts, with others in between", async () => {
-    const { clock, gauge, line, served, pending } = newLine();
+  it("interleaves the steps of a long read with other reads", async () => {
+    const { clock, gauge, line, served, pending } = newScheduler();
     const steps = function* () {
       for (let part = 1; part < 5; part += 1) {
         clock.stall(9);
@@ -82,8 +82,8 @@ describe("ReadScheduler", () => {
     expect(gauge.count).toBe(0);
   });
 
-  it("ends the long read that began first before it goes on with others", async () => {
-    const { clock, gauge, line, served } = newLine();
+  it("finishes the oldest long read before continuing the others", async () => {
+    const { clock, gauge, line, served } = newScheduler();
     const parts = function* (name: string) {
       for (let part = 1; part < 4; part += 1) {
         clock.stall(9);
@@ -103,8 +103,8 @@ describe("ReadScheduler", () => {
     expect([line.isBusy, gauge.count]).toEqual([false, 0]);
   });
 
-  it("ends reads that wait for their turn by deadline, signal and close, and serves none of them", async () => {
-    const { clock, gauge, line, served, pending } = newLine();
+  it("fails queued reads on timeout, abort and close without serving them", async () => {
+    const { clock, gauge, line, served, pending } = newScheduler();
     const abort = new AbortController();
     const waiters = [
       pending("long", 50),
@@ -128,8 +128,8 @@ describe("ReadScheduler", () => {
     ]);
   });
 
-  it("serves nothing while a command is half done", () => {
-    const { state, line, served, pending } = newLine();
+  it("serves nothing while a command is partly applied", () => {
+    const { state, line, served, pending } = newScheduler();
     state.isHeld = true;
     line.add(pending("a", 0));
     line.run();
@@ -139,8 +139,8 @@ describe("ReadScheduler", () => {
     expect(served).toEqual(["a"]);
   });
 
-  it("measures those who came together once, when the turn of the last has come", async () => {
-    const { clock, line, ended, pending } = newLine();
+  it("times a batch once, when its last read is served", async () => {
+    const { clock, line, ended, pending } = newScheduler();
     const waiters = [0, 1, 2, 3].map((at) => pending(at, 5));
     line.push({ waiters, sinceMs: clock.nowMs(), earliestMs: 1e9 });
     line.run();

@@ -5,88 +5,86 @@ import type { TurnBudget } from "../turn-budget.js";
 import { expireWaiters } from "../waiter.js";
 import { LongRead, type PendingRead } from "./pending-read.js";
 
-/** Reads that came together. */
+/** A batch of reads that are ready to be served. */
 export interface ReadyReads {
   readonly waiters: readonly PendingRead[];
-  /** When the first of them came; `undefined` for those that are not measured. */
+  /** When the first read arrived, or `undefined` if the batch is not timed. */
   readonly sinceMs: number | undefined;
-  /** The first deadline among them. */
+  /** The earliest deadline in the batch. */
   earliestMs: number;
 }
 
-export interface ReadLineSetup {
+export interface ReadSchedulerSetup {
   readonly clock: Clock;
   readonly budget: TurnBudget;
   readonly timer: WaitTimer;
-  /**
-   * Whether the state is in the middle of a command: nothing is served until `run` is called after it.
-   */
+  /** Whether a command is partly applied. Reads are held until `run` is called afterward. */
   readonly isHeld: () => boolean;
 }
 
 /**
- * Reads that nothing but time keeps from being served. They are served in the order in which they
- * came, as many in a turn of the event loop as its budget allows: heartbeats, votes and writes come in
- * between, however many wait. Whoever waits longer is answered from a fresher state, never an older.
+ * Schedules reads that are ready to be served. They run in arrival order, as many per event-loop
+ * iteration as the budget allows, so heartbeats, votes and writes get through however long the
+ * queue is. A delayed read sees a newer state, never an older one.
  *
- * Long reads go on in parts, the one that began first before the others, and take turns with whoever is
- * next in the line. So neither waits for all of the other, and under too many long reads some are
- * answered in time, where equal shares would let all of them come too late.
+ * Long reads run in steps, oldest first, alternating with the next queued read so that neither kind
+ * starves. Oldest first means that some long reads finish in time under overload, whereas equal
+ * shares would make all of them time out.
  */
 export class ReadScheduler {
-  readonly #setup: ReadLineSetup;
-  readonly #line = new Fifo<ReadyReads>();
-  /** Offset of the next read in the first of the line. */
+  readonly #setup: ReadSchedulerSetup;
+  readonly #queue = new Fifo<ReadyReads>();
+  /** Offset of the next read in the first queued batch. */
   #next = 0;
-  /** Reads that have begun, and are not done. */
+  /** Long reads that have started but not finished. */
   readonly #long = new Fifo<PendingRead>();
   #longIsNext = false;
   #isScheduled = false;
   #slices = 0;
 
-  constructor(setup: ReadLineSetup) {
+  constructor(setup: ReadSchedulerSetup) {
     this.#setup = setup;
   }
 
-  /** Whether a read that comes now has to wait for its turn. */
+  /** Whether a new read would have to queue. */
   get isBusy(): boolean {
-    return this.#waits || this.#setup.isHeld();
+    return this.#hasQueued || this.#setup.isHeld();
   }
 
-  /** How often reads waited for another turn. */
+  /** Number of times that reads were deferred to a later event-loop iteration. */
   get slices(): number {
     return this.#slices;
   }
 
-  /** A read that need not be measured. */
+  /** Queues a single read without timing it. */
   add(waiter: PendingRead): void {
     this.push({ waiters: [waiter], sinceMs: undefined, earliestMs: waiter.deadlineMs });
   }
 
   push(reads: ReadyReads): void {
-    if (reads.waiters.length > 0) this.#line.push(reads);
+    if (reads.waiters.length > 0) this.#queue.push(reads);
   }
 
-  /** Serves what there is time for in this turn, and the rest in later ones. */
+  /** Serves reads until the time budget is spent, and schedules the rest. */
   run(): void {
     if (this.#isScheduled) return;
     const { budget, isHeld } = this.#setup;
-    while (this.#waits) {
+    while (this.#hasQueued) {
       if (isHeld()) return;
       if (budget.isSpent()) {
         this.#schedule();
         return;
       }
-      const reads = this.#line.peek();
-      const goesOn = this.#long.length > 0 && (this.#longIsNext || reads === undefined);
-      this.#longIsNext = !goesOn;
-      if (goesOn) this.#continueLong();
+      const reads = this.#queue.peek();
+      const continuesLong = this.#long.length > 0 && (this.#longIsNext || reads === undefined);
+      this.#longIsNext = !continuesLong;
+      if (continuesLong) this.#continueLong();
       else if (reads !== undefined) this.#serveNext(reads);
     }
   }
 
   expire(nowMs: number, error: () => Error): void {
-    for (const reads of this.#line) {
+    for (const reads of this.#queue) {
       if (reads.earliestMs > nowMs) continue;
       reads.earliestMs = expireWaiters(reads.waiters, nowMs, error);
     }
@@ -94,7 +92,7 @@ export class ReadScheduler {
   }
 
   failAll(error: Error): void {
-    for (let reads = this.#line.shift(); reads !== undefined; reads = this.#line.shift()) {
+    for (let reads = this.#queue.shift(); reads !== undefined; reads = this.#queue.shift()) {
       for (const waiter of reads.waiters) waiter.fail(error);
     }
     this.#next = 0;
@@ -103,13 +101,13 @@ export class ReadScheduler {
     }
   }
 
-  /** Those who wait, and some who were served. */
+  /** Returns the queued reads, possibly including some that were already served. */
   waiters(): readonly PendingRead[] {
-    return [...[...this.#line].flatMap(({ waiters }) => waiters), ...this.#long];
+    return [...[...this.#queue].flatMap(({ waiters }) => waiters), ...this.#long];
   }
 
-  get #waits(): boolean {
-    return this.#line.length + this.#long.length > 0;
+  get #hasQueued(): boolean {
+    return this.#queue.length + this.#long.length > 0;
   }
 
   #serveNext(reads: ReadyReads): void {
@@ -117,12 +115,12 @@ export class ReadScheduler {
     const waiter = waiters[this.#next] as PendingRead;
     this.#next += 1;
     if (this.#next === waiters.length) {
-      this.#line.shift();
+      this.#queue.shift();
       this.#next = 0;
       const { timer } = this.#setup;
       if (sinceMs !== undefined) timer.ended(timer.nowMs() - sinceMs, waiters.length);
     }
-    // Its time may be over, or its caller gone.
+    // The read may have timed out or been aborted.
     if (waiter.open) this.#serve(waiter);
   }
 
@@ -140,7 +138,7 @@ export class ReadScheduler {
     }
   }
 
-  /** Does the next part of the long read that began first. */
+  /** Runs the next step of the oldest long read. */
   #continueLong(): void {
     const waiter = this.#long.peek() as PendingRead;
     try {

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { ReadYielder } from "./read-yielder.js";
 
 describe("ReadYielder", () => {
-  it("answers in the turn of the caller, and lets the loop turn under who never pauses", async () => {
+  it("resolves immediately, but yields to the event loop in a tight read loop", async () => {
     const pace = new ReadYielder(nodeClock);
     let turned = false;
     setImmediate(() => {
@@ -18,7 +18,7 @@ describe("ReadYielder", () => {
     expect(answers).toBeLessThanOrEqual(10_000);
   });
 
-  it("lets thousands of callers wait for the same turn, then begins anew", async () => {
+  it("lets thousands of callers share one yield, then resets its count", async () => {
     const pace = new ReadYielder(nodeClock);
     const answers = Array.from({ length: 30_000 }, (_, at) => pace.answer(at));
     expect((await Promise.all(answers)).at(-1)).toBe(29_999);

@@ -1,18 +1,18 @@
 import type { Clock } from "@d-engine/core";
 
-/** Some milliseconds of reads, at the speed of memory. */
+/** Reads between yields, which take a few milliseconds when served from memory. */
 const answersMax = 10_000;
-/** From here on a turn is waited for: it costs a callback, which is nothing for so many reads. */
+/** Schedule the yield at this count. One callback is negligible for so many reads. */
 const askAt = answersMax / 2;
 
 /**
- * Lets the event loop turn under callers that read in a loop. What is answered from memory resolves
- * without one, and a caller that awaits nothing else would keep heartbeats and timers from running
- * until the node has lost its leadership. So once in many answers one waits for the loop.
+ * Yields to the event loop for callers that read in a tight loop. Reads from memory resolve without
+ * an event-loop iteration, so a caller that awaits nothing else would starve heartbeats and timers
+ * until the node lost its leadership.
  */
 export class ReadYielder {
   readonly #clock: Clock;
-  /** Since the last turn, or longer. */
+  /** Reads since the last yield. */
   #answers = 0;
   #turn: Promise<void> | undefined;
 
@@ -20,7 +20,7 @@ export class ReadYielder {
     this.#clock = clock;
   }
 
-  /** Resolves with `value`: at once, or after a turn when it is time for one. */
+  /** Resolves with `value`, immediately or after yielding to the event loop if that is due. */
   answer<T>(value: T): Promise<T> {
     this.#answers += 1;
     if (this.#answers >= askAt) this.#turn ??= this.#nextTurn();

@@ -7,7 +7,7 @@ import { DRIVER_DEFAULTS } from "../options.js";
 import { VirtualClock } from "../testing/virtual-clock.js";
 import { Reads } from "./reads.js";
 
-it("a lease read that has waited asks the others, and is not turned away although all places are taken", () => {
+it("lets a queued lease read fall back to a read index even at the pending read limit", () => {
   const counters = new Counters();
   const clock = new VirtualClock();
   let applying = true;
@@ -30,6 +30,6 @@ it("a lease read that has waited asks the others, and is not turned away althoug
   void reads.read(() => "value", { consistency: "lease" }, 1_000, true);
   applying = false;
   reads.applied(1 as LogIndex);
-  // Callers take a rise of this within their own call for a refusal of that call, and repeat it.
+  // Callers treat an increase in `rateLimited` during their call as a rejection, and retry.
   expect([gathered, counters.rateLimited]).toEqual([1, 0]);
 });

@@ -21,10 +21,10 @@ import { ReadQueue } from "./read-queue.js";
 import { ReadScheduler } from "./read-scheduler.js";
 import { ReadYielder } from "./read-yielder.js";
 
-/** Reads that this node answers from its own state, as far as it can. */
+/** Consistency levels that can be served from local state alone. */
 export type LocalLevel = "eventual" | "lease";
 
-/** What reads: all at once, or in parts. */
+/** A function that performs a read, either in one go or in steps. */
 export type Serve<T> = () => T | LongRead<T>;
 
 export interface ReadsSetup {
@@ -34,14 +34,14 @@ export interface ReadsSetup {
   readonly options: DriverOptions;
   readonly counters: Counters;
   readonly latencies: Latencies;
-  /** Why calls are refused at this moment, if they are. */
+  /** Returns the error that calls are currently rejected with, if any. */
   readonly notServing: () => Error | undefined;
   readonly leaderHint: () => LeaderHint | undefined;
   /** Whether the state machine is in the middle of a command. */
   readonly applying: () => boolean;
-  /** Linearizable reads have gathered: the core is to be asked soon. */
+  /** Called when linearizable reads are batched and a read index should be requested soon. */
   readonly gathered: () => void;
-  /** Somebody waits for a turn, without the core. */
+  /** Called when a read is queued without involving the core. */
   readonly joined: () => void;
 }
 
@@ -50,57 +50,56 @@ interface ReadCall {
   readonly signal: CancelSignal | undefined;
 }
 
-/** Longest time that reads keep the event loop at a stretch. */
+/** Longest time that reads may block the event loop. */
 const sliceMs = 10;
 
 /**
- * The reads of a node. One that can be answered from what is applied here is answered at once, unless
- * it can wait and this turn of the event loop has spent its time: then it joins the line, like the
- * linearizable ones whose index is applied. Every read ends exactly once (C2, L2).
+ * Serves a node's reads. A read that needs only local state is served immediately, unless it may be
+ * deferred and the current event-loop iteration has spent its budget. It is then queued, like
+ * linearizable reads whose index is applied. Every read settles exactly once.
  */
 export class Reads {
-  /** Reads that somebody waits for. */
+  /** Counts pending reads. */
   readonly gauge = new Gauge();
   readonly #setup: ReadsSetup;
   readonly #budget: TurnBudget;
-  readonly #pace: ReadYielder;
-  readonly #line: ReadScheduler;
+  readonly #yielder: ReadYielder;
+  readonly #scheduler: ReadScheduler;
   readonly #queue: ReadQueue;
 
   constructor(setup: ReadsSetup) {
     const { clock, latencies, options, applying: isHeld } = setup;
     this.#setup = setup;
     this.#budget = new TurnBudget(clock, sliceMs);
-    this.#pace = new ReadYielder(clock);
+    this.#yielder = new ReadYielder(clock);
     const nowMs = (): number => clock.nowMs();
     const timer = {
       nowMs,
       ended: (tookMs: number, count: number) => latencies.read.observe(tookMs, count),
     };
-    this.#line = new ReadScheduler({ clock, budget: this.#budget, timer, isHeld });
-    this.#queue = new ReadQueue(options.readRequestsMax, this.gauge, this.#line, nowMs);
+    this.#scheduler = new ReadScheduler({ clock, budget: this.#budget, timer, isHeld });
+    this.#queue = new ReadQueue(options.readRequestsMax, this.gauge, this.#scheduler, nowMs);
   }
 
-  /** How often reads were left for another turn. */
+  /** Number of times that reads were deferred to a later event-loop iteration. */
   get slices(): number {
-    return this.#line.slices;
+    return this.#scheduler.slices;
   }
 
-  /** Whether a request to the core is wanted, and allowed. */
+  /** Whether a read-index request is needed and allowed. */
   get wantsIndex(): boolean {
     return this.#queue.wantsIndex;
   }
 
   /**
-   * Throws what refuses the call. A read that is `patient` may be served in a later turn of the event
-   * loop, when many others are. Any other that needs no other node is served before the call returns:
-   * the caller may change what it reads by.
+   * Starts a read, or throws if it is rejected. A `deferrable` read may be deferred under load. Any
+   * other local read is served before this call returns, so the caller can reuse its arguments.
    */
   read<T>(
     serve: Serve<T>,
     options: DriverReadOptions | undefined,
     timeoutMs: number,
-    patient: boolean,
+    deferrable: boolean,
   ): Promise<T> {
     const { notServing } = this.#setup;
     const consistency = consistencyOf(options?.consistency, this.#setup.options);
@@ -108,18 +107,18 @@ export class Reads {
     if (refusal !== undefined) throw refusal;
     const signal = options?.signal;
     if (consistency !== "linearizable") {
-      if (patient && (this.#line.isBusy || this.#budget.isSpent())) {
+      if (deferrable && (this.#scheduler.isBusy || this.#budget.isSpent())) {
         return this.#wait(consistency, serve, this.#callWithin(timeoutMs, signal));
       }
       const answer = this.#answer(consistency, serve, timeoutMs, signal);
       if (answer !== undefined) return answer;
       this.#leaseFellBack();
     }
-    this.#checkRoom();
-    return this.#gather(serve, this.#callWithin(timeoutMs, signal));
+    this.#checkCapacity();
+    return this.#addToBatch(serve, this.#callWithin(timeoutMs, signal));
   }
 
-  /** As `Driver.readAtOnce`. */
+  /** See `Driver.readAtOnce`. */
   readAtOnce<T>(level: LocalLevel, serve: Serve<T>): Promise<T> | undefined {
     const { notServing } = this.#setup;
     const refusal = notServing();
@@ -127,7 +126,7 @@ export class Reads {
     return this.#answer(level, serve, this.#setup.options.requestTimeoutMs, undefined);
   }
 
-  /** The gathered reads ask under this id. */
+  /** Closes the open batch of reads under `requestId`. */
   ask(requestId: RequestId): void {
     this.#queue.ask(requestId);
   }
@@ -140,32 +139,32 @@ export class Reads {
     this.#queue.refused(requestId, error);
   }
 
-  /** The state holds everything up to here, and is not in the middle of a command any more. */
+  /** Called when all entries through `upTo` are applied and no command is partly applied. */
   applied(upTo: LogIndex): void {
     this.#queue.applied(upTo);
   }
 
   expire(nowMs: number): void {
     this.#queue.expire(nowMs, unconfirmed);
-    this.#line.expire(nowMs, unserved);
+    this.#scheduler.expire(nowMs, unserved);
   }
 
-  /** What everyone who waits at this moment was given. */
+  /** Returns the promises of all pending reads. */
   promises(): Promise<unknown>[] {
-    const waiters = [...this.#queue.waiters(), ...this.#line.waiters()];
+    const waiters = [...this.#queue.waiters(), ...this.#scheduler.waiters()];
     return waiters.filter((waiter) => waiter.open).map((waiter) => waiter.promise);
   }
 
   failAll(error: Error): void {
     this.#queue.failAll(error);
-    this.#line.failAll(error);
+    this.#scheduler.failAll(error);
   }
 
   /**
-   * Answers from what is applied here; `undefined` when no lease holds.
+   * Serves a read from local state. Returns `undefined` for a lease read without a valid lease.
    *
-   * The value is read first and the lease checked afterwards (rule R1): a pause between the two
-   * can then make the check fail, but never the value stale (scenario 38).
+   * Reads the value first and checks the lease afterward. A pause between the two can then fail the
+   * check, but never make the value stale (rule: monotonic-time).
    */
   #answer<T>(
     level: LocalLevel,
@@ -181,11 +180,11 @@ export class Reads {
       if (!this.#leaseHolds()) return undefined;
       counters.readsLease += 1;
     }
-    if (!(value instanceof LongRead)) return this.#pace.answer(value);
+    if (!(value instanceof LongRead)) return this.#yielder.answer(value);
     return this.#join(() => value, this.#callWithin(timeoutMs, signal));
   }
 
-  /** The same when its turn has come; without a lease then, the read takes the linearizable way. */
+  /** Queues a local read. A lease read becomes linearizable if it finds no lease when it runs. */
   #wait<T>(level: LocalLevel, serve: Serve<T>, call: ReadCall): Promise<T> {
     const { counters } = this.#setup;
     return this.#join(() => {
@@ -199,12 +198,12 @@ export class Reads {
         return value;
       }
       this.#leaseFellBack();
-      // It has had its place among those who wait, and is not turned away any more.
-      return this.#gather(serve, call);
+      // The read was already admitted, so the pending read limit does not apply again.
+      return this.#addToBatch(serve, call);
     }, call);
   }
 
-  /** A machine that has slept may be deposed, and its monotonic clock does not know. */
+  /** A machine that slept may have been deposed, and its monotonic clock does not show it. */
   #leaseHolds(): boolean {
     const { node, clock, clocks } = this.#setup;
     const nowMs = clock.nowMs();
@@ -212,35 +211,35 @@ export class Reads {
   }
 
   #join<T>(serve: () => unknown, { deadlineMs, signal }: ReadCall): Promise<T> {
-    this.#checkRoom();
+    this.#checkCapacity();
     const waiter = new PendingRead(this.gauge, deadlineMs, serve, signal);
-    this.#line.add(waiter);
+    this.#scheduler.add(waiter);
     this.#setup.joined();
-    this.#line.run();
+    this.#scheduler.run();
     return waiter.promise as Promise<T>;
   }
 
-  /** Waits, with all others of this turn, for an index that the core confirms. */
-  #gather<T>(serve: Serve<T>, { deadlineMs, signal }: ReadCall): Promise<T> {
+  /** Adds the read to the current batch, which waits for a read index from the core. */
+  #addToBatch<T>(serve: Serve<T>, { deadlineMs, signal }: ReadCall): Promise<T> {
     this.#setup.counters.readsLinearizable += 1;
     const waiter = this.#queue.add(serve, deadlineMs, signal);
     this.#setup.gathered();
     return waiter.promise as Promise<T>;
   }
 
-  #checkRoom(): void {
+  #checkCapacity(): void {
     const { options, counters } = this.#setup;
     const { count } = this.gauge;
     if (count < options.pendingReadsMax) return;
     counters.rateLimited += 1;
-    throw rateLimited(`${count} reads are waiting already (pendingReadsMax)`, options.retryAfterMs);
+    throw rateLimited(`${count} reads are already pending (pendingReadsMax)`, options.retryAfterMs);
   }
 
-  /** No lease holds here: only a leader may answer all the same, by asking the others. */
+  /** Without a lease, only a leader can still serve the read, by confirming with a quorum. */
   #leaseFellBack(): void {
     const { node, counters, leaderHint } = this.#setup;
     if (!node.isLeader) {
-      const message = "lease reads are served by the leader alone, and this node does not lead";
+      const message = "only the leader serves lease reads, and this node is not the leader";
       throw new EngineError("NOT_LEADER", message, { leader: leaderHint() });
     }
     counters.leaseFallbacks += 1;
@@ -254,13 +253,13 @@ export class Reads {
 function unconfirmed(): EngineError {
   return new EngineError(
     "CLUSTER_UNAVAILABLE",
-    "timed out before a quorum confirmed the read and its entries were applied here",
+    "read timed out waiting for quorum confirmation or for this node to apply the log",
   );
 }
 
 function unserved(): EngineError {
   return new EngineError(
     "CLUSTER_UNAVAILABLE",
-    "timed out while others were served: this node gets more reads than it can answer",
+    "read timed out in the queue: this node is receiving more reads than it can serve",
   );
 }

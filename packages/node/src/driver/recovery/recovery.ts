@@ -20,7 +20,7 @@ import { loadNewestSnapshot } from "../snapshots/load-newest-snapshot.js";
 import type { Applied } from "../snapshots/replay-cost.js";
 import { entryFailure } from "./stored-damage.js";
 
-/** Recovery only reads, so that `d-engine repair` can run it on a directory that it examines. */
+/** Recovery is read-only, so `d-engine repair` can run it on a directory under inspection. */
 type RecoveryLog = Pick<LogStore, "recovered" | "read" | "locationOf">;
 
 export interface RecoverySetup<Result> {
@@ -28,11 +28,11 @@ export interface RecoverySetup<Result> {
   readonly stateMachine: StateMachine<Result>;
   readonly clock: Clock;
   readonly onProgress?: ((progress: RecoveryProgress) => void) | undefined;
-  /** Ends a long replay early; the promise rejects with its reason. */
+  /** Aborts a long replay. The promise rejects with the abort reason. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** What recovery contributes to the setup of a node. */
+/** The recovered state that a node starts from. */
 export type Recovered = Pick<
   RaftNodeSetup,
   | "hardState"
@@ -44,17 +44,19 @@ export type Recovered = Pick<
   | "appliedIndex"
   | "configuration"
 > & {
-  /** What was applied on top of the newest snapshot, or from the beginning. */
+  /** The work replayed after the newest snapshot, or from the start of the log. */
   readonly replayed: Applied;
 };
 
 /**
- * Loads the newest snapshot, if the state machine does not hold it already, and brings the state
- * machine to the newest commit index that the log knows of, so that the first eventual read is not older than what this node had answered before (rule R8), and reads what
- * lies behind it into memory. The configuration is the one as of what is applied.
+ * Loads the newest snapshot unless the state machine already includes it, replays the log to the
+ * newest commit index that it records, and reads the remaining entries into memory. The replay
+ * keeps the first eventual read from being older than what the node served before
+ * (rule: one-write-per-batch). Returns the configuration as of the last applied entry.
  *
- * @throws EngineError `DATA_CORRUPTION` when log and state machine do not fit together, or the
- *   snapshot or an entry cannot be used; `VERSION_MISMATCH` for entries that this version cannot execute, `NODE_REMOVED`
+ * @throws EngineError `DATA_CORRUPTION` if the log and state machine do not match, or the snapshot
+ *   or an entry is unusable; `VERSION_MISMATCH` for entries that this version cannot apply;
+ *   `NODE_REMOVED`
  */
 export async function recover<Result>(setup: RecoverySetup<Result>): Promise<Recovered> {
   const recovered = await recoverState(setup);
@@ -72,12 +74,12 @@ export async function recoverState<Result>(setup: RecoverySetup<Result>): Promis
   if (base.index > covered.index || held < covered.index || held > last.index) {
     throw new EngineError(
       "DATA_CORRUPTION",
-      `the state machine holds entries up to ${held} and the newest snapshot those up to ` +
-        `${covered.index}, but the log retains ${base.index + 1} to ${last.index}: they are not ` +
-        "of the same node",
+      `the state machine is at entry ${held} and the newest snapshot at entry ` +
+        `${covered.index}, but the log contains entries ${base.index + 1} to ${last.index}: ` +
+        "they do not belong to the same node",
     );
   }
-  // What the state machine holds was committed, whether or not the log knew it already.
+  // Whatever the state machine has applied was committed, even if the log did not record it.
   const commitIndex = Math.max(storage.log.recovered.commitIndex, held) as LogIndex;
   const applied = new AppliedConfiguration(covered.configuration);
   const replayed = await replay(setup, applied, covered.index, commitIndex);
@@ -89,9 +91,9 @@ export async function recoverState<Result>(setup: RecoverySetup<Result>): Promis
   return { ...log, commitIndex, appliedIndex, configuration, replayed };
 }
 
-/** Whoever asks how the start goes on is answered in between. */
+/** Yield this often during replay, so that startup status requests are served. */
 const turnMsMax = 10;
-const looksAtClockEvery = 16;
+const entriesPerClockCheck = 16;
 
 async function replay<Result>(
   setup: RecoverySetup<Result>,
@@ -118,7 +120,7 @@ async function replay<Result>(
       } catch (error) {
         throw entryFailure(setup.storage.log, entry.index, error);
       }
-      if (at % looksAtClockEvery !== 0 || clock.nowMs() - turnMs < turnMsMax) continue;
+      if (at % entriesPerClockCheck !== 0 || clock.nowMs() - turnMs < turnMsMax) continue;
       await turn();
       turnMs = clock.nowMs();
     }
@@ -149,7 +151,7 @@ async function readTail<Result>(
   return tail;
 }
 
-/** A node acts on membership changes and system commands before they are committed. */
+/** Validates the tail, since a node acts on membership and system entries before they commit. */
 function checkTail(log: RecoveryLog, start: MembershipConfiguration, tail: readonly Entry[]): void {
   const configuration = new AppliedConfiguration(start);
   for (const entry of tail) {
@@ -165,7 +167,7 @@ function checkTail(log: RecoveryLog, start: MembershipConfiguration, tail: reado
   }
 }
 
-/** Hands over the entries behind `after` up to `last`, reading the next chunk meanwhile. */
+/** Passes the entries in (`after`, `last`] to `take` in chunks, prefetching the next chunk. */
 async function forEachChunk<Result>(
   setup: RecoverySetup<Result>,
   after: LogIndex,
@@ -180,7 +182,7 @@ async function forEachChunk<Result>(
     const end = entries.at(-1)?.index;
     if (end === undefined) throw new EngineError("DATA_CORRUPTION", noEntries(after, last));
     next = readChunk(storage.log, end, last);
-    // It may fail in a turn in which these are still applied: that is told when its turn has come.
+    // Avoid an unhandled rejection. A failed prefetch is reported when it is awaited.
     next?.catch(() => undefined);
     await take(entries);
   }
@@ -196,9 +198,9 @@ function readChunk(
 }
 
 function noEntries(after: LogIndex, last: LogIndex): string {
-  return `the log promises entries up to ${last} but has none right behind ${after}`;
+  return `the log should contain entries up to ${last}, but the entry after ${after} is missing`;
 }
 
-/** Small enough that applying a chunk does not hold the event loop for long. */
+/** Small enough that applying a chunk does not block the event loop for long. */
 const chunkBytes = 1024 * 1024;
 const progressEveryMs = 250;

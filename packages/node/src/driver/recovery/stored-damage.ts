@@ -16,14 +16,14 @@ export class StoredDamage extends EngineError {
   readonly what: string;
 
   constructor(subject: string, found: Pick<StoredDamage, "index" | "what">, cause: Error) {
-    const advice = "run 'd-engine repair' to see what is lost, and what can be done";
+    const advice = "run 'd-engine repair' to see what was lost and how to recover";
     super("DATA_CORRUPTION", `${subject}: ${found.what}; ${advice}`, { cause });
     this.index = found.index;
     this.what = found.what;
   }
 }
 
-/** The error to report when applying the stored entry `index` threw `error`. */
+/** Returns the error to report when applying the stored entry `index` threw `error`. */
 export function entryFailure(
   log: Pick<LogStore, "locationOf">,
   index: LogIndex,
@@ -37,7 +37,7 @@ export function entryFailure(
   return new StoredDamage(`${path} is damaged${at}`, { index, what }, error);
 }
 
-/** The error to report when loading `file`, whose checksum is valid, threw `error`. */
+/** Returns the error to report when loading `file`, whose checksum is valid, threw `error`. */
 export function snapshotFailure({ path = "the snapshot" }: SnapshotFile, error: unknown): unknown {
   if (!isCausedByData(error)) return naming(path, error);
   const what = `it cannot be loaded: ${error.message}`;

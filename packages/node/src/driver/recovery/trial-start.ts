@@ -10,11 +10,11 @@ import { removalOf } from "../membership/removal.js";
 import { type RecoverySetup, recoverState } from "./recovery.js";
 import { entryFailure } from "./stored-damage.js";
 
-/** A start that has applied the entries known to be committed. */
+/** The result of a dry-run startup that has applied all entries known to be committed. */
 export interface TrialStart {
-  /** The members as of those entries. */
+  /** The configuration as of the last committed entry. */
   readonly configuration: MembershipConfiguration;
-  /** `NODE_REMOVED`, if a real start would stop with it. */
+  /** The `NODE_REMOVED` error that a real startup would fail with, if any. */
   readonly removal: EngineError | undefined;
   /**
    * Applies the rest of the log, as the node would once it is committed, and returns the members as
@@ -24,7 +24,7 @@ export interface TrialStart {
 }
 
 /**
- * Runs the steps of a start that depend on stored data, without writing or sending anything.
+ * Runs the startup steps that depend on stored data, without writing or sending anything.
  *
  * @throws StoredDamage for an entry or a snapshot that cannot be used
  * @throws EngineError `VERSION_MISMATCH`, or the errors of the storage
@@ -34,7 +34,7 @@ export async function trialStart<Result>(setup: RecoverySetup<Result>): Promise<
   const { identity, log } = storage;
   const recovered = await recoverState(setup);
   const { configuration, tail } = recovered;
-  // Constructed only for its invariants, so that a trial cannot pass where a start would fail.
+  // Constructed only to check its invariants, so a dry run fails whenever startup would.
   new RaftNode({
     ...recovered,
     id: identity.nodeId,

@@ -8,7 +8,7 @@ const chunk = (sequence: number, bytes: number) => ({
   data: new Uint8Array(bytes),
 });
 
-/** 250 bytes in chunks of 100. */
+/** A 250-byte snapshot in 100-byte chunks. */
 const whole: InstallSnapshot = {
   kind: "installSnapshot",
   term: 1 as Term,
@@ -24,26 +24,26 @@ const whole: InstallSnapshot = {
 };
 
 describe("isWellFormed", () => {
-  it("takes windows, and questions", () => {
+  it("accepts chunk windows and empty probes", () => {
     expect(isWellFormed(whole)).toBe(true);
     expect(isWellFormed({ ...whole, chunks: [] })).toBe(true);
   });
 
   it.each<{ name: string; change: Partial<InstallSnapshot> }>([
-    { name: "another number of chunks", change: { totalChunks: 4 } },
-    { name: "chunks of no size", change: { chunkBytes: 0 } },
-    { name: "chunks of half a byte more", change: { chunkBytes: 100.5 } },
+    { name: "a wrong chunk count", change: { totalChunks: 4 } },
+    { name: "a chunk size of zero", change: { chunkBytes: 0 } },
+    { name: "a fractional chunk size", change: { chunkBytes: 100.5 } },
     { name: "a short chunk in the middle", change: { chunks: [chunk(1, 99), chunk(2, 50)] } },
-    { name: "a long last chunk", change: { chunks: [chunk(2, 51)] } },
-    { name: "a chunk behind the last", change: { chunks: [chunk(3, 100)] } },
-    { name: "a chunk before the first", change: { chunks: [chunk(-1, 100)] } },
+    { name: "an oversized last chunk", change: { chunks: [chunk(2, 51)] } },
+    { name: "a sequence number past the end", change: { chunks: [chunk(3, 100)] } },
+    { name: "a negative sequence number", change: { chunks: [chunk(-1, 100)] } },
     { name: "a gap", change: { chunks: [chunk(0, 100), chunk(2, 50)] } },
     { name: "an empty file", change: { label: { ...whole.label, bytes: 0 }, totalChunks: 0 } },
     {
       name: "a short checksum",
       change: { label: { ...whole.label, checksum: new Uint8Array(4) } },
     },
-  ])("refuses $name", ({ change }) => {
+  ])("rejects $name", ({ change }) => {
     expect(isWellFormed({ ...whole, ...change })).toBe(false);
   });
 });

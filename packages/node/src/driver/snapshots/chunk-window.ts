@@ -1,11 +1,11 @@
 import type { InstallSnapshot } from "@d-engine/core";
 
-/** How many chunks of this message's size the whole snapshot has. */
+/** Returns the number of chunks in a snapshot of `bytes` bytes. */
 export function chunkCount(bytes: number, chunkBytes: number): number {
   return Math.ceil(bytes / chunkBytes);
 }
 
-/** Whether sizes and numbers of a message fit together, so that positions can be trusted. */
+/** Checks that a message's sizes and sequence numbers are consistent, so offsets can be trusted. */
 export function isWellFormed(message: InstallSnapshot): boolean {
   const { label, chunkBytes, totalChunks, chunks } = message;
   if (!Number.isSafeInteger(chunkBytes) || chunkBytes < 1) return false;
@@ -21,7 +21,6 @@ export function isWellFormed(message: InstallSnapshot): boolean {
   return true;
 }
 
-/** Whether two byte arrays hold the same. */
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && a.every((byte, at) => byte === b[at]);
 }

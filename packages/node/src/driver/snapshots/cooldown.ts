@@ -14,7 +14,7 @@ export class Cooldown {
     return this.#clock.nowMs() >= this.#untilMs;
   }
 
-  /** Counts a failure; returns for how long to wait. */
+  /** Records a failure and returns the backoff delay in milliseconds. */
   failed(): number {
     const delayMs = this.#backoff.nextMs();
     this.#untilMs = this.#clock.nowMs() + delayMs;

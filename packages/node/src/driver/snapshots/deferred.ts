@@ -1,4 +1,4 @@
-/** A promise with its ends at hand. A rejection that nobody listens to is not an error. */
+/** A promise with exposed `resolve` and `reject`. It never causes an unhandled rejection. */
 export class Deferred<T> {
   readonly promise: Promise<T>;
   resolve!: (value: T) => void;

@@ -2,7 +2,7 @@ import type { Clock } from "@d-engine/core";
 import { expect, it } from "vitest";
 import { FairShare } from "./fair-share.js";
 
-/** A node whose turns of the event loop take `turnMs` and do `asked` things for its callers. */
+/** Simulates a node whose event-loop iterations take `turnMs` and serve `asked` requests. */
 function nodeWithTurns(turnMs: number, asked: number, urgency = 0) {
   let nowMs = 0;
   let activity = 0;
@@ -26,7 +26,7 @@ function nodeWithTurns(turnMs: number, asked: number, urgency = 0) {
     () => activity,
     () => urgency,
   );
-  /** A piece of work, then its turn: how long the others had. */
+  /** Runs one piece of work, yields, and returns how long other work had the event loop. */
   const piece = async (workMs: number, diskMs = 0): Promise<number> => {
     share.begin();
     nowMs += workMs;
@@ -39,38 +39,38 @@ function nodeWithTurns(turnMs: number, asked: number, urgency = 0) {
   return piece;
 }
 
-it("FairShare leaves three times as much to a node that is asked for something", async () => {
+it("FairShare leaves a busy node three times as much time as it uses", async () => {
   const piece = nodeWithTurns(0.01, 1);
   for (let n = 0; n < 100; n++) expect(await piece(2)).toBeCloseTo(6);
 });
 
-it("FairShare leaves it to one that reads, too, which only takes time", async () => {
+it("FairShare also yields to reads, which are visible only as elapsed time", async () => {
   const piece = nodeWithTurns(1, 0);
   for (let n = 0; n < 100; n++) expect(await piece(2)).toBeCloseTo(6);
 });
 
-it("FairShare needs no pause after a long turn, and counts the time of the disk", async () => {
+it("FairShare counts a long iteration and disk waits toward its pause", async () => {
   expect(await nodeWithTurns(6, 1)(2)).toBe(6);
   expect(await nodeWithTurns(1, 1)(2, 5)).toBe(6);
 });
 
-it("FairShare goes on at once when nothing has been asked for forty pieces", async () => {
+it("FairShare stops pausing after forty pieces without a request", async () => {
   const piece = nodeWithTurns(0.01, 0);
   for (let n = 1; n < 40; n++) expect(await piece(2)).toBeCloseTo(6);
   expect(await piece(2)).toBeCloseTo(0.01);
 });
 
-it("FairShare takes no wait for the disk for somebody who asks", async () => {
+it("FairShare does not mistake a disk wait for request activity", async () => {
   const piece = nodeWithTurns(0.01, 0);
   for (let n = 1; n < 40; n++) await piece(2, 5);
   expect(await piece(2, 5)).toBeCloseTo(5.01);
 });
 
-it("FairShare goes on where time stands still, as in a simulation", async () => {
+it("FairShare makes progress when the clock is frozen, as in a simulation", async () => {
   expect(await nodeWithTurns(0, 1)(0)).toBe(0);
 });
 
-it("FairShare does not wait long for one slow piece", async () => {
+it("FairShare caps the pause after one slow piece", async () => {
   expect(await nodeWithTurns(0.01, 1)(5_000)).toBeCloseTo(100);
 });
 
@@ -78,7 +78,7 @@ it.each([
   { urgency: 1, othersMs: 6 },
   { urgency: 2, othersMs: 3 },
   { urgency: 1_000, othersMs: 2 },
-])("FairShare leaves less the longer it takes: $urgency times too long", async (row) => {
+])("FairShare pauses less when the work is overdue: urgency $urgency", async (row) => {
   const piece = nodeWithTurns(0.01, 1, row.urgency);
   for (let n = 0; n < 100; n++) expect(await piece(2)).toBeCloseTo(row.othersMs);
 });

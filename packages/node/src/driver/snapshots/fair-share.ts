@@ -1,13 +1,13 @@
 import { type Clock, sleep } from "@d-engine/core";
 
 /**
- * Has background work take what nobody else wants of the event loop, and a small part of the time
- * when somebody does. A snapshot of a million keys is a second of work: in turns with requests, one
- * piece each, it would take most of the time of a busy node for as long.
+ * Lets background work use an idle event loop freely, but only a small share of a busy one. A
+ * snapshot of a million keys is a second of work. Simply alternating its pieces with requests would
+ * take most of a busy node's time until it finished.
  *
- * An event loop that has nothing to do for a moment is not free: its callers wait for the disk, and
- * every piece that begins meanwhile is in the way of what the disk answers. So the part is one of
- * time, until nothing has been asked of the node for a while.
+ * A briefly idle event loop is not really free: callers are waiting for the disk, and a piece that
+ * starts then delays their results. So the share is measured in time, and applies until the node
+ * has had no requests for a while.
  */
 export class FairShare {
   readonly #clock: Clock;
@@ -15,14 +15,14 @@ export class FairShare {
   readonly #urgency: () => number;
   #seenActivity: number;
   #markMs: number;
-  /** How long others may still have the event loop before the next piece. */
+  /** Time still owed to other work before the next piece. */
   #owedMs = 0;
-  /** Pieces in a row during which nothing was asked. */
+  /** Consecutive pieces without a request. */
   #quietPieces = 0;
 
   /**
-   * `activity` changes when the node has worked for somebody. `urgency` says how many times too long
-   * the work takes already: so many times less is left to the others, down to an equal part.
+   * `activity` changes whenever the node serves a request. `urgency` is the factor by which the
+   * work is overdue. It divides the share left to other work, down to an equal split.
    */
   constructor(clock: Clock, activity: () => number, urgency: () => number) {
     this.#clock = clock;
@@ -32,12 +32,12 @@ export class FairShare {
     this.#markMs = clock.nowMs();
   }
 
-  /** A piece of work begins. */
+  /** Marks the start of a piece of work. */
   begin(): void {
     this.#markMs = this.#clock.nowMs();
   }
 
-  /** It is done, or waits for the disk. */
+  /** Marks the point where the piece finishes or starts waiting for the disk. */
   end(): void {
     const nowMs = this.#clock.nowMs();
     const part = Math.max(1, othersPart / Math.max(1, this.#urgency()));
@@ -45,13 +45,13 @@ export class FairShare {
     this.#markMs = nowMs;
   }
 
-  /** Resolves when the others have had their part since `end`, or nobody wants it. */
+  /** Resolves once other work has had its share since `end`, or right after a yield if idle. */
   async turn(): Promise<void> {
     const beganMs = this.#clock.nowMs();
     await new Promise<void>((resolve) => this.#clock.defer(resolve));
     const nowMs = this.#clock.nowMs();
     const activity = this.#activity();
-    // The turn alone: a piece that had to wait for the disk says nothing of others.
+    // Time only the yield, because a wait for the disk says nothing about other activity.
     const isQuiet = nowMs - beganMs < idleTurnMs && activity === this.#seenActivity;
     this.#seenActivity = activity;
     this.#quietPieces = isQuiet ? this.#quietPieces + 1 : 0;
@@ -62,15 +62,15 @@ export class FairShare {
 }
 
 /**
- * How much longer than the background work all others together may have: with pieces of a millisecond
- * a request hardly notices, and a busy node has its snapshot after four times as long as an idle one.
- * With much less of the time a snapshot of a million keys takes minutes, in which the log grows on and
- * what is overwritten stays in memory.
+ * Time left to other work, as a multiple of the background work's time. With 1 ms pieces, requests
+ * barely notice, and a busy node takes four times as long for a snapshot as an idle one. With a
+ * much smaller share, a snapshot of a million keys would take minutes, while the log grows and
+ * overwritten values stay in memory.
  */
 const othersPart = 3;
-/** A single slow piece does not stop the work for long. */
+/** Keeps a single slow piece from causing a long pause. */
 const pauseMaxMs = 100;
-/** A turn of the event loop in which nobody had anything to do takes a few microseconds. */
+/** An idle event-loop iteration takes a few microseconds. */
 const idleTurnMs = 0.1;
-/** With their pauses about a quarter of a second. */
+/** About a quarter of a second, including the pauses. */
 const quietPieces = 40;

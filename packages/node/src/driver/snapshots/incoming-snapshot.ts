@@ -22,19 +22,19 @@ export interface IncomingSnapshotSetup {
   readonly crc32: (data: Uint8Array) => number;
   readonly logger: Logger;
   readonly counters: Counters;
-  /** Begins a replacement of the state. */
+  /** Starts building a replacement state. */
   readonly restore: () => StateRestoration;
 }
 
-/** What a receipt tells the one who keeps it. */
+/** Callbacks from an incoming transfer to its owner. */
 export interface IncomingSnapshotEvents {
-  /** To be told to the sender: the first chunk that is wanted next. */
+  /** Reports the next chunk to request from the sender. */
   progress(to: NodeId, label: SnapshotLabel, nextChunk: number): void;
-  /** Durable here, and its state is built beside the one in use. */
+  /** The snapshot is durable, and its state has been built alongside the current one. */
   built(built: BuiltSnapshot): void;
-  /** Given up; it may come again from its beginning. */
+  /** The transfer failed. It may be retried from the start. */
   failed(error: unknown): void;
-  /** Durable here, but of no use: the node can not go on without its state. */
+  /** The snapshot is durable but cannot be loaded, which is fatal for the node. */
   broken(error: Error): void;
 }
 
@@ -50,13 +50,13 @@ interface Offer {
 }
 
 /**
- * The receipt of one snapshot: takes chunks in order, each checked, until the file is complete;
- * then makes it durable and builds its state, while the node goes on with the old one. At most one
- * message waits while another is written.
+ * Receives one snapshot. Verifies and writes chunks in order until the file is complete, makes it
+ * durable, and builds its state while the node keeps using the old one. At most one message is
+ * queued while another is being written.
  */
 export class IncomingSnapshot {
   readonly label: SnapshotLabel;
-  /** The newest term in which a leader sent of it. */
+  /** The highest term in which a leader has sent this snapshot. */
   term: Term;
   readonly #setup: IncomingSnapshotSetup;
   readonly #events: IncomingSnapshotEvents;
@@ -78,12 +78,12 @@ export class IncomingSnapshot {
     this.term = start.term;
   }
 
-  /** Whether all of it is here, so that it needs no sender any more. */
+  /** Whether all chunks have arrived, so the sender is no longer needed. */
   get complete(): boolean {
     return this.#complete;
   }
 
-  /** The same bytes: whoever sends them, and in chunks of whatever size (scenario 45). */
+  /** Whether the label describes the same bytes, regardless of sender and chunk size. */
   isOf({ lastIncluded, checksum, bytes }: SnapshotLabel): boolean {
     const { label } = this;
     if (lastIncluded.index !== label.lastIncluded.index) return false;
@@ -98,13 +98,13 @@ export class IncomingSnapshot {
       this.#events.progress(from, this.label, message.totalChunks);
       return;
     }
-    // A question does not take the place of chunks: who sent them would send them again.
+    // A probe must not displace queued chunks, or the sender would have to resend them.
     if (this.#waiting !== undefined && message.chunks.length === 0) return;
     this.#waiting = { from, message };
     if (this.#work === undefined) this.#start();
   }
 
-  /** Ends it. What was received is kept, or removed with `discard`. Resolves when that is done. */
+  /** Ends the transfer. The received data is kept unless `discard` is true. */
   async end(discard: boolean): Promise<void> {
     this.#ended = true;
     await this.#work;
@@ -134,7 +134,7 @@ export class IncomingSnapshot {
     }
   }
 
-  /** It was received before, but not installed. */
+  /** Whether this snapshot was received earlier but not installed. */
   get #isStored(): boolean {
     const { newest } = this.#setup.snapshots;
     return newest !== undefined && this.isOf(newest);
@@ -179,9 +179,9 @@ export class IncomingSnapshot {
       this.#writer = undefined;
     } catch (error) {
       if (!isEngineError(error, "DATA_CORRUPTION")) throw error;
-      // Every chunk was whole, but together they are not what was announced (scenario 46).
+      // Each chunk passed its CRC, but the whole file does not match the announced checksum.
       counters.snapshotReceiptsDamaged += 1;
-      logger.error(`a snapshot received from node ${from} is damaged: ${error.message}`);
+      logger.error(`the snapshot received from node ${from} is corrupt: ${error.message}`);
       await this.#discard();
       if (!this.#ended) this.#events.progress(from, this.label, 0);
       this.#complete = false;
@@ -199,7 +199,7 @@ export class IncomingSnapshot {
       try {
         const restoration = restore();
         const checkWanted = (): void => {
-          if (this.#ended) throw new EngineError("CLOSED", "the snapshot is not wanted any more");
+          if (this.#ended) throw new EngineError("CLOSED", "the snapshot is no longer needed");
         };
         const configuration = await loadSnapshot({ file, restoration, clock, checkWanted });
         checkWanted();

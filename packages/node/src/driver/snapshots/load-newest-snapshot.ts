@@ -19,15 +19,15 @@ export interface LoadNewestSetup {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** From where on the log has to be replayed, and the members as of there. */
+/** The index after which the log must be replayed, and the configuration at that index. */
 export interface CoveredBySnapshot {
   readonly index: LogIndex;
   readonly configuration: MembershipConfiguration;
 }
 
 /**
- * Loads the newest snapshot into the state machine. One that keeps its own state and is ahead of
- * the snapshot needs only the configuration from it.
+ * Loads the newest snapshot into the state machine. A persistent state machine that is ahead of the
+ * snapshot needs only its configuration.
  *
  * @throws EngineError `INVALID_REQUEST` when the state machine cannot load a snapshot that it
  *   needs, `DATA_CORRUPTION`, `VERSION_MISMATCH`, `STORAGE_IO_ERROR`
@@ -43,15 +43,15 @@ export async function loadNewestSnapshot(setup: LoadNewestSetup): Promise<Covere
   if (isNeeded && stateMachine.restore === undefined) {
     throw new EngineError(
       "INVALID_REQUEST",
-      `the storage holds a snapshot up to entry ${index}, but the state machine has no restore() ` +
-        "to load it: give it one, or start the node anew in an empty directory",
+      `the storage contains a snapshot up to entry ${index}, but the state machine has no ` +
+        "restore() to load it; implement restore(), or start the node with an empty directory",
     );
   }
   const file = await storage.snapshots.open(label.lastIncluded);
   try {
     return { index, configuration: await load(setup, file, isNeeded) };
   } catch (error) {
-    // What a flipped bit makes of a record is any error; that the file is damaged is the reason.
+    // A flipped bit can cause any error, so verify the checksum to report the real cause.
     if (setup.signal?.aborted === true) throw error;
     for await (const _ of file.pieces(pieceBytes));
     throw snapshotFailure(file, error);
@@ -91,11 +91,11 @@ async function load(
 
 function checkMembers({ logId, members }: MembershipConfiguration, lastIndex: LogIndex): void {
   if (logId.index > lastIndex) {
-    const message = `its members are those of entry ${logId.index}, but it ends with entry ${lastIndex}`;
+    const message = `its configuration is from entry ${logId.index}, but its last entry is ${lastIndex}`;
     throw new EngineError("DATA_CORRUPTION", message);
   }
   if (members.some(({ status }) => status === "active")) return;
-  throw new EngineError("DATA_CORRUPTION", "none of its members is a voter");
+  throw new EngineError("DATA_CORRUPTION", "its configuration has no voters");
 }
 
 const progressEveryMs = 250;

@@ -21,7 +21,7 @@ import { VirtualClock } from "../testing/virtual-clock.js";
 import { LogPurger } from "./log-purger.js";
 
 describe("LogPurger", () => {
-  it("gives up what a durable snapshot covers, but for the tail", async () => {
+  it("purges the entries covered by a durable snapshot, except for the tail", async () => {
     const leader = await startLeader({ options: { logTailBytes: 2_000 } });
     const { clock, storage, node } = leader;
     await fill(leader, 100);
@@ -38,7 +38,7 @@ describe("LogPurger", () => {
     await fill(leader, 10);
   });
 
-  it("lets a node start again from snapshot and rest, also when nothing is left (scenario 47)", async () => {
+  it("lets a node restart from the snapshot and remaining log, even an empty one", async () => {
     const leader = await startLeader({ options: { logTailBytes: 0 } });
     const { clock, storage, node, store } = leader;
     await fill(leader, 100);
@@ -62,7 +62,7 @@ describe("LogPurger", () => {
     expect(text(third.store.get(utf8("key-99")))).toMatch(/^v99/);
   });
 
-  it("drops the tail at the bound, then refuses writes until a snapshot has made room", async () => {
+  it("drops the tail at the size limit, then rejects writes until a snapshot frees space", async () => {
     const options = { logTailBytes: 9_900, logBytesMax: 10_000, retryAfterMs: 5 };
     const leader = await startLeader({ options });
     const { clock, storage, node } = leader;
@@ -88,17 +88,17 @@ describe("LogPurger", () => {
     expect(node.driver.logBytes).toBeLessThan(1_000);
   });
 
-  it("says what is full, and what will end it", async () => {
+  it("reports the log size, the limit and when writes will resume", async () => {
     const leader = await startLeader({ options: { logBytesMax: 1_000 } });
     leader.storage.snapshots.fault = () => new EngineError("DISK_FULL", "no room");
     await fill(leader, 20);
     await leader.clock.advance(1_000);
     await expect(leader.node.write(put("k", "1"))).rejects.toThrow(
-      /the log holds \d+ bytes, of at most 1000 \(logBytesMax\), and is purged as soon as/,
+      /the log is full at \d+ bytes \(logBytesMax is 1000\) and will be purged once/,
     );
   });
 
-  it("does not bound the log of a node without snapshots", async () => {
+  it("does not limit the log of a node without snapshots", async () => {
     const store = new KvStateMachine();
     Object.assign(store, { snapshot: undefined });
     const leader = await startLeader({ store, options: { logBytesMax: 1_000 } });
@@ -108,7 +108,7 @@ describe("LogPurger", () => {
     expect(leader.node.driver.logBytes).toBeGreaterThan(10_000);
   });
 
-  it("goes on when the disk does not let go of a part, and tries again", async () => {
+  it("keeps running and retries when a purge fails", async () => {
     const leader = await startLeader({ options: { logTailBytes: 0 } });
     const { clock, storage, node } = leader;
     await fill(leader, 50);
@@ -125,8 +125,12 @@ describe("LogPurger", () => {
   });
 
   it.each([
-    { name: "the state, while a received snapshot waits to replace it", applied: 5, durable: 9 },
-    { name: "the own disk, when that is the slowest (scenario 19)", applied: 9, durable: 5 },
+    {
+      name: "the applied index while a received snapshot awaits installation",
+      applied: 5,
+      durable: 9,
+    },
+    { name: "the durable index when the local disk is the slowest", applied: 9, durable: 5 },
   ])("purges no further than $name", async ({ applied, durable }) => {
     const clock = new VirtualClock();
     const lastIncluded = { term: 1 as Term, index: 9 as LogIndex };

@@ -20,17 +20,17 @@ export interface LogPurgerSetup {
   readonly options: DriverOptions;
   readonly logger: Logger;
   readonly counters: Counters;
-  /** The label of the oldest snapshot that is being sent, whose receiver needs what follows. */
+  /** Last index of the oldest snapshot being sent. Its receiver will need the entries after it. */
   readonly hold: () => LogIndex | undefined;
-  /** Begins a snapshot, so that more can be purged. */
+  /** Starts a snapshot so that more of the log can be purged. */
   readonly makeSnapshot: () => void;
   readonly post: (event: InputEvent) => void;
 }
 
 /**
- * Gives up the part of the log that a durable snapshot covers, but for a tail for slow followers
- * and what follows a snapshot in transfer (rule R7). At `logBytesMax` both are given up, too; what
- * is too much even then is said by `full`, until a newer snapshot has made room.
+ * Purges the entries that a durable snapshot covers, except for a tail for slow followers and the
+ * entries after a snapshot being sent (rule: log-retention). At `logBytesMax` those are purged too.
+ * If the log is still too large, `full` is set until a newer snapshot frees space.
  */
 export class LogPurger {
   readonly #setup: LogPurgerSetup;
@@ -44,57 +44,57 @@ export class LogPurger {
     this.#backOff = new Cooldown(setup.clock);
   }
 
-  /** Why no more writes are taken in, while the log is at its bound. */
+  /** The reason for rejecting writes while the log is at its size limit. */
   get full(): string | undefined {
     if (!this.#full) return undefined;
     const { log, options } = this.#setup;
     return (
-      `the log holds ${log.bytes} bytes, of at most ${options.logBytesMax} (logBytesMax), and is ` +
-      "purged as soon as a newer snapshot is written"
+      `the log is full at ${log.bytes} bytes (logBytesMax is ${options.logBytesMax}) and ` +
+      "will be purged once a newer snapshot is written"
     );
   }
 
-  /** Looks whether something can, or must, be given up. To be called now and then. */
+  /** Purges the log if that is possible or necessary. Call periodically. */
   check(): void {
     if (this.#closed || this.#running !== undefined) return;
-    const atBound = this.#atBound;
-    if (this.#backOff.over) this.#purge(atBound);
-    // Not full as long as nothing better can come: refusing everything for ever helps nobody.
-    this.#setFull(atBound && (this.#running !== undefined || this.#snapshotWins));
-    if (atBound && this.#snapshotWins) this.#setup.makeSnapshot();
+    const atLimit = this.#atLimit;
+    if (this.#backOff.over) this.#purge(atLimit);
+    // Reject writes only if a purge or snapshot can help. Otherwise they would fail forever.
+    this.#setFull(atLimit && (this.#running !== undefined || this.#snapshotWouldHelp));
+    if (atLimit && this.#snapshotWouldHelp) this.#setup.makeSnapshot();
   }
 
-  /** Resolves when the log is not touched any more. */
+  /** Resolves once any running purge has finished. */
   async close(): Promise<void> {
     this.#closed = true;
     await this.#running;
   }
 
-  get #atBound(): boolean {
+  get #atLimit(): boolean {
     return this.#setup.log.bytes >= this.#setup.options.logBytesMax;
   }
 
-  /** Whether a snapshot of now would cover more than the newest one. */
-  get #snapshotWins(): boolean {
+  /** Whether a new snapshot would cover more entries than the newest one. */
+  get #snapshotWouldHelp(): boolean {
     const { node, snapshots } = this.#setup;
     return node.status().appliedIndex > (snapshots.newest?.lastIncluded.index ?? 0);
   }
 
-  #purge(atBound: boolean): void {
+  #purge(atLimit: boolean): void {
     const { log, options, counters, hold } = this.#setup;
     const covered = this.#covered();
     const held = Math.min(covered, hold() ?? covered) as LogIndex;
     const base = log.purgePoint(held, options.logTailBytes);
-    const least = atBound ? log.purgePoint(covered, 0) : base;
+    const least = atLimit ? log.purgePoint(covered, 0) : base;
     if (least === undefined) return;
     if (least.index !== base?.index) counters.logTailsDropped += 1;
     if (least.index > held) counters.transferHoldsDropped += 1;
-    this.#give(least);
+    this.#purgeTo(least);
   }
 
   /**
-   * What a durable snapshot covers. A received one may be ahead of the state that is still to be
-   * replaced, and a label ahead of an own disk that is slower than those of the others.
+   * Returns the highest index that is safe to purge. A received snapshot may be ahead of the
+   * applied state, and a snapshot may be ahead of a local disk that is slower than the peers'.
    */
   #covered(): LogIndex {
     const { node, snapshots } = this.#setup;
@@ -103,22 +103,22 @@ export class LogPurger {
     return Math.min(newest, appliedIndex, durableIndex) as LogIndex;
   }
 
-  #give(base: LogId): void {
+  #purgeTo(base: LogId): void {
     const { post, log, counters, logger } = this.#setup;
-    // The core first: it must not ask for entries that leave the disk.
+    // Update the core first, so that it does not request entries that are being deleted.
     post({ kind: "compact", base });
     this.#running = log
       .purge(base)
       .then(() => {
         this.#backOff.succeeded();
         counters.logPurges += 1;
-        logger.info(`log purged up to entry ${base.index}, ${log.bytes} bytes are left`);
+        logger.info(`log purged up to entry ${base.index}, ${log.bytes} bytes remain`);
       })
       .catch((error: unknown) => {
-        // What stays on the disk too long does no harm; the next start finds it again.
+        // Leftover entries are harmless. The next startup finds them again.
         this.#backOff.failed();
         counters.logPurgeFailures += 1;
-        logger.error(`log could not be purged up to entry ${base.index}`, { error });
+        logger.error(`failed to purge the log up to entry ${base.index}`, { error });
       })
       .finally(() => {
         this.#running = undefined;
@@ -129,13 +129,13 @@ export class LogPurger {
   #setFull(full: boolean): void {
     if (full === this.#full) return;
     const { logger } = this.#setup;
-    if (full) logger.warn(`${this.#describe()}: writes are refused until it is purged`);
-    else logger.info(`${this.#describe()}: writes are accepted`);
+    if (full) logger.warn(`${this.#describe()}: rejecting writes until it is purged`);
+    else logger.info(`${this.#describe()}: accepting writes`);
     this.#full = full;
   }
 
   #describe(): string {
     const { log, options } = this.#setup;
-    return `the log holds ${log.bytes} bytes (logBytesMax ${options.logBytesMax})`;
+    return `the log size is ${log.bytes} bytes (logBytesMax ${options.logBytesMax})`;
   }
 }

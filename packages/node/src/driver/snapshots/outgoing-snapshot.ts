@@ -27,30 +27,30 @@ export interface OutgoingSnapshotSetup {
   readonly options: DriverOptions;
   readonly logger: Logger;
   readonly counters: Counters;
-  /** Shared by everything that this node sends. */
+  /** Bandwidth limit shared by all outgoing transfers. */
   readonly bucket: TokenBucket;
-  /** What an answer takes at most, as a rule. */
+  /** How long to wait for a response before the first retry. */
   readonly answerTimeoutMs: number;
 }
 
-/** What came of a transfer: the label that the peer holds, or why it ended without. */
+/** The outcome of a transfer. */
 export type Sent =
   | { readonly kind: "installed"; readonly lastIncluded: LogId }
   | { readonly kind: "failed"; readonly reason: string }
-  /** The peer does not answer, and another waits for its turn. */
+  /** The peer is not responding, and another peer is waiting for the transfer slot. */
   | { readonly kind: "silent" };
 
 export interface OutgoingSnapshotEvents {
-  /** Whether another peer waits for this transfer to end. */
+  /** Whether another peer is waiting for a transfer slot. */
   othersWait(): boolean;
   ended(sent: Sent): void;
 }
 
 /**
- * One snapshot on its way to one peer. One message is under way at a time: a window of chunks, or
- * the question which chunk is wanted next, which begins the transfer and follows every silence.
- * The peer's answer alone decides where it goes on, so that it survives loss, repetition and a
- * restart on either side.
+ * Sends one snapshot to one peer, with one message in flight at a time. A message is either a
+ * window of chunks or a probe that asks for the next chunk, sent at the start and after each
+ * timeout. The peer's response alone determines where to continue, so the transfer survives loss,
+ * duplication and a restart on either side.
  */
 export class OutgoingSnapshot {
   readonly peer: NodeId;
@@ -63,12 +63,12 @@ export class OutgoingSnapshot {
   #reading: Promise<Uint8Array> | undefined;
   #timer: Timer | undefined;
   #ended = false;
-  /** A window is being read, or waits for the bandwidth. */
+  /** True while a window is being read or is waiting for bandwidth. */
   #preparing = false;
-  /** The first chunk of the window under way; `undefined` while it is a question. */
+  /** First chunk of the window in flight, or `undefined` if a probe is in flight. */
   #sentFrom: number | undefined;
-  #silences = 0;
-  #wantedMost = 0;
+  #timeouts = 0;
+  #highestRequested = 0;
   #restarts = 0;
   #reportedMs: number;
 
@@ -86,7 +86,7 @@ export class OutgoingSnapshot {
     this.#reportedMs = setup.clock.nowMs();
   }
 
-  /** Opens the file and asks the peer where to begin. Resolves when that is done. */
+  /** Opens the file and asks the peer where to start. */
   async start(): Promise<void> {
     const { snapshots, logger } = this.#setup;
     const { lastIncluded, bytes } = this.label;
@@ -101,7 +101,7 @@ export class OutgoingSnapshot {
     logger.info(
       `sending the snapshot up to entry ${lastIncluded.index}, ${bytes} bytes, to node ${this.peer}`,
     );
-    this.#ask();
+    this.#probe();
   }
 
   answer(message: InstallSnapshotResponse): void {
@@ -115,17 +115,17 @@ export class OutgoingSnapshot {
     if (this.#preparing || this.#file === undefined) return;
     const { nextChunk } = message;
     if (!Number.isInteger(nextChunk) || nextChunk < 0 || nextChunk > this.#totalChunks) return;
-    // The repeated answer to an earlier window would double every window from here on, for ever.
-    // If it is new and asks for the same again, the question behind the silence tells.
+    // Ignore a duplicate response, which would double every later window. If the peer really needs
+    // the same chunks again, the probe after the timeout will find out.
     if (this.#sentFrom !== undefined && nextChunk <= this.#sentFrom) return;
-    this.#silences = 0;
+    this.#timeouts = 0;
     this.#noteProgress(nextChunk);
     if (this.#ended) return;
     if (nextChunk < this.#totalChunks) void this.#sendWindow(nextChunk);
     else this.#awaitInstall();
   }
 
-  /** Ends it without telling anybody. Resolves when the file is closed. */
+  /** Stops the transfer without calling `ended`. Resolves when the file is closed. */
   async stop(): Promise<void> {
     this.#ended = true;
     this.#timer?.cancel();
@@ -135,13 +135,13 @@ export class OutgoingSnapshot {
     await file?.close();
   }
 
-  #ask(): void {
+  #probe(): void {
     this.#setup.counters.snapshotQuestions += 1;
     this.#sentFrom = undefined;
     this.#send([]);
   }
 
-  /** The peer has it all and builds its state; it is asked now and then how that goes. */
+  /** Polls the peer while it builds its state from the complete file. */
   #awaitInstall(): void {
     this.#sentFrom = this.#totalChunks;
     this.#arm();
@@ -168,7 +168,7 @@ export class OutgoingSnapshot {
     }
   }
 
-  /** Smaller than allowed when the rate is low, so that it is not used up in one burst. */
+  /** Shrinks the window at low bandwidth, so that one burst does not use up the budget. */
   get #windowChunks(): number {
     const { options, bucket } = this.#setup;
     const fitting = Math.floor(bucket.capacity / options.snapshotChunkBytes);
@@ -205,18 +205,18 @@ export class OutgoingSnapshot {
     this.#arm();
   }
 
-  /** Asks again after a silence, which is the longer the more often there was no answer. */
+  /** Schedules a probe in case no response arrives, with exponential backoff. */
   #arm(): void {
     const { clock, random, answerTimeoutMs } = this.#setup;
     this.#timer?.cancel();
-    const patience = 2 ** Math.min(this.#silences, silencesMax);
+    const patience = 2 ** Math.min(this.#timeouts, doublingsMax);
     const delayMs = answerTimeoutMs * patience * (1 + random.next());
     this.#timer = clock.setTimer(delayMs, () => {
-      this.#silences += 1;
-      // One that is cut off for good must not keep the others from theirs for as long (L3).
-      const yields = this.#silences >= silencesBesideOthersMax && this.#events.othersWait();
+      this.#timeouts += 1;
+      // An unreachable follower gives up its transfer slot when others are waiting.
+      const yields = this.#timeouts >= timeoutsBeforeYielding && this.#events.othersWait();
       if (yields) this.#end({ kind: "silent" });
-      else this.#ask();
+      else this.#probe();
     });
   }
 
@@ -227,24 +227,27 @@ export class OutgoingSnapshot {
     });
   }
 
-  /** A peer that had it all and begins anew has found it damaged. */
+  /** Tracks progress. A peer that restarts after receiving every chunk found the file corrupt. */
   #noteProgress(nextChunk: number): void {
-    if (nextChunk === 0 && this.#wantedMost === this.#totalChunks) {
+    if (nextChunk === 0 && this.#highestRequested === this.#totalChunks) {
       this.#restarts += 1;
-      this.#wantedMost = 0;
+      this.#highestRequested = 0;
       if (this.#restarts === restartsMax) {
-        this.#end({ kind: "failed", reason: `it found the file damaged ${restartsMax} times` });
+        this.#end({
+          kind: "failed",
+          reason: `the peer found the file corrupt ${restartsMax} times`,
+        });
         return;
       }
     }
-    this.#wantedMost = Math.max(this.#wantedMost, nextChunk);
+    this.#highestRequested = Math.max(this.#highestRequested, nextChunk);
     const { clock, logger } = this.#setup;
     const nowMs = clock.nowMs();
     if (nowMs - this.#reportedMs < reportEveryMs) return;
     this.#reportedMs = nowMs;
     const percent = Math.floor((100 * nextChunk) / this.#totalChunks);
     const what = `snapshot up to entry ${this.label.lastIncluded.index}`;
-    logger.info(`${what}: node ${this.peer} has ${percent} % of ${this.label.bytes} bytes`);
+    logger.info(`${what}: node ${this.peer} has received ${percent}% of ${this.label.bytes} bytes`);
   }
 
   #fail(error: unknown): void {
@@ -260,9 +263,9 @@ export class OutgoingSnapshot {
   }
 }
 
-/** The wait for an answer doubles at most this often. */
-const silencesMax = 4;
-/** Silences in a row after which a peer gives way to others that wait. */
-const silencesBesideOthersMax = 1;
+/** The response timeout doubles at most this many times. */
+const doublingsMax = 4;
+/** Consecutive timeouts after which a peer gives up its slot to waiting peers. */
+const timeoutsBeforeYielding = 1;
 const restartsMax = 3;
 const reportEveryMs = 10_000;

@@ -1,6 +1,6 @@
 import type { Clock } from "@d-engine/core";
 
-/** Cuts long work into slices, between which the event loop turns and heartbeats go out. */
+/** Splits long work into time slices so that the event loop can send heartbeats in between. */
 export class Pacer {
   readonly #clock: Clock;
   #endMs: number;
@@ -10,12 +10,12 @@ export class Pacer {
     this.#endMs = clock.nowMs() + sliceMs;
   }
 
-  /** Whether the slice is used up. */
+  /** Whether the current slice is used up. */
   get spent(): boolean {
     return this.#clock.nowMs() >= this.#endMs;
   }
 
-  /** Resolves in a turn of its own, at the beginning of another slice. */
+  /** Yields to the event loop and starts a new slice. */
   turn(): Promise<void> {
     return new Promise((resolve) => {
       this.#clock.defer(() => {
@@ -26,5 +26,5 @@ export class Pacer {
   }
 }
 
-/** Longest time that moving snapshots keeps the event loop at a stretch. */
+/** Longest time that snapshot work may block the event loop. */
 const sliceMs = 5;

@@ -1,7 +1,7 @@
 import { type Entry, entryBytes } from "@d-engine/core";
 import type { DriverOptions } from "../options.js";
 
-/** What was applied, and how long the state machine took for it. */
+/** The amount of log applied, and how long the state machine took. */
 export interface Applied {
   readonly bytes: number;
   readonly entries: number;
@@ -9,8 +9,8 @@ export interface Applied {
 }
 
 /**
- * What a start would have to replay on top of the newest snapshot. Its length says little: a few thousand
- * transactions can take longer than a million puts.
+ * Estimates the cost of replaying the log after the newest snapshot on restart. Log length alone is
+ * a poor measure: a few thousand transactions can take longer than a million puts.
  */
 export class ReplayCost implements Applied {
   bytes: number;
@@ -28,21 +28,21 @@ export class ReplayCost implements Applied {
     this.entries += 1;
   }
 
-  /** Takes off what a snapshot holds by now. */
+  /** Subtracts the work that a new snapshot covers. */
   covered({ bytes, entries, applyMs }: Applied): void {
     this.bytes -= bytes;
     this.entries -= entries;
     this.applyMs -= applyMs;
   }
 
-  /** How long a start would take for it: entries must be read and decoded before they are applied. */
+  /** Estimated replay time, including reading and decoding the entries. */
   get replayMs(): number {
     return this.applyMs + this.entries * readEntryMs + this.bytes * readByteMs;
   }
 
   /**
-   * How many times what brings about a snapshot there is; from 1 on one is due. Of the time only what it would
-   * save counts: a start has to load the `addedRecords` that it has more than the one before.
+   * Returns the replay cost as a multiple of the snapshot threshold. A snapshot is due at 1. Only
+   * the net time saved counts, because a restart must load the snapshot's `addedRecords`.
    */
   excess({ snapshotLogBytes, snapshotEntries }: ReplayBounds, addedRecords: number): number {
     return Math.max(
@@ -56,10 +56,10 @@ export class ReplayCost implements Applied {
 type ReplayBounds = Pick<DriverOptions, "snapshotLogBytes" | "snapshotEntries">;
 
 const NOTHING: Applied = { bytes: 0, entries: 0, applyMs: 0 };
-/** Half of what a start may take: the log goes on growing while the snapshot is written. */
+/** Half of the startup time budget, since the log keeps growing while the snapshot is written. */
 const replayMsMax = 1_500;
 const readEntryMs = 0.001;
-/** A million keys are loaded in four to five seconds. */
+/** Loading a million keys takes four to five seconds. */
 const loadRecordMs = 0.004;
-/** A gibibyte in a second. */
+/** One GiB per second. */
 const readByteMs = 1_000 / 2 ** 30;

@@ -3,7 +3,7 @@ import { KvStateMachine } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
 import { put, text, utf8 } from "../testing/commands.js";
 import type { SnapshotOperation } from "../testing/manual-snapshots.js";
-import { follow, type Standing, told } from "../testing/outcome.js";
+import { follow, type PromiseState, told } from "../testing/outcome.js";
 import { followerOf, SnapshotCluster } from "../testing/snapshot-cluster.js";
 import { fill, stateInSnapshot } from "../testing/snapshot-state.js";
 
@@ -14,14 +14,14 @@ const addFour: MembershipChange = {
   status: "readOnly",
 };
 
-describe("the receipt of a snapshot", () => {
-  it("leaves the old or the new state when the machine stops at any step (scenario 43)", async () => {
+describe("receiving a snapshot", () => {
+  it("leaves either the old or the new state after a crash at any step", async () => {
     const states = new Set<string>();
     let steps = 0;
     for (let stopAt = 1; ; stopAt += 2) {
       const cluster = await SnapshotCluster.start();
       const lagging = followerOf(cluster);
-      // Twice: a log knows as committed what a later batch of it says so.
+      // Write twice, because a commit is recorded in the log only by a later batch.
       for (let times = 0; times < 2; times += 1) await fill(cluster.leader(), 1, 20, "old");
       await cluster.agreed();
       await cluster.leaveBehind(lagging, 60);
@@ -51,7 +51,7 @@ describe("the receipt of a snapshot", () => {
   });
 
   const operations: SnapshotOperation[] = ["receive", "write", "commit"];
-  it.each(operations)("is taken up again when the disk was full at %s (R10)", async (at) => {
+  it.each(operations)("resumes after the disk was full during %s", async (at) => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     await cluster.leaveBehind(lagging);
@@ -74,7 +74,7 @@ describe("the receipt of a snapshot", () => {
     expect(cluster.storage(lagging).snapshots.handles).toBe(0);
   });
 
-  it("stops the node when what is durable cannot be loaded: a start would fail as well", async () => {
+  it("stops the node if the durable snapshot cannot be loaded", async () => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     await cluster.leaveBehind(lagging);
@@ -87,7 +87,7 @@ describe("the receipt of a snapshot", () => {
     expect(node.driver.failure).toBe(broken);
   });
 
-  it("is refused, and said so once, by a state machine that cannot take it over", async () => {
+  it("logs one error and keeps running if the state machine cannot restore snapshots", async () => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     cluster.crash(lagging);
@@ -101,11 +101,11 @@ describe("the receipt of a snapshot", () => {
     cluster.network.heal(lagging);
     await cluster.clock.advance(5_000);
     expect(lines).toHaveLength(1);
-    expect(lines[0]).toMatch(/no snapshot\(\) and restore\(\)/);
+    expect(lines[0]).toMatch(/lacks snapshot\(\) and restore\(\)/);
     expect(node.driver.state).toBe("running");
   });
 
-  it("keeps what came when the node closes, and goes on with it", async () => {
+  it("keeps received chunks across a close and resumes from them", async () => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     await cluster.leaveBehind(lagging);
@@ -125,12 +125,12 @@ describe("the receipt of a snapshot", () => {
     expect(snapshotChunksReceived).toBeLessThanOrEqual(Math.ceil((bytes - kept) / 1_024));
   });
 
-  it("ends writes and changes that the replaced log held as of unknown outcome (scenario 23)", async () => {
+  it("reports an unknown outcome for writes and membership changes in the replaced log", async () => {
     const cluster = await SnapshotCluster.start({ requestTimeoutMs: 60_000 });
     const old = cluster.leader();
     const { nodeId } = old.node.status();
     cluster.network.cut(nodeId);
-    const lost: (() => Standing<unknown>)[] = [
+    const lost: (() => PromiseState<unknown>)[] = [
       follow(old.node.write(put("a", "lost"))),
       follow(old.node.driver.changeMembership(addFour)),
     ];
@@ -150,8 +150,8 @@ describe("the receipt of a snapshot", () => {
   });
 });
 
-describe("the sending of a snapshot", () => {
-  it("goes on with its own when a newer one appears, and the log waits for it (R7, scenario 45)", async () => {
+describe("sending a snapshot", () => {
+  it("continues when a newer snapshot appears, and retains the log entries it needs", async () => {
     const cluster = await SnapshotCluster.start({ snapshotBytesPerSecond: 20_000 });
     const lagging = followerOf(cluster);
     await cluster.leaveBehind(lagging);
@@ -173,7 +173,7 @@ describe("the sending of a snapshot", () => {
     expect(leader.storage.base.index).toBeGreaterThan(first);
   });
 
-  it("is begun again when the log could not wait any longer (R7)", async () => {
+  it("restarts when the log can no longer be retained", async () => {
     const bound = { snapshotBytesPerSecond: 20_000, logBytesMax: 30_000, logTailBytes: 2_000 };
     const cluster = await SnapshotCluster.start(bound);
     const lagging = followerOf(cluster);
@@ -187,7 +187,7 @@ describe("the sending of a snapshot", () => {
     expect(cluster.node(lagging).node.driver.metrics().snapshotsInstalled).toBe(2);
   });
 
-  it("keeps to its bandwidth, and heartbeats go on", async () => {
+  it("respects the bandwidth limit without delaying heartbeats", async () => {
     const cluster = await SnapshotCluster.start({ snapshotBytesPerSecond: 8_000 });
     const lagging = followerOf(cluster);
     await cluster.leaveBehind(lagging);
@@ -203,7 +203,7 @@ describe("the sending of a snapshot", () => {
     expect(cluster.leader().node.status().term).toBe(term);
   });
 
-  it("ends with the leadership, and lets go of the file", async () => {
+  it("stops and closes the file when leadership is lost", async () => {
     const cluster = await SnapshotCluster.start({ snapshotBytesPerSecond: 8_000 });
     const lagging = followerOf(cluster);
     await cluster.leaveBehind(lagging);
@@ -219,7 +219,7 @@ describe("the sending of a snapshot", () => {
     expect(await cluster.agreed(120_000)).toBe(true);
   });
 
-  it("is given up by a close", async () => {
+  it("aborts when the node closes", async () => {
     const cluster = await SnapshotCluster.start({ snapshotBytesPerSecond: 8_000 });
     const lagging = followerOf(cluster);
     await cluster.leaveBehind(lagging);
@@ -233,7 +233,7 @@ describe("the sending of a snapshot", () => {
     expect(old.storage.isOpen).toBe(false);
   });
 
-  it("is tried again when the file cannot be read for a while", async () => {
+  it("retries when the file is temporarily unreadable", async () => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     await cluster.leaveBehind(lagging);
@@ -252,8 +252,8 @@ describe("the sending of a snapshot", () => {
   });
 });
 
-describe("a snapshot taken while a change of the members is not committed", () => {
-  it("holds the members as of its label (scenario 28)", async () => {
+describe("a snapshot taken during an uncommitted membership change", () => {
+  it("contains the configuration as of its last included entry", async () => {
     const cluster = await SnapshotCluster.start();
     const { node, storage } = cluster.leader();
     const { nodeId } = node.status();
@@ -270,15 +270,15 @@ describe("a snapshot taken while a change of the members is not committed", () =
   });
 });
 
-describe("a snapshot of another label", () => {
-  it("of a later leader takes the place of one whose leader is gone (scenario 45)", async () => {
+describe("competing snapshots", () => {
+  it("replaces a crashed leader's partial snapshot with the new leader's", async () => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     const leads = cluster.leader().node.status().nodeId;
     const other = ([1, 2, 3] as NodeId[]).find((id) => id !== leads && id !== lagging) as NodeId;
     await fill(cluster.leader(), 50, 200, "early");
     await cluster.clock.advance(500);
-    // The follower that will lead has the older snapshot: the label goes back with the leader.
+    // The next leader has an older snapshot, so the snapshot index goes backward.
     await cluster.snapshot(cluster.node(other));
     await cluster.leaveBehind(lagging);
     cluster.network.heal(lagging);

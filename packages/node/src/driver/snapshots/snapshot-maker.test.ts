@@ -8,10 +8,10 @@ import { fill, stateFromEntries, stateInSnapshot } from "../testing/snapshot-sta
 import { startKvNode, startLeader } from "../testing/start-kv-node.js";
 import { VirtualClock } from "../testing/virtual-clock.js";
 
-/** Keeps the log, so that a test can compare with it. */
+/** Retains the whole log so that a test can compare against it. */
 const keepLog = { logTailBytes: 2 ** 40 };
 
-/** A store of which every command takes some time. */
+/** A store in which each command takes `applyMs` to apply. */
 class SlowStore extends KvStateMachine {
   applyMs = 0;
   readonly #clock: VirtualClock;
@@ -28,7 +28,7 @@ class SlowStore extends KvStateMachine {
 }
 
 describe("SnapshotMaker", () => {
-  it("makes one when so many entries are applied, and the next after as many again", async () => {
+  it("takes a snapshot every snapshotEntries entries", async () => {
     const leader = await startLeader({ options: { snapshotEntries: 50, ...keepLog } });
     const { clock, storage, node } = leader;
     await fill(leader, 45);
@@ -47,7 +47,7 @@ describe("SnapshotMaker", () => {
     expect(node.driver.metrics()).toMatchObject({ snapshotsMade: 2, snapshotsFailed: 0 });
   });
 
-  it("has the state of its label and no more, asked for in the middle of a long run", async () => {
+  it("captures exactly the state at its index when requested in the middle of a long apply", async () => {
     const clock = new VirtualClock();
     const slow = new SlowStore(clock);
     const leader = await startLeader({
@@ -73,7 +73,7 @@ describe("SnapshotMaker", () => {
     expect(held.stateHash()).toBe(stateFromEntries(entries, label).stateHash());
   });
 
-  it("makes one when so many bytes are applied", async () => {
+  it("takes a snapshot after snapshotLogBytes bytes", async () => {
     const leader = await startLeader({ options: { snapshotLogBytes: 10_000, ...keepLog } });
     await fill(leader, 5, 1_000);
     await leader.clock.advance(100);
@@ -84,8 +84,8 @@ describe("SnapshotMaker", () => {
   });
 
   it.each([
-    { name: "makes none that would take", records: 100_000, made: 0 },
-    { name: "makes one unless it would take", records: 0, made: 1 },
+    { name: "skips a snapshot that would take", records: 100_000, made: 0 },
+    { name: "takes a snapshot that would not take", records: 0, made: 1 },
   ])("$name as long to load as the log that it replaces", async ({ records, made }) => {
     const clock = new VirtualClock();
     const store = new SlowStore(clock);
@@ -97,7 +97,7 @@ describe("SnapshotMaker", () => {
     expect(Math.min(1, leader.node.driver.metrics().snapshotsMade)).toBe(made);
   });
 
-  it("makes one when applying has taken long, however short the log is", async () => {
+  it("takes a snapshot when applying was slow, even if the log is short", async () => {
     const clock = new VirtualClock();
     const store = new SlowStore(clock);
     const leader = await startLeader({ clock, store, options: keepLog });
@@ -113,7 +113,7 @@ describe("SnapshotMaker", () => {
     expect(leader.node.driver.metrics().snapshotsMade).toBe(1);
   });
 
-  it("makes one after a start that had long to replay", async () => {
+  it("takes a snapshot after a slow replay at startup", async () => {
     const clock = new VirtualClock();
     const leader = await startLeader({ clock, options: keepLog });
     await fill(leader, 20);
@@ -128,7 +128,7 @@ describe("SnapshotMaker", () => {
     expect(again.node.driver.metrics().snapshotsMade).toBe(1);
   });
 
-  it("holds exactly the state of its label, whatever is written meanwhile", async () => {
+  it("captures exactly the state at its index despite concurrent writes", async () => {
     const leader = await startLeader({ options: keepLog });
     const { clock, storage, node } = leader;
     await fill(leader, 300, 1_000);
@@ -137,7 +137,7 @@ describe("SnapshotMaker", () => {
     storage.snapshots.fault = (operation) => {
       if (operation !== "write") return undefined;
       pieces += 1;
-      // Over what is frozen already, and beside it.
+      // Overwrite a frozen key and add a new one.
       writes.push(follow(node.write(put(`key-${pieces}`, "later"))));
       writes.push(follow(node.write(put(`new-${pieces}`, "later"))));
       return undefined;
@@ -155,7 +155,7 @@ describe("SnapshotMaker", () => {
     expect(entries[label.lastIncluded.index - 1]?.term).toBe(label.lastIncluded.term);
   });
 
-  it("lets calls that come together share one, and a later call wait for its own writes", async () => {
+  it("shares one snapshot among concurrent calls and takes another for a later call", async () => {
     const leader = await startLeader({ options: keepLog });
     const { clock, storage, node } = leader;
     await fill(leader, 100, 1_000);
@@ -176,7 +176,7 @@ describe("SnapshotMaker", () => {
     expect(node.driver.metrics().snapshotsMade).toBe(2);
   });
 
-  it("makes none when nothing was applied since the newest", async () => {
+  it("takes no snapshot if nothing was applied since the last one", async () => {
     const leader = await startLeader();
     const first = await resolved(leader.clock, leader.node.driver.saveSnapshot());
     const again = await resolved(leader.clock, leader.node.driver.saveSnapshot());
@@ -185,33 +185,30 @@ describe("SnapshotMaker", () => {
   });
 
   const steps: SnapshotOperation[] = ["create", "write", "commit"];
-  it.each(steps)(
-    "survives a full disk at %s, and tries again later (R10, scenario 56)",
-    async (at) => {
-      const leader = await startLeader({ options: { snapshotEntries: 10, ...keepLog } });
-      const { clock, storage, node } = leader;
-      const full = new EngineError("DISK_FULL", "no room");
-      storage.snapshots.fault = (operation) => (operation === at ? full : undefined);
-      await fill(leader, 20);
-      await clock.advance(900);
-      expect(node.driver.metrics()).toMatchObject({ snapshotsMade: 0, snapshotsFailed: 1 });
-      const asked = follow(node.driver.saveSnapshot());
-      await clock.advance(100);
-      expect(told(asked())).toBe("DISK_FULL rejected");
-      await clock.advance(10_000);
-      const { snapshotsFailed } = node.driver.metrics();
-      expect(snapshotsFailed).toBeGreaterThan(2);
-      expect(snapshotsFailed).toBeLessThan(6);
-      storage.snapshots.fault = () => undefined;
-      await clock.advance(60_000);
-      expect(node.driver.metrics().snapshotsMade).toBe(1);
-      expect(storage.snapshots.handles).toBe(0);
-      await fill(leader, 1);
-      expect(node.driver.state).toBe("running");
-    },
-  );
+  it.each(steps)("survives a full disk during %s and retries later", async (at) => {
+    const leader = await startLeader({ options: { snapshotEntries: 10, ...keepLog } });
+    const { clock, storage, node } = leader;
+    const full = new EngineError("DISK_FULL", "no room");
+    storage.snapshots.fault = (operation) => (operation === at ? full : undefined);
+    await fill(leader, 20);
+    await clock.advance(900);
+    expect(node.driver.metrics()).toMatchObject({ snapshotsMade: 0, snapshotsFailed: 1 });
+    const asked = follow(node.driver.saveSnapshot());
+    await clock.advance(100);
+    expect(told(asked())).toBe("DISK_FULL rejected");
+    await clock.advance(10_000);
+    const { snapshotsFailed } = node.driver.metrics();
+    expect(snapshotsFailed).toBeGreaterThan(2);
+    expect(snapshotsFailed).toBeLessThan(6);
+    storage.snapshots.fault = () => undefined;
+    await clock.advance(60_000);
+    expect(node.driver.metrics().snapshotsMade).toBe(1);
+    expect(storage.snapshots.handles).toBe(0);
+    await fill(leader, 1);
+    expect(node.driver.state).toBe("running");
+  });
 
-  it("leaves the node running when the disk fails: nothing rests on the snapshot yet", async () => {
+  it("keeps the node running when a snapshot write fails", async () => {
     const leader = await startLeader({ options: keepLog });
     const broken = new EngineError("STORAGE_IO_ERROR", "EIO");
     leader.storage.snapshots.fault = (operation) => (operation === "commit" ? broken : undefined);
@@ -222,7 +219,7 @@ describe("SnapshotMaker", () => {
     await fill(leader, 1);
   });
 
-  it("is given up by a close, which waits for it to let go", async () => {
+  it("aborts on close, which waits for the file to be released", async () => {
     const leader = await startLeader({ options: keepLog });
     const { clock, storage, node } = leader;
     await fill(leader, 100, 1_000);
@@ -240,7 +237,7 @@ describe("SnapshotMaker", () => {
     expect(told(await settled(node.driver.saveSnapshot()))).toBe("CLOSED rejected");
   });
 
-  it("lets go of the frozen state, however it ends", async () => {
+  it("releases the frozen state on success and on every failure", async () => {
     const store = new KvStateMachine();
     const freeze = store.snapshot.bind(store);
     let held = 0;
@@ -267,7 +264,7 @@ describe("SnapshotMaker", () => {
     expect([frozen, held]).toEqual([4, 0]);
   });
 
-  it("ends the wait of a caller that aborts, and goes on for the others", async () => {
+  it("rejects only the caller that aborts and finishes for the others", async () => {
     const { clock, node } = await startLeader();
     const aborting = new AbortController();
     const patient = follow(node.driver.saveSnapshot());
@@ -277,7 +274,7 @@ describe("SnapshotMaker", () => {
     expect([told(patient()), told(aborted())]).toEqual(["resolved", "threw"]);
   });
 
-  it("refuses while nothing is applied, and without a state machine that can be frozen", async () => {
+  it("rejects if nothing is applied or the state machine does not support snapshots", async () => {
     const { clock, node } = await startKvNode({ voters: ["a:1", "b:2"] });
     const early = follow(node.driver.saveSnapshot());
     const store = new KvStateMachine();
@@ -293,7 +290,7 @@ describe("SnapshotMaker", () => {
     ]);
   });
 
-  it("opens the newest, and makes one when there is none", async () => {
+  it("opens the newest snapshot, taking one if there is none", async () => {
     const { clock, node, storage } = await startLeader();
     const file = await resolved(clock, node.driver.openSnapshot());
     expect(file.label).toEqual(storage.snapshots.newest);
@@ -303,7 +300,7 @@ describe("SnapshotMaker", () => {
     expect(node.driver.metrics().snapshotsMade).toBe(1);
   });
 
-  it("opens the newer one when that has taken the place of the newest meanwhile", async () => {
+  it("opens the newer snapshot if the requested one was just replaced", async () => {
     const leader = await startLeader({ options: keepLog });
     const { clock, node, storage } = leader;
     await resolved(clock, node.driver.saveSnapshot());

@@ -43,11 +43,11 @@ export interface SnapshotMakerSetup {
   readonly logger: Logger;
   readonly counters: Counters;
   readonly observer?: DriverObserver | undefined;
-  /** A snapshot has become durable. */
+  /** Called when a snapshot has become durable. */
   readonly onMade: () => void;
 }
 
-/** A state machine that can be frozen, and take over the state of another. */
+/** A state machine that supports taking and restoring snapshots. */
 export type SnapshotSource = Required<Pick<StateMachine, "snapshot" | "restore">>;
 
 interface Frozen {
@@ -57,29 +57,29 @@ interface Frozen {
 }
 
 /**
- * Writes snapshots of this node's own state: when a start would have to replay too much, and on
- * demand. The state is frozen in one moment, with its label; the copy is written piece by piece while the node
- * goes on.
+ * Writes snapshots of the local state, on demand or when a restart would have too much to replay.
+ * The state and its label are frozen atomically, then written in pieces while the node keeps
+ * running.
  *
- * A failure never stops the node, also when it is one of the disk: nothing rests on a snapshot
- * before it is complete, and the log, which everything rests on, stays as it is. It is tried again
- * in a file of its own. If the disk is broken for good, the log notices by itself.
+ * A failure never stops the node, even a disk error, because nothing depends on an incomplete
+ * snapshot and the log is untouched. The retry uses a new file. If the disk is permanently broken,
+ * the log will detect it.
  */
 export class SnapshotMaker {
   readonly #setup: SnapshotMakerSetup;
   readonly #backOff: Cooldown;
-  /** Applied since the newest snapshot. */
+  /** Work applied since the newest snapshot. */
   #since: ReplayCost;
-  /** Records of the newest snapshot, or of the state that this node has started with. */
+  /** Number of records in the newest snapshot, or in the state at startup. */
   #coveredRecords: number;
-  /** Who waits for a snapshot that is not frozen yet. */
+  /** Shared by the callers waiting for a snapshot that has not been frozen yet. */
   #callers: Deferred<SnapshotLabel> | undefined;
   #running: Promise<void> | undefined;
-  /** Counts what makes a snapshot under way useless. */
+  /** Incremented when an installed snapshot makes the one in progress obsolete. */
   #epoch = 0;
   #closed = false;
 
-  /** `replayed`: what recovery applied on top of the newest snapshot. */
+  /** `replayed` is the work that recovery applied after the newest snapshot. */
   constructor(setup: SnapshotMakerSetup, replayed: Applied) {
     this.#setup = setup;
     this.#backOff = new Cooldown(setup.clock);
@@ -99,21 +99,21 @@ export class SnapshotMaker {
     this.#since.applyMs += tookMs;
   }
 
-  /** Begins a snapshot if a replay would be long enough. */
+  /** Starts a snapshot if the replay cost has reached the threshold. */
   check(): void {
     if (this.#excess() >= 1) this.begin();
   }
 
-  /** Begins one unless one is under way or has just failed. */
+  /** Starts a snapshot unless one is in progress or has just failed. */
   begin(): void {
     if (this.#closed || this.#running !== undefined || !this.#backOff.over) return;
     this.#start();
   }
 
   /**
-   * Resolves with the label of a durable snapshot that holds all that is applied at this moment.
-   * Calls share one; a call that comes while one is being written waits for the next, since its
-   * own writes might not be in the first.
+   * Resolves with the label of a durable snapshot that includes everything applied so far.
+   * Concurrent calls share a snapshot. A call made while one is being written waits for the next,
+   * since the current one may not include the caller's writes.
    */
   save(): Promise<SnapshotLabel> {
     if (this.#closed) return Promise.reject(closing());
@@ -123,14 +123,14 @@ export class SnapshotMaker {
     return promise;
   }
 
-  /** A snapshot of another node has replaced the state: the one under way is of no use. */
+  /** Abandons the snapshot in progress after one from another node has replaced the state. */
   installed(): void {
     this.#epoch += 1;
     this.#since = new ReplayCost();
     this.#coveredRecords = this.#records;
   }
 
-  /** Gives up what is under way; resolves when nothing is touched any more. */
+  /** Aborts the snapshot in progress and resolves once it has stopped. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#callers?.reject(closing());
@@ -154,8 +154,8 @@ export class SnapshotMaker {
   }
 
   async #run(): Promise<void> {
-    // In a turn of its own: the label is exact in the middle of applying, too, but the core has
-    // heard of what is applied only at the end of it.
+    // Yield first. The label would be exact in the middle of a slice too, but the core learns the
+    // applied index only when the slice ends.
     await new Pacer(this.#setup.clock).turn();
     const callers = this.#callers;
     this.#callers = undefined;
@@ -200,17 +200,23 @@ export class SnapshotMaker {
     }
   }
 
-  /** State, label and configuration of one and the same moment (scenarios 28, 47). */
+  /** Captures the state, label and configuration atomically. */
   #freeze(): Frozen {
     const { stateMachine, node, configuration } = this.#setup;
     const index = stateMachine.lastApplied;
     if (index === 0) {
-      throw new EngineError("INVALID_REQUEST", "nothing is applied yet that a snapshot could hold");
+      throw new EngineError(
+        "INVALID_REQUEST",
+        "cannot take a snapshot: no entry has been applied yet",
+      );
     }
     const term = node.termAt(index);
     invariant(term !== undefined, () => `entry ${index} is applied, but its term is unknown`);
     const state = stateMachine.snapshot();
-    invariant(state.lastApplied === index, () => `froze ${state.lastApplied} instead of ${index}`);
+    invariant(
+      state.lastApplied === index,
+      () => `the snapshot is at entry ${state.lastApplied}, expected ${index}`,
+    );
     return { lastIncluded: { term, index }, configuration: configuration.current, state };
   }
 
@@ -232,11 +238,11 @@ export class SnapshotMaker {
     }
   }
 
-  /** The pace is set by the disk and by what others need of the event loop. */
+  /** Writes the records, paced by the disk and by other demand for the event loop. */
   async #writeRecords(writer: SnapshotWriter, state: StateSnapshot, epoch: number): Promise<void> {
     const { clock, stateMachine } = this.#setup;
-    // The log grows meanwhile, and a start would have to replay it: as many times as it has outgrown
-    // what brings about a snapshot, this one is late.
+    // The log keeps growing meanwhile. The further it exceeds the snapshot threshold, the more
+    // urgent this snapshot becomes.
     const urgency = () => this.#excess();
     const share = new FairShare(clock, () => stateMachine.lastApplied, urgency);
     for (;;) {
@@ -258,7 +264,7 @@ export class SnapshotMaker {
     if (epoch === this.#epoch) return;
     throw new EngineError(
       "INVALID_REQUEST",
-      "another node's newer snapshot was installed while this one was written; save again",
+      "a newer snapshot from another node was installed while this one was being written; save again",
     );
   }
 
@@ -268,15 +274,15 @@ export class SnapshotMaker {
     counters.snapshotsFailed += 1;
     const why = error instanceof Error ? error.message : String(error);
     const expected = isEngineError(error, "DISK_FULL") || isEngineError(error, "INVALID_REQUEST");
-    const line = `no snapshot was made, the next attempt is in ${delayMs} ms at the earliest`;
+    const line = `snapshot failed, next attempt in ${delayMs} ms at the earliest`;
     logger[expected ? "warn" : "error"](`${line}: ${why}`, { error });
   }
 }
 
 function closing(): EngineError {
-  return new EngineError("CLOSED", "the engine closes: no snapshot was made");
+  return new EngineError("CLOSED", "snapshot aborted because the engine is closing");
 }
 
 const configurationKey = new Uint8Array([SNAPSHOT_NAMESPACE.configuration]);
-/** Well under a millisecond of work, and large enough for the disk. */
+/** Well under a millisecond of work, yet large enough for efficient disk writes. */
 const pieceBytes = 64 * 1024;

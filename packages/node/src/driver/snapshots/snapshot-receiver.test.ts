@@ -16,7 +16,7 @@ import { ManualSnapshots } from "../testing/manual-snapshots.js";
 import { VirtualClock } from "../testing/virtual-clock.js";
 import { SnapshotReceiver } from "./snapshot-receiver.js";
 
-/** Term of the message and index of the label, of the snapshot that comes first and of the next. */
+/** The message term and snapshot index of two competing snapshots. */
 interface Case {
   readonly name: string;
   readonly first: readonly [term: number, index: number];
@@ -24,7 +24,7 @@ interface Case {
   readonly wins: number;
 }
 
-/** The first of three chunks of a snapshot. */
+/** Builds the first chunk of a three-chunk snapshot. */
 function firstChunk(term: number, index: number): InstallSnapshot {
   const data = new Uint8Array(100).fill(index);
   return {
@@ -65,33 +65,43 @@ function newReceiver() {
     receiver.chunks(message.leaderId, message);
     await clock.turn();
   };
-  /** Of which snapshot something is kept. */
+  /** Returns the index of the partial snapshot on disk. */
   const kept = () => snapshots.disk.partial?.label.lastIncluded.index;
   return { clock, snapshots, node, posted, counters, receiver, take, kept };
 }
 
 describe("SnapshotReceiver", () => {
   it.each<Case>([
-    { name: "the newer label of a term", first: [1, 10], second: [1, 20], wins: 20 },
     {
-      name: "not the older label of a term, which is late",
+      name: "switches to a newer snapshot from the same term",
+      first: [1, 10],
+      second: [1, 20],
+      wins: 20,
+    },
+    {
+      name: "ignores a delayed older snapshot from the same term",
       first: [1, 20],
       second: [1, 10],
       wins: 20,
     },
-    { name: "the older label of a later term", first: [1, 20], second: [2, 10], wins: 10 },
-  ])("goes over to $name (scenario 45)", async ({ first, second, wins }) => {
+    {
+      name: "switches to an older snapshot from a later term",
+      first: [1, 20],
+      second: [2, 10],
+      wins: 10,
+    },
+  ])("$name", async ({ first, second, wins }) => {
     const { receiver, take, kept, snapshots } = newReceiver();
     await take(firstChunk(...first));
     await take(firstChunk(...second));
-    // The message that ends a receipt is not taken; its sender repeats it.
+    // The message that cancels a transfer is itself dropped, so the sender repeats it.
     await take(firstChunk(...second));
     expect([kept(), snapshots.handles]).toEqual([wins, 1]);
     await receiver.close();
     expect([kept(), snapshots.handles]).toEqual([wins, 0]);
   });
 
-  it("drops a receipt that the log has overtaken", async () => {
+  it("discards a transfer once the log has caught up with it", async () => {
     const { clock, node, receiver, take, kept, snapshots } = newReceiver();
     await take(firstChunk(1, 10));
     node.commitIndex = 9 as LogIndex;
@@ -104,7 +114,7 @@ describe("SnapshotReceiver", () => {
     expect([kept(), receiver.receiving, snapshots.handles]).toEqual([undefined, false, 0]);
   });
 
-  it("leaves a disk that has failed alone for a while", async () => {
+  it("backs off after a disk failure", async () => {
     const { clock, counters, take, kept, snapshots, posted } = newReceiver();
     snapshots.fault = () => new EngineError("DISK_FULL", "no room");
     for (let times = 0; times < 5; times += 1) await take(firstChunk(1, 10));
@@ -118,7 +128,7 @@ describe("SnapshotReceiver", () => {
     expect(kept()).toBe(10);
   });
 
-  it("takes nothing behind a gap, and asks for what is missing", async () => {
+  it("ignores chunks after a gap and requests the missing one", async () => {
     const { posted, take, kept, counters } = newReceiver();
     const message = firstChunk(1, 10);
     await take({ ...message, chunks: message.chunks.map((chunk) => ({ ...chunk, sequence: 1 })) });
@@ -126,7 +136,7 @@ describe("SnapshotReceiver", () => {
     expect(posted).toMatchObject([{ kind: "snapshotProgress", to: 1, nextChunk: 0 }]);
   });
 
-  it("counts messages whose numbers do not fit together, and takes nothing of them", async () => {
+  it("counts and ignores malformed messages", async () => {
     const { counters, take, kept } = newReceiver();
     await take({ ...firstChunk(1, 10), totalChunks: 4 });
     expect([counters.snapshotMessagesMalformed, kept()]).toEqual([1, undefined]);

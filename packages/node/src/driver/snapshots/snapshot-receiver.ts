@@ -18,24 +18,23 @@ export interface SnapshotReceiverSetup extends IncomingSnapshotSetup {
   readonly node: RaftNode;
   readonly post: (event: InputEvent) => void;
   readonly issueRequestId: () => RequestId;
-  /** The core has taken it over: replaces the state, in this very turn. */
+  /** Replaces the state synchronously once the core has accepted the snapshot. */
   readonly install: (built: BuiltSnapshot) => void;
-  /** The node can not go on. */
+  /** Reports a fatal error. */
   readonly failed: (error: Error) => void;
 }
 
 /**
- * Receives snapshots of the leader, one at a time. Which one, when two compete: that of the later
- * term wins, and within a term that with the later label; one that is complete is finished first,
- * since whatever was committed once may be installed. The same bytes go on where they were,
- * whoever sends them.
+ * Receives snapshots from the leader, one at a time. If two compete, the later term wins, then the
+ * higher index. A fully received snapshot is always finished first, since committed state is always
+ * safe to install. A transfer of identical bytes resumes, even from another sender.
  */
 export class SnapshotReceiver {
   readonly #setup: SnapshotReceiverSetup;
   readonly #backOff: Cooldown;
-  #receipt: IncomingSnapshot | undefined;
+  #incoming: IncomingSnapshot | undefined;
   #built: { readonly requestId: RequestId; readonly snapshot: BuiltSnapshot } | undefined;
-  /** What is being closed; the next receipt begins behind it. */
+  /** Pending cleanup of the previous transfer. The next one starts after it. */
   #ending: Promise<void> | undefined;
   #closed = false;
 
@@ -45,7 +44,7 @@ export class SnapshotReceiver {
   }
 
   get receiving(): boolean {
-    return this.#receipt !== undefined;
+    return this.#incoming !== undefined;
   }
 
   chunks(from: NodeId, message: InstallSnapshot): void {
@@ -54,12 +53,12 @@ export class SnapshotReceiver {
       this.#setup.counters.snapshotMessagesMalformed += 1;
       return;
     }
-    // What is not answered is asked again by the sender.
+    // The sender retries if it gets no response.
     if (this.#ending !== undefined || !this.#backOff.over) return;
-    this.#receiptFor(message)?.offer(from, message);
+    this.#incomingFor(message)?.offer(from, message);
   }
 
-  /** Whether the reply was meant for a snapshot. */
+  /** Returns whether the reply was for a snapshot. */
   reply(reply: Reply): boolean {
     const built = this.#built;
     if (built === undefined || reply.requestId !== built.requestId) return false;
@@ -72,43 +71,43 @@ export class SnapshotReceiver {
     return true;
   }
 
-  /** Ends what the log has overtaken. To be called after each step. */
+  /** Discards a transfer once the log has caught up with it. Call after each step. */
   check(): void {
-    const receipt = this.#receipt;
-    if (receipt === undefined || this.#built !== undefined) return;
-    if (receipt.label.lastIncluded.index <= this.#setup.node.commitIndex) this.#drop(true);
+    const incoming = this.#incoming;
+    if (incoming === undefined || this.#built !== undefined) return;
+    if (incoming.label.lastIncluded.index <= this.#setup.node.commitIndex) this.#drop(true);
   }
 
-  /** Closes what is open, and keeps it for the next start. */
+  /** Closes the current transfer, keeping its data for the next startup. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#drop(false);
     await this.#ending;
   }
 
-  #receiptFor(message: InstallSnapshot): IncomingSnapshot | undefined {
-    const current = this.#receipt;
+  #incomingFor(message: InstallSnapshot): IncomingSnapshot | undefined {
+    const current = this.#incoming;
     if (current?.isOf(message.label)) return current;
     if (current !== undefined) {
       if (!current.complete && beats(message, current)) this.#drop(true);
       return undefined;
     }
     const { label, term } = message;
-    const receipt = new IncomingSnapshot(
+    const incoming = new IncomingSnapshot(
       this.#setup,
       { label, term },
       {
         progress: (to, { lastIncluded }, nextChunk) =>
           this.#setup.post({ kind: "snapshotProgress", to, lastIncluded, nextChunk }),
         built: (snapshot) => this.#onBuilt(snapshot),
-        failed: (error) => this.#onFailed(receipt, error),
+        failed: (error) => this.#onFailed(incoming, error),
         broken: (error) => this.#setup.failed(error),
       },
     );
-    this.#receipt = receipt;
+    this.#incoming = incoming;
     const { index } = label.lastIncluded;
     this.#setup.logger.info(`receiving a snapshot up to entry ${index}, ${label.bytes} bytes`);
-    return receipt;
+    return incoming;
   }
 
   #onBuilt(snapshot: BuiltSnapshot): void {
@@ -121,24 +120,24 @@ export class SnapshotReceiver {
     this.#setup.post({ kind: "snapshotReceived", requestId, lastIncluded, configuration });
   }
 
-  #onFailed(receipt: IncomingSnapshot, error: unknown): void {
+  #onFailed(incoming: IncomingSnapshot, error: unknown): void {
     const { counters, logger } = this.#setup;
     counters.snapshotReceiptFailures += 1;
     const delayMs = this.#backOff.failed();
     const why = error instanceof Error ? error.message : String(error);
-    const what = `receiving the snapshot up to entry ${receipt.label.lastIncluded.index}`;
-    logger.warn(`${what} failed, it is taken again in ${delayMs} ms: ${why}`, { error });
-    if (this.#receipt === receipt) this.#receipt = undefined;
+    const what = `receiving the snapshot up to entry ${incoming.label.lastIncluded.index}`;
+    logger.warn(`${what} failed, retrying in ${delayMs} ms: ${why}`, { error });
+    if (this.#incoming === incoming) this.#incoming = undefined;
   }
 
   #drop(discard: boolean): void {
-    const receipt = this.#receipt;
-    if (receipt === undefined) return;
-    this.#receipt = undefined;
-    this.#ending = receipt
+    const incoming = this.#incoming;
+    if (incoming === undefined) return;
+    this.#incoming = undefined;
+    this.#ending = incoming
       .end(discard)
       .catch((error: unknown) => {
-        this.#setup.logger.warn("a received snapshot was not closed", { error });
+        this.#setup.logger.warn("failed to close a received snapshot", { error });
       })
       .finally(() => {
         this.#ending = undefined;

@@ -3,7 +3,7 @@ import { KvStateMachine } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
 import { recover } from "../recovery/recovery.js";
 import type { ManualStorage } from "../testing/manual-storage.js";
-import { follow, resolved, type Standing } from "../testing/outcome.js";
+import { follow, type PromiseState, resolved } from "../testing/outcome.js";
 import { fill } from "../testing/snapshot-state.js";
 import { startLeader } from "../testing/start-kv-node.js";
 import type { VirtualClock } from "../testing/virtual-clock.js";
@@ -15,7 +15,7 @@ const addFour: MembershipChange = {
   status: "readOnly",
 };
 
-/** A disk with a snapshot that knows node 4, and a log of 21 entries behind it. */
+/** Creates a disk with a snapshot that includes node 4, followed by 21 log entries. */
 async function diskWithSnapshot() {
   const leader = await startLeader({ options: { logTailBytes: 0 } });
   const { clock, storage, node } = leader;
@@ -29,7 +29,7 @@ async function diskWithSnapshot() {
   return { clock, storage, label: storage.snapshots.newest };
 }
 
-/** Recovers once, and leaves the disk as it was. */
+/** Runs recovery once without changing the disk. */
 async function recovering(storage: ManualStorage, clock: VirtualClock, store: KvStateMachine) {
   const opened = await storage.open({
     createIdentity: () => {
@@ -50,14 +50,15 @@ async function recovering(storage: ManualStorage, clock: VirtualClock, store: Kv
   return { standing: standing(), progress, handles };
 }
 
-/** What recovery returned. */
-function value<T>(standing: Standing<T>): T {
-  if (standing.kind !== "resolved") throw new Error(`it is ${standing.kind}`);
+/** Unwraps the result of a recovery that must have succeeded. */
+function value<T>(standing: PromiseState<T>): T {
+  if (standing.kind !== "resolved")
+    throw new Error(`expected a result, but the call is ${standing.kind}`);
   return standing.value;
 }
 
 describe("recover with a snapshot", () => {
-  it("loads it, replays what lies behind, and tells how far it is", async () => {
+  it("loads the snapshot, replays the later entries and reports progress", async () => {
     const { clock, storage, label } = await diskWithSnapshot();
     const store = new KvStateMachine();
     const { standing, progress, handles } = await recovering(storage, clock, store);
@@ -72,7 +73,7 @@ describe("recover with a snapshot", () => {
     expect(handles).toBe(0);
   });
 
-  it("takes the members from it, and tells the state machine", async () => {
+  it("restores the configuration and notifies the state machine", async () => {
     const { clock, storage } = await diskWithSnapshot();
     const store = new KvStateMachine();
     const told: (readonly number[])[] = [];
@@ -86,7 +87,7 @@ describe("recover with a snapshot", () => {
     expect(told).toEqual([[1, 4]]);
   });
 
-  it("leaves alone a state machine that keeps its own state and is ahead", async () => {
+  it("does not touch a persistent state machine that is ahead of the snapshot", async () => {
     const { clock, storage, label } = await diskWithSnapshot();
     const ahead = new KvStateMachine();
     value((await recovering(storage, clock, ahead)).standing);
@@ -98,7 +99,7 @@ describe("recover with a snapshot", () => {
     expect(ahead.stateHash()).toBe(before);
   });
 
-  it("refuses a state machine that cannot load it, and says what to do", async () => {
+  it("rejects a state machine that cannot restore the snapshot", async () => {
     const { clock, storage } = await diskWithSnapshot();
     const store = new KvStateMachine();
     Object.assign(store, { restore: undefined });
@@ -106,7 +107,7 @@ describe("recover with a snapshot", () => {
     expect(standing).toMatchObject({ kind: "rejected", code: "INVALID_REQUEST" });
   });
 
-  it("refuses a damaged one (scenario 54)", async () => {
+  it("rejects a corrupt snapshot", async () => {
     const { clock, storage } = await diskWithSnapshot();
     const { bytes } = storage.snapshots.disk.complete.at(-1) ?? {};
     if (bytes === undefined) throw new Error("no snapshot");
@@ -120,14 +121,14 @@ describe("recover with a snapshot", () => {
     value((await recovering(storage, clock, new KvStateMachine())).standing);
   });
 
-  it("refuses a log that begins behind what any snapshot covers", async () => {
+  it("rejects a purged log that no snapshot covers", async () => {
     const { clock, storage } = await diskWithSnapshot();
     storage.snapshots.disk.complete.length = 0;
     const { standing } = await recovering(storage, clock, new KvStateMachine());
     expect(standing).toMatchObject({ kind: "rejected", code: "DATA_CORRUPTION" });
   });
 
-  it("ends early when the start is given up", async () => {
+  it("stops early when startup is aborted", async () => {
     const { clock, storage } = await diskWithSnapshot();
     const opened = await storage.open({ createIdentity: () => Promise.reject(new Error("new")) });
     const ending = new AbortController();
@@ -139,9 +140,9 @@ describe("recover with a snapshot", () => {
         signal: ending.signal,
       }),
     );
-    ending.abort(new Error("given up"));
+    ending.abort(new Error("startup aborted"));
     await clock.advance(1_000);
-    expect(standing()).toMatchObject({ kind: "threw", reason: { message: "given up" } });
+    expect(standing()).toMatchObject({ kind: "threw", reason: { message: "startup aborted" } });
     expect(storage.snapshots.handles).toBe(0);
   });
 });

@@ -21,7 +21,7 @@ import { SnapshotSender } from "./snapshot-sender.js";
 const [two, three, four] = [2, 3, 4] as NodeId[] as [NodeId, NodeId, NodeId];
 const lastIncluded = { term: 1 as Term, index: 9 as LogIndex };
 
-/** A leader as far as the sender looks at it, and what it sends. */
+/** Creates a sender with a stub leader, and records the messages that it sends. */
 function senderWith(options: Partial<typeof DRIVER_DEFAULTS> = {}) {
   const clock = new VirtualClock();
   const label = { lastIncluded, checksum: new Uint8Array(32), bytes: 5_000 };
@@ -63,7 +63,7 @@ function senderWith(options: Partial<typeof DRIVER_DEFAULTS> = {}) {
       nextChunk,
       installed,
     });
-  /** To whom, and which chunks. */
+  /** Drains the sent messages as pairs of recipient and chunk numbers. */
   const taken = () =>
     sent.splice(0).map(({ to, message }) => {
       if (message.kind !== "installSnapshot") throw new Error("unexpected");
@@ -73,7 +73,7 @@ function senderWith(options: Partial<typeof DRIVER_DEFAULTS> = {}) {
 }
 
 describe("SnapshotSender", () => {
-  it("sends to a bounded number at once; the next peer waits for its turn", async () => {
+  it("limits concurrent transfers and queues the remaining peers", async () => {
     const { clock, sender, answer, taken, posted } = senderWith({ snapshotTransfersMax: 2 });
     for (const peer of [two, three, four]) sender.send(peer);
     await clock.turn();
@@ -88,7 +88,7 @@ describe("SnapshotSender", () => {
     await sender.close();
   });
 
-  it("goes on where the peer says, a window at a time", async () => {
+  it("continues from the chunk that the peer requests, one window at a time", async () => {
     const { clock, sender, answer, taken } = senderWith({ snapshotWindowChunks: 2 });
     sender.send(two);
     await clock.turn();
@@ -104,7 +104,7 @@ describe("SnapshotSender", () => {
     await sender.close();
   });
 
-  it("asks again after silences, less and less often", async () => {
+  it("probes a silent peer with exponential backoff", async () => {
     const { clock, sender, taken } = senderWith();
     sender.send(two);
     await clock.advance(100 + 200 + 400 + 800 + 1_600 + 1_600 + 1);
@@ -113,7 +113,7 @@ describe("SnapshotSender", () => {
     expect(clock.pending).toBe(0);
   });
 
-  it("lets a peer that stays silent give way to one that waits, and comes back to it", async () => {
+  it("gives a silent peer's slot to a waiting peer, then retries the silent one", async () => {
     const { clock, sender, answer, taken, posted } = senderWith({ snapshotTransfersMax: 1 });
     sender.send(two);
     sender.send(three);
@@ -127,7 +127,7 @@ describe("SnapshotSender", () => {
     await sender.close();
   });
 
-  it("ignores answers about another snapshot, and of peers that are sent none", async () => {
+  it("ignores responses for another snapshot or from peers without a transfer", async () => {
     const { clock, sender, taken, posted } = senderWith();
     sender.send(two);
     await clock.turn();
@@ -142,7 +142,7 @@ describe("SnapshotSender", () => {
     await sender.close();
   });
 
-  it("ends what the core does not wait for any more, and lets go of the file", async () => {
+  it("cancels transfers that the core no longer needs and closes their files", async () => {
     const { clock, sender, states, snapshots, leader, posted } = senderWith();
     sender.send(two);
     sender.send(three);
@@ -159,11 +159,11 @@ describe("SnapshotSender", () => {
     expect(posted).toEqual([]);
   });
 
-  it("leaves a failed attempt alone for a while, and gives up on a file found damaged", async () => {
+  it("fails a transfer that repeatedly arrives corrupt, then backs off", async () => {
     const { clock, sender, answer, counters, taken } = senderWith({ snapshotWindowChunks: 8 });
     sender.send(two);
     await clock.turn();
-    // The peer takes it all and begins anew, three times.
+    // The peer receives everything and restarts, three times.
     for (let times = 0; times < 3; times += 1) {
       answer(two, 0);
       await clock.turn();
@@ -180,7 +180,7 @@ describe("SnapshotSender", () => {
     await sender.close();
   });
 
-  it("waits at its close for a read that is under way", async () => {
+  it("waits on close for a file read in progress", async () => {
     const { clock, sender, answer, snapshots } = senderWith();
     sender.send(two);
     await clock.turn();

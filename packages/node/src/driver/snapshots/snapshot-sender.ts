@@ -16,24 +16,24 @@ export interface SnapshotSenderSetup extends OutgoingSnapshotSetup {
   readonly post: (event: InputEvent) => void;
 }
 
-/** A peer that the core wants to be sent a snapshot. */
+/** A peer that needs a snapshot. */
 interface Target {
   readonly peer: NodeId;
   readonly term: Term;
   readonly backOff: Cooldown;
   outgoing: OutgoingSnapshot | undefined;
-  /** Until the next attempt. */
+  /** The retry timer. */
   timer: Timer | undefined;
 }
 
 /**
- * Sends snapshots to the peers that need one, a bounded number at a time; the others wait for
- * their turn. A transfer goes on with its snapshot when a newer one appears, and ends with the
- * leadership, or as soon as the core has found another way to the peer.
+ * Sends snapshots to the peers that need one, queuing peers beyond the concurrency limit. A
+ * transfer keeps its snapshot even if a newer one appears. It ends when leadership is lost or the
+ * core can catch the peer up without it.
  */
 export class SnapshotSender {
   readonly #setup: SnapshotSenderSetup;
-  /** In the order in which they were asked for. */
+  /** In request order. */
   readonly #targets = new Map<NodeId, Target>();
   /** Files that are being opened or closed. */
   readonly #releasing = new Set<Promise<void>>();
@@ -43,7 +43,7 @@ export class SnapshotSender {
     this.#setup = setup;
   }
 
-  /** The oldest label that is being sent: its receiver needs what follows (rule R7). */
+  /** Last index of the oldest snapshot being sent. Its receiver will need the entries after it. */
   get hold(): LogIndex | undefined {
     let oldest: LogIndex | undefined;
     for (const { outgoing } of this.#targets.values()) {
@@ -57,10 +57,10 @@ export class SnapshotSender {
     return this.#count(({ outgoing }) => outgoing !== undefined);
   }
 
-  /** The core's wish. Answered by `snapshotSent`, unless the wish ends before. */
+  /** Handles a request from the core. Replies with `snapshotSent` unless it is canceled first. */
   send(peer: NodeId): void {
     const { term } = this.#setup.node;
-    // One that is on its way already answers this wish, too.
+    // An existing transfer for this term also satisfies this request.
     if (this.#closed || this.#targets.get(peer)?.term === term) return;
     this.#drop(peer);
     const backOff = new Cooldown(this.#setup.clock);
@@ -72,7 +72,7 @@ export class SnapshotSender {
     this.#targets.get(from)?.outgoing?.answer(message);
   }
 
-  /** Ends what the core does not wait for any more. To be called after each step. */
+  /** Cancels transfers that the core no longer needs. Call after each step. */
   check(): void {
     if (this.#targets.size === 0) return;
     for (const target of [...this.#targets.values()]) {
@@ -81,7 +81,7 @@ export class SnapshotSender {
     this.#startNext();
   }
 
-  /** Ends everything; resolves when no file is open any more. */
+  /** Cancels all transfers and resolves once their files are closed. */
   async close(): Promise<void> {
     this.#closed = true;
     for (const peer of [...this.#targets.keys()]) this.#drop(peer);
@@ -107,7 +107,7 @@ export class SnapshotSender {
   #start(target: Target): void {
     const label = this.#setup.snapshots.newest;
     if (label === undefined) {
-      this.#retryLater(target, "this node has none");
+      this.#retryLater(target, "this node has no snapshot");
       return;
     }
     const { peer, term } = target;
@@ -124,7 +124,7 @@ export class SnapshotSender {
     const { peer, outgoing } = target;
     target.outgoing = undefined;
     if (sent.kind === "silent") {
-      // To the end of the queue, behind those that wait.
+      // Move the peer to the back of the queue.
       this.#targets.delete(peer);
       this.#targets.set(peer, target);
     } else if (sent.kind === "failed") {
@@ -134,25 +134,25 @@ export class SnapshotSender {
       counters.snapshotsSent += 1;
       const { index } = sent.lastIncluded;
       logger.info(`node ${peer} has installed the snapshot up to entry ${index}`);
-      this.#tell(peer, sent.lastIncluded);
+      this.#reportSent(peer, sent.lastIncluded);
     }
     if (outgoing !== undefined) this.#track(outgoing.stop());
     this.#startNext();
   }
 
-  /** With the snapshot that is the newest by then, and never in a tight circle. */
+  /** Retries after a backoff, with whichever snapshot is newest by then. */
   #retryLater(target: Target, reason: string): void {
     const { logger, clock } = this.#setup;
     const delayMs = target.backOff.failed();
-    const line = `the snapshot for node ${target.peer} was not sent: ${reason}`;
-    logger.warn(`${line}; the next attempt is in ${delayMs} ms`);
+    const line = `failed to send a snapshot to node ${target.peer}: ${reason}`;
+    logger.warn(`${line}; retrying in ${delayMs} ms`);
     target.timer = clock.setTimer(delayMs, () => {
       target.timer = undefined;
       this.#startNext();
     });
   }
 
-  #tell(peer: NodeId, lastIncluded: LogId): void {
+  #reportSent(peer: NodeId, lastIncluded: LogId): void {
     this.#targets.delete(peer);
     this.#setup.post({ kind: "snapshotSent", peer, lastIncluded });
   }
@@ -168,7 +168,7 @@ export class SnapshotSender {
   #track(work: Promise<void>): void {
     const { logger } = this.#setup;
     const done = work
-      .catch((error: unknown) => logger.warn("a snapshot file did not close", { error }))
+      .catch((error: unknown) => logger.warn("failed to close a snapshot file", { error }))
       .finally(() => this.#releasing.delete(done));
     this.#releasing.add(done);
   }

@@ -11,7 +11,7 @@ const isTransfer = ({ kind }: Message) =>
   kind === "installSnapshot" || kind === "installSnapshotResponse";
 
 describe("a snapshot sent to a follower that is far behind", () => {
-  it("brings it up, in windows of chunks (L3)", async () => {
+  it("catches the follower up in windows of chunks", async () => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     await cluster.leaveBehind(lagging);
@@ -42,7 +42,7 @@ describe("a snapshot sent to a follower that is far behind", () => {
     expect(await cluster.agreed()).toBe(true);
   });
 
-  it("brings the members along, and tells who subscribed to them", async () => {
+  it("includes the configuration and notifies membership subscribers", async () => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     cluster.network.cut(lagging);
@@ -61,7 +61,7 @@ describe("a snapshot sent to a follower that is far behind", () => {
     expect(heard).toEqual([[1, 2, 3, 4]]);
   });
 
-  it("serves the old state until the new one is there, and reads of it afterwards", async () => {
+  it("serves reads from the old state until the new one is installed", async () => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     await fill(cluster.leader(), 1, 20, "old");
@@ -83,32 +83,32 @@ describe("a snapshot sent to a follower that is far behind", () => {
 
   const troubles: { name: string; disturb: (message: Message, nth: number) => Delivery[] }[] = [
     {
-      name: "a third of the messages is lost",
+      name: "a third of the messages are lost",
       disturb: (message, nth) => ((nth * 7_919) % 100 < 33 ? [] : [{ message, delayMs: 1 }]),
     },
     {
-      name: "every message comes twice",
+      name: "every message is duplicated",
       disturb: (message) => [1, 7].map((delayMs) => ({ message, delayMs })),
     },
     {
-      name: "messages overtake each other",
+      name: "messages are reordered",
       disturb: (message, nth) => [{ message, delayMs: 1 + ((nth * 7) % 40) }],
     },
     {
-      name: "chunks are damaged on the way",
+      name: "chunks are corrupted in transit",
       disturb: (message, nth) => [
         { message: nth % 4 === 0 ? damaged(message) : message, delayMs: 1 },
       ],
     },
     {
-      name: "chunks come twice within a message",
+      name: "chunks are duplicated within a message",
       disturb: (message) => [
         { message: doubled(message), delayMs: 1 },
         { message, delayMs: 2 },
       ],
     },
   ];
-  it.each(troubles)("arrives when $name (scenario 46)", async ({ disturb }) => {
+  it.each(troubles)("arrives when $name", async ({ disturb }) => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     await cluster.leaveBehind(lagging);
@@ -123,7 +123,7 @@ describe("a snapshot sent to a follower that is far behind", () => {
     expect(cluster.node(lagging).node.driver.metrics().snapshotsInstalled).toBe(1);
   });
 
-  it("is not sent over and over when answers come twice", async () => {
+  it("does not resend chunks when responses are duplicated", async () => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     await cluster.leaveBehind(lagging);
@@ -137,7 +137,7 @@ describe("a snapshot sent to a follower that is far behind", () => {
     expect(cluster.leader().node.driver.metrics().snapshotChunksSent).toBe(chunks);
   });
 
-  it("counts damaged chunks, and takes none of them", async () => {
+  it("counts and discards corrupt chunks", async () => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     await cluster.leaveBehind(lagging);
@@ -157,7 +157,7 @@ describe("a snapshot sent to a follower that is far behind", () => {
     });
   });
 
-  it("begins anew when the whole is not what was announced", async () => {
+  it("restarts when the file does not match its checksum", async () => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     await cluster.leaveBehind(lagging);
@@ -179,7 +179,7 @@ describe("a snapshot sent to a follower that is far behind", () => {
     });
   });
 
-  it("goes on where it was after the connection was away", async () => {
+  it("resumes after a lost connection", async () => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     await cluster.leaveBehind(lagging);
@@ -192,13 +192,13 @@ describe("a snapshot sent to a follower that is far behind", () => {
     expect(await cluster.agreed()).toBe(true);
     const chunks = Math.ceil((cluster.storage(lagging).snapshots.newest?.bytes ?? 0) / 1_024);
     expect(before).toBeGreaterThan(5);
-    // Each chunk was taken once, and at most the one window was sent for nothing.
+    // Each chunk was accepted once, and at most one window was wasted.
     expect(cluster.node(lagging).node.driver.metrics().snapshotChunksReceived).toBe(chunks);
     const { snapshotChunksSent } = cluster.leader().node.driver.metrics();
     expect(snapshotChunksSent).toBeLessThanOrEqual(chunks + 8);
   });
 
-  it("goes on where it was after the receiver crashed (scenario 43)", async () => {
+  it("resumes after the receiver crashes", async () => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     await cluster.leaveBehind(lagging);
@@ -215,13 +215,13 @@ describe("a snapshot sent to a follower that is far behind", () => {
     expect(snapshotChunksReceived).toBe(chunks - kept / 1_024);
   });
 
-  it("is gone on with by the next leader when that has the same, in chunks of its size (scenario 45)", async () => {
+  it("resumes from a new leader with the same file and a different chunk size", async () => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     const leads = cluster.leader().node.status().nodeId;
     const other = ([1, 2, 3] as NodeId[]).find((id) => id !== leads && id !== lagging) as NodeId;
     await cluster.leaveBehind(lagging);
-    // The next leader has the very same file, and a log that is as short.
+    // The next leader has an identical file and an equally short log.
     const file = cluster.storage(leads).snapshots.disk.complete.at(-1);
     if (file === undefined) throw new Error("no snapshot");
     cluster.crash(other);
@@ -231,7 +231,7 @@ describe("a snapshot sent to a follower that is far behind", () => {
     cluster.network.heal(lagging);
     await halfReceived(cluster, lagging);
     cluster.crash(leads);
-    // The rest of the window that is under way counts as received from the old leader.
+    // The rest of the window in flight counts as received from the old leader.
     await cluster.clock.advance(20);
     const { snapshotChunksReceived: before } = cluster.node(lagging).node.driver.metrics();
     await cluster.clock.advanceUntil(() => cluster.leads() === fresh);
@@ -252,10 +252,10 @@ async function halfReceived(cluster: SnapshotCluster, id: NodeId): Promise<void>
   const half = await cluster.clock.advanceUntil(
     () => (cluster.storage(id).partialBytes ?? 0) >= label.bytes / 2,
   );
-  if (!half) throw new Error("the transfer does not get on");
+  if (!half) throw new Error("the transfer is not making progress");
 }
 
-/** Another byte in the first chunk, with the old CRC. */
+/** Flips a bit in the first chunk without updating its CRC. */
 function damaged(message: Message): Message {
   if (message.kind !== "installSnapshot") return message;
   const [first, ...rest] = message.chunks;
@@ -265,7 +265,7 @@ function damaged(message: Message): Message {
   return { ...message, chunks: [{ ...first, data }, ...rest] };
 }
 
-/** The same with the CRC of what it holds: only the checksum of the whole tells. */
+/** Flips a bit and updates the CRC, so that only the file checksum detects it. */
 function forged(message: Message): Message {
   const changed = damaged(message);
   if (changed.kind !== "installSnapshot") return changed;

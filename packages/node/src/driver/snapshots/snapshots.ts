@@ -48,20 +48,20 @@ export interface SnapshotsSetup {
   readonly logger: Logger;
   readonly counters: Counters;
   readonly observer?: DriverObserver | undefined;
-  /** What recovery applied on top of the newest snapshot. */
+  /** The work that recovery applied after the newest snapshot. */
   readonly replayed: Applied;
   /** Snapshots are made only on request, and the log is not purged. */
   readonly skipsMaintenance?: boolean | undefined;
   readonly post: (event: InputEvent) => void;
   readonly issueRequestId: () => RequestId;
-  /** Forgets what waits to be applied. */
+  /** Discards the entries queued for applying. */
   readonly dropApplies: () => void;
-  /** The state was replaced: it holds every entry up to here. */
+  /** Called after a snapshot that includes all entries through `upTo` has replaced the state. */
   readonly installed: (upTo: LogIndex) => void;
   readonly failed: (error: Error) => void;
 }
 
-/** The parts of a node that can make and send snapshots. */
+/** The components that exist only if the node supports snapshots. */
 interface Parts {
   readonly store: SnapshotStore;
   readonly maker: SnapshotMaker;
@@ -71,14 +71,13 @@ interface Parts {
 }
 
 /**
- * Everything that a node does with snapshots: makes them, purges the log behind them, sends and
- * receives them. Without a store for them, or with a state machine that cannot be frozen and
- * replaced, there are none, and the log is never purged nor bounded.
+ * Coordinates taking, sending and receiving snapshots, and purging the log that they cover. If the
+ * storage or state machine does not support snapshots, the log is never purged or limited.
  */
 export class Snapshots {
   readonly #setup: SnapshotsSetup;
   readonly #parts: Parts | undefined;
-  #nextLookMs = 0;
+  #nextCheckMs = 0;
   #refusalLogged = false;
 
   constructor(setup: SnapshotsSetup) {
@@ -116,17 +115,17 @@ export class Snapshots {
     this.#parts = { store, maker, purger, sender, receiver };
   }
 
-  /** Why no writes are taken in, if the log is too long. */
+  /** The reason for rejecting writes while the log is at its size limit. */
   get logFull(): string | undefined {
     return this.#parts?.purger.full;
   }
 
-  /** Of the newest complete one. */
+  /** The label of the newest complete snapshot. */
   get newest(): SnapshotLabel | undefined {
     return this.#parts?.store.newest;
   }
 
-  /** A snapshot is coming in. */
+  /** Whether a snapshot is being received. */
   get receiving(): boolean {
     return this.#parts?.receiver.receiving ?? false;
   }
@@ -144,7 +143,7 @@ export class Snapshots {
     return this.#parts?.maker.save() ?? Promise.reject(unsupported());
   }
 
-  /** Opens the newest one, and makes one when there is none. The caller closes it. */
+  /** Opens the newest snapshot, taking one if there is none. The caller must close it. */
   async open(): Promise<SnapshotFile> {
     if (this.#parts === undefined) throw unsupported();
     const { store } = this.#parts;
@@ -155,7 +154,7 @@ export class Snapshots {
       const newer = store.newest?.lastIncluded ?? lastIncluded;
       if (!isEngineError(error, "INVALID_REQUEST") || newer.index <= lastIncluded.index)
         throw error;
-      // A newer one has taken its place meanwhile.
+      // A newer snapshot replaced it in the meantime.
       return store.open(newer);
     }
   }
@@ -164,12 +163,12 @@ export class Snapshots {
     this.#parts?.maker.entryApplied(entry);
   }
 
-  /** Applying has taken so long. */
+  /** Records time spent applying entries. */
   applyTook(tookMs: number): void {
     this.#parts?.maker.applyTook(tookMs);
   }
 
-  /** A stretch of entries is applied. */
+  /** Called after each slice of entries is applied. */
   applied(): void {
     this.#maintained?.maker.check();
   }
@@ -178,16 +177,16 @@ export class Snapshots {
     return this.#setup.skipsMaintenance ? undefined : this.#parts;
   }
 
-  /** Time has passed. */
+  /** Periodically checks whether a snapshot or a purge is due. */
   tick(): void {
     const nowMs = this.#setup.clock.nowMs();
-    if (nowMs < this.#nextLookMs) return;
-    this.#nextLookMs = nowMs + lookEveryMs;
+    if (nowMs < this.#nextCheckMs) return;
+    this.#nextCheckMs = nowMs + checkEveryMs;
     this.#maintained?.maker.check();
     this.#maintained?.purger.check();
   }
 
-  /** A step of the core is done. */
+  /** Called after each step of the core. */
   stepped(): void {
     this.#parts?.sender.check();
     this.#parts?.receiver.check();
@@ -215,19 +214,19 @@ export class Snapshots {
     }
   }
 
-  /** Whether the reply was meant for a snapshot. */
+  /** Returns whether the reply was for a snapshot. */
   reply(reply: Reply): boolean {
     return this.#parts?.receiver.reply(reply) ?? false;
   }
 
-  /** Gives up what is under way; resolves when no file is touched any more. */
+  /** Aborts all snapshot work and resolves once no file is in use. */
   async close(): Promise<void> {
     const { maker, sender, receiver, purger } = this.#parts ?? {};
     const all = [maker?.close(), sender?.close(), receiver?.close(), purger?.close()];
     await Promise.all(all);
   }
 
-  /** In the turn in which the core has taken the snapshot over: nothing is applied in between. */
+  /** Runs synchronously after the core accepts the snapshot, so nothing is applied in between. */
   #install({ label, configuration, restoration }: BuiltSnapshot): void {
     const { stateMachine, dropApplies, installed, logger } = this.#setup;
     const { index } = label.lastIncluded;
@@ -251,11 +250,11 @@ function isSource(
 function unsupported(): EngineError {
   return new EngineError(
     "UNIMPLEMENTED",
-    "this node makes no snapshots: its storage has no place for them, or its state machine has no " +
-      "snapshot() and restore()",
+    "this node does not support snapshots: its storage cannot store them, or its state " +
+      "machine lacks snapshot() and restore()",
   );
 }
 
-const needed = "a member can only catch up by a snapshot";
-/** How often the size of the log is looked at. */
-const lookEveryMs = 500;
+const needed = "a member needs a snapshot to catch up";
+/** How often to check the log size. */
+const checkEveryMs = 500;

@@ -13,17 +13,17 @@ import { Pacer } from "./pacer.js";
 
 export interface LoadSetup {
   readonly file: SnapshotFile;
-  /** Takes the records; without it only the configuration is looked for. */
+  /** Receives the records. If `undefined`, only the configuration is read. */
   readonly restoration: StateRestoration | undefined;
   readonly clock: Clock;
-  /** Asked between two slices; throws when the state is not wanted any more. */
+  /** Called between slices. Throws if the state is no longer needed. */
   readonly checkWanted: () => void;
   readonly onProgress?: ((bytes: number) => void) | undefined;
 }
 
 /**
- * Builds the state that a snapshot holds, in slices, and returns its configuration. The whole file
- * is read and checked before anything of it may be used.
+ * Builds the state from a snapshot in time slices and returns its configuration. The state must not
+ * be used until the whole file has been read and verified.
  *
  * @throws EngineError `DATA_CORRUPTION`, `VERSION_MISMATCH`, `STORAGE_IO_ERROR`
  */
@@ -59,11 +59,11 @@ async function load(setup: LoadSetup, where: string): Promise<MembershipConfigur
   const { term, index } = decoder.end().lastIncluded;
   const { lastIncluded } = file.label;
   if (term !== lastIncluded.term || index !== lastIncluded.index) {
-    const message = `${where}: its own head says (${term}, ${index})`;
+    const message = `${where}: the file header has term ${term} and index ${index}`;
     throw new EngineError("DATA_CORRUPTION", message);
   }
   if (configuration === undefined) {
-    throw new EngineError("DATA_CORRUPTION", `${where}: names no members`);
+    throw new EngineError("DATA_CORRUPTION", `${where}: the configuration is missing`);
   }
   return configuration;
 }

@@ -4,7 +4,7 @@ import type { RunningKvNode } from "./start-kv-node.js";
 
 const slab = new Slab();
 
-/** The command that sets `key` for so long. */
+/** Encodes a command that sets `key` with a TTL. */
 export function putFor(key: string, value: string, ttlMs: number): Uint8Array {
   return encodePut(slab, utf8(key), utf8(value), ttlMs);
 }
@@ -25,7 +25,7 @@ export function putBound(key: string, lease: number): Uint8Array {
   return kv({ kind: "put", key: utf8(key), value: utf8("v"), lease, ttlMs: 0 });
 }
 
-/** An event as it happened: of which entry, and when. */
+/** A recorded event with its log index and time. */
 export interface SeenEvent {
   readonly key: string;
   readonly deleted: boolean;
@@ -34,7 +34,7 @@ export interface SeenEvent {
   readonly atMs: number;
 }
 
-/** Writes down the events of a node from now on. */
+/** Records the node's future events in the returned array. */
 export function watchEvents({ store, clock }: RunningKvNode): SeenEvent[] {
   const seen: SeenEvent[] = [];
   store.onEvents = (events) => {

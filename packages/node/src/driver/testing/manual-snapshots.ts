@@ -9,20 +9,20 @@ import {
   type SnapshotWriter,
 } from "@d-engine/core";
 
-/** What the disk holds: what a node finds when it starts again. */
+/** The persisted snapshots that a node finds after a restart. */
 export interface SnapshotDisk {
   complete: { readonly label: SnapshotLabel; readonly bytes: Uint8Array }[];
-  /** Received in part. */
+  /** A partially received snapshot. */
   partial: { readonly label: SnapshotLabel; readonly bytes: Uint8Array } | undefined;
 }
 
 export type SnapshotOperation = "create" | "receive" | "open" | "write" | "commit" | "read";
 
-/** Snapshots in memory. Every operation takes a turn, and fails when the test says so. */
+/** An in-memory snapshot store. Each operation is asynchronous and can be made to fail. */
 export class ManualSnapshots implements SnapshotStore {
-  /** Asked before every operation; an error makes it fail. */
+  /** Called before every operation. Returning an error fails the operation. */
   fault: (operation: SnapshotOperation) => Error | undefined = () => undefined;
-  /** Writers and files that are open. */
+  /** Number of open writers and files. */
   handles = 0;
   detached = false;
   readonly disk: SnapshotDisk;
@@ -61,7 +61,8 @@ export class ManualSnapshots implements SnapshotStore {
     const found = this.disk.complete.find(
       ({ label }) => label.lastIncluded.index === lastIncluded.index,
     );
-    if (found === undefined) throw new EngineError("INVALID_REQUEST", "not retained");
+    if (found === undefined)
+      throw new EngineError("INVALID_REQUEST", "the snapshot is not retained");
     this.handles += 1;
     let open = true;
     return {
@@ -78,7 +79,7 @@ export class ManualSnapshots implements SnapshotStore {
     };
   }
 
-  /** A turn later, if the machine still runs then. */
+  /** Yields once, then throws any injected fault. Never settles after a crash. */
   async operate(operation: SnapshotOperation): Promise<void> {
     await new Promise<void>((resolve) => this.#clock.defer(resolve));
     if (this.detached) await new Promise<never>(() => undefined);
@@ -110,14 +111,14 @@ export class ManualSnapshots implements SnapshotStore {
       yield bytes.slice(at, at + pieceBytes);
     }
     if (!Buffer.from(checksumOf(bytes)).equals(label.checksum)) {
-      throw new EngineError("DATA_CORRUPTION", "the snapshot is not what was written");
+      throw new EngineError("DATA_CORRUPTION", "snapshot checksum mismatch");
     }
   }
 }
 
 class ManualWriter implements SnapshotWriter {
   readonly #store: ManualSnapshots;
-  /** Complete for what is received. */
+  /** The checksum and size are known in advance only for a received snapshot. */
   readonly #label: Pick<SnapshotLabel, "lastIncluded"> & Partial<SnapshotLabel>;
   #content: Uint8Array;
   #open = true;
@@ -141,7 +142,7 @@ class ManualWriter implements SnapshotWriter {
     const taken = bytes.slice();
     await this.#store.operate("write");
     this.#content = new Uint8Array(Buffer.concat([this.#content, taken]));
-    // What is received survives a crash as far as it came.
+    // Partially received data survives a crash.
     const { lastIncluded, checksum, bytes: total } = this.#label;
     if (checksum === undefined || total === undefined) return;
     this.#store.keepPartial({ lastIncluded, checksum, bytes: total }, this.#content);
@@ -152,7 +153,7 @@ class ManualWriter implements SnapshotWriter {
     const checksum = checksumOf(this.#content);
     const announced = this.#label.checksum;
     if (announced !== undefined && !Buffer.from(announced).equals(checksum)) {
-      throw new EngineError("DATA_CORRUPTION", "the checksum is not the announced one");
+      throw new EngineError("DATA_CORRUPTION", "the checksum does not match the announced one");
     }
     const { lastIncluded } = this.#label;
     const label = { lastIncluded, checksum, bytes: this.#content.length };
@@ -181,7 +182,7 @@ function sameLabel(a: SnapshotLabel, b: SnapshotLabel): boolean {
   return Buffer.from(a.checksum).equals(b.checksum);
 }
 
-/** 32 bytes that differ when the content does, as a rule; cheap. */
+/** A cheap 32-byte checksum, good enough for tests. */
 function checksumOf(bytes: Uint8Array): Uint8Array {
   const checksum = new Uint8Array(32);
   new DataView(checksum.buffer).setUint32(0, crc32(bytes));

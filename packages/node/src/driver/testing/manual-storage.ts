@@ -20,11 +20,11 @@ import {
 } from "@d-engine/core";
 import { ManualSnapshots, type SnapshotDisk } from "./manual-snapshots.js";
 
-/** What the disk holds: what a node finds when it starts again. */
+/** The persisted state that a node finds after a restart. */
 interface Disk {
   identity: NodeIdentity | undefined;
   hardState: HardState | undefined;
-  /** Right before the first entry. */
+  /** The log ID just before the first entry. */
   base: LogId;
   entries: Entry[];
   commitIndex: LogIndex;
@@ -32,11 +32,11 @@ interface Disk {
 }
 
 /**
- * A disk in memory whose syncs happen when the test says so, or a turn after the write while
- * `automatic` is set. `crash` loses what was not synced.
+ * In-memory storage that syncs when the test calls `sync`, or in the next event-loop iteration if
+ * `automatic` is set. `crash` discards unsynced writes.
  */
 export class ManualStorage implements StorageEngine {
-  /** Whether writes become durable by themselves. */
+  /** Whether writes are synced automatically. */
   automatic = true;
   /** Makes purges fail. */
   purgeFault: () => Error | undefined = () => undefined;
@@ -59,9 +59,9 @@ export class ManualStorage implements StorageEngine {
   }
 
   async open(options: OpenStorageOptions): Promise<OpenedStorage> {
-    if (this.#log !== undefined) throw new EngineError("DATA_DIR_LOCKED", "in use");
+    if (this.#log !== undefined) throw new EngineError("DATA_DIR_LOCKED", "the storage is in use");
     this.#disk.identity ??= await options.createIdentity();
-    layNewestSnapshot(this.#disk);
+    alignLogWithSnapshot(this.#disk);
     const { fault } = this.snapshots;
     this.snapshots = new ManualSnapshots(this.#disk.snapshots, this.#clock);
     this.snapshots.fault = fault;
@@ -83,17 +83,17 @@ export class ManualStorage implements StorageEngine {
     return this.#disk.entries;
   }
 
-  /** The position right before them. */
+  /** The log ID just before the first durable entry. */
   get base(): LogId {
     return this.#disk.base;
   }
 
-  /** What was received of a snapshot that is not complete. */
+  /** Size of the partially received snapshot, if any. */
   get partialBytes(): number | undefined {
     return this.#disk.snapshots.partial?.bytes.length;
   }
 
-  /** Writes under way. */
+  /** Number of writes waiting for a sync. */
   get unsynced(): number {
     return this.#log?.queued.length ?? 0;
   }
@@ -102,12 +102,12 @@ export class ManualStorage implements StorageEngine {
     return this.#log !== undefined;
   }
 
-  /** Syncs what was written, oldest first; `count` writes, or all. */
+  /** Syncs the oldest `count` writes, or all of them by default. */
   sync(count = Number.POSITIVE_INFINITY): void {
     this.#log?.sync(count);
   }
 
-  /** A sync fails. A later one may succeed again, as with a real disk that had a hiccup. */
+  /** Fails a sync. Later syncs may succeed, as after a transient disk error. */
   fail(error: Error): void {
     this.#log?.fail(error);
   }
@@ -116,7 +116,7 @@ export class ManualStorage implements StorageEngine {
     this.#log?.listener?.room?.(available);
   }
 
-  /** The machine stops here: unsynced writes are gone, and nothing is heard of the log again. */
+  /** Simulates a crash: discards unsynced writes and stops all log callbacks. */
   crash(): void {
     this.#log?.detach();
     this.snapshots.detached = true;
@@ -150,7 +150,7 @@ class ManualLog implements LogStore {
   }
 
   write(write: LogWrite): void {
-    invariant(write.batch === this.#nextBatch, "batches are numbered without gaps");
+    invariant(write.batch === this.#nextBatch, "batch numbers must be contiguous");
     this.#nextBatch = (write.batch + 1) as BatchId;
     this.queued.push(write);
     if (this.#storage.automatic) this.#clock.defer(() => this.sync(1));
@@ -249,8 +249,8 @@ function lastOf({ entries, base }: Disk): LogId {
   return last === undefined ? base : { term: last.term, index: last.index };
 }
 
-/** Rule R9: a log that holds the label's entry goes on behind it, any other begins anew there. */
-function layNewestSnapshot(disk: Disk): void {
+/** Resets the log to the snapshot's last entry unless the log contains that entry. */
+function alignLogWithSnapshot(disk: Disk): void {
   const label = disk.snapshots.complete.at(-1)?.label.lastIncluded;
   if (label === undefined) return;
   const { base, entries } = disk;

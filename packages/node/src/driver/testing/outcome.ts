@@ -1,16 +1,16 @@
 import { EngineError, type EngineErrorCode, type Outcome } from "@d-engine/core";
 import type { VirtualClock } from "./virtual-clock.js";
 
-/** How a promise stands: what a test compares, without waiting for it. */
-export type Standing<T> =
+/** The current state of a promise, which a test can inspect without awaiting it. */
+export type PromiseState<T> =
   | { readonly kind: "pending" }
   | { readonly kind: "resolved"; readonly value: T }
   | { readonly kind: "rejected"; readonly code: EngineErrorCode; readonly outcome: Outcome }
   | { readonly kind: "threw"; readonly reason: unknown };
 
-/** Follows a promise; the returned function tells how it stands. */
-export function follow<T>(promise: Promise<T>): () => Standing<T> {
-  let standing: Standing<T> = { kind: "pending" };
+/** Tracks a promise and returns a function that reports its current state. */
+export function follow<T>(promise: Promise<T>): () => PromiseState<T> {
+  let standing: PromiseState<T> = { kind: "pending" };
   promise.then(
     (value) => {
       standing = { kind: "resolved", value };
@@ -25,13 +25,13 @@ export function follow<T>(promise: Promise<T>): () => Standing<T> {
   return () => standing;
 }
 
-/** The short form of a standing, for tables. */
-export function told(standing: Standing<unknown>): string {
+/** Summarizes a promise state as a short string for assertions. */
+export function told(standing: PromiseState<unknown>): string {
   if (standing.kind === "rejected") return `${standing.code} ${standing.outcome}`;
   return standing.kind;
 }
 
-/** What the promise resolves with, letting time pass until it does. */
+/** Advances the clock until the promise settles, and returns its value. */
 export async function resolved<T>(clock: VirtualClock, promise: Promise<T>): Promise<T> {
   const standing = follow(promise);
   await clock.advanceUntil(() => standing().kind !== "pending");
@@ -39,8 +39,8 @@ export async function resolved<T>(clock: VirtualClock, promise: Promise<T>): Pro
   return promise;
 }
 
-/** How a promise that settles at once has settled. */
-export async function settled<T>(promise: Promise<T>): Promise<Standing<T>> {
+/** Returns the final state of a promise that settles without advancing the clock. */
+export async function settled<T>(promise: Promise<T>): Promise<PromiseState<T>> {
   const standing = follow(promise);
   await promise.catch(() => undefined);
   return standing();

@@ -15,7 +15,7 @@ interface Member {
   kill: () => void;
 }
 
-/** Three nodes that can crash and start again, with logs that keep no tail behind a snapshot. */
+/** A three-node cluster whose nodes can crash and restart, and keep no log tail after a purge. */
 export class SnapshotCluster {
   readonly clock = new VirtualClock();
   readonly network = new VirtualNetwork(this.clock);
@@ -30,7 +30,7 @@ export class SnapshotCluster {
     });
   }
 
-  /** Starts all, and waits until one of them leads. */
+  /** Starts all nodes and waits for a leader. */
   static async start(options: Partial<DriverOptions> = {}): Promise<SnapshotCluster> {
     const cluster = new SnapshotCluster(options);
     for (const [at] of voters.entries()) await cluster.startNode((at + 1) as NodeId);
@@ -69,7 +69,7 @@ export class SnapshotCluster {
     return member.running;
   }
 
-  /** The machine stops at once: what was not synced is gone. */
+  /** Crashes a node, losing its unsynced writes. */
   crash(id: NodeId): void {
     const member = this.#member(id);
     member.kill();
@@ -87,7 +87,7 @@ export class SnapshotCluster {
     return this.#member(id).storage;
   }
 
-  /** The node that leads and can serve, among those that run. */
+  /** Returns the running node that is a ready leader, if any. */
   leads(): RunningKvNode | undefined {
     const running = this.#members.flatMap((member) => member.running ?? []);
     const leading = running.filter(({ node }) => node.status().leaderReady);
@@ -101,7 +101,7 @@ export class SnapshotCluster {
     return leader;
   }
 
-  /** Leaves a node so far behind that it needs a snapshot, still cut off. */
+  /** Partitions a node and writes until it needs a snapshot. The node stays partitioned. */
   async leaveBehind(id: NodeId, keys = 200, bytes = 200): Promise<void> {
     this.network.cut(id);
     const leader = this.leader();
@@ -117,7 +117,7 @@ export class SnapshotCluster {
     await this.clock.advanceUntil(() => node.driver.metrics().logPurges > before, 5_000);
   }
 
-  /** Whether all that run hold the same, all that is committed. */
+  /** Whether all running nodes have the same applied index and state. */
   agree(): boolean {
     const running = this.#members.flatMap((member) => member.running ?? []);
     const applied = new Set(running.map(({ store }) => store.lastApplied));
@@ -136,7 +136,7 @@ export class SnapshotCluster {
   }
 }
 
-/** A node that does not lead. */
+/** Returns the ID of a follower. */
 export function followerOf(cluster: SnapshotCluster): NodeId {
   const leads = cluster.leader().node.status().nodeId;
   return (leads === 3 ? 2 : 3) as NodeId;
@@ -146,7 +146,7 @@ interface MortalProcess {
   alive: boolean;
 }
 
-/** Nothing that a dead process waits for happens. */
+/** Wraps a clock so that its callbacks stop firing when the process dies. */
 function mortalClock(clock: Clock, process: MortalProcess): Clock {
   const ifAlive = (callback: () => void) => () => {
     if (process.alive) callback();

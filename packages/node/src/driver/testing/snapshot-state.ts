@@ -9,7 +9,7 @@ import { follow } from "./outcome.js";
 import type { RunningKvNode } from "./start-kv-node.js";
 import type { VirtualClock } from "./virtual-clock.js";
 
-/** The state that the newest snapshot of a closed or crashed storage holds. */
+/** Loads the state from the newest snapshot of a closed or crashed storage. */
 export async function stateInSnapshot(storage: ManualStorage, clock: VirtualClock) {
   const opened = await storage.open({
     createIdentity: () => {
@@ -25,7 +25,7 @@ export async function stateInSnapshot(storage: ManualStorage, clock: VirtualCloc
   return { store, covered };
 }
 
-/** The state that the entries up to a label make. */
+/** Builds the state by applying the entries up to the label's index. */
 export function stateFromEntries(entries: readonly Entry[], label: SnapshotLabel): KvStateMachine {
   const store = new KvStateMachine();
   const configuration = new AppliedConfiguration({

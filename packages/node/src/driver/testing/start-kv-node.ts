@@ -22,7 +22,7 @@ import { VirtualNetwork } from "./virtual-network.js";
 
 export interface KvNodeParts {
   readonly clock?: VirtualClock;
-  /** What the driver sees of the time. @defaultValue `clock` */
+  /** The clock passed to the driver. @defaultValue `clock` */
   readonly driverClock?: Clock;
   readonly storage?: ManualStorage;
   readonly store?: KvStateMachine;
@@ -33,11 +33,11 @@ export interface KvNodeParts {
   readonly signal?: AbortSignal;
   /** @defaultValue 1 */
   readonly id?: number;
-  /** From which this node draws its election timeouts. @defaultValue 0.5 */
+  /** The fixed random value used for this node's election timeouts. @defaultValue 0.5 */
   readonly chance?: number;
   /** Addresses of the voters, node 1 first. */
   readonly voters?: readonly string[];
-  /** The entry that added this node. @defaultValue 0 */
+  /** Index of the entry that added this node. @defaultValue 0 */
   readonly joinedAt?: number;
 }
 
@@ -49,7 +49,7 @@ export interface RunningKvNode {
   readonly lease: LeaseFeed;
 }
 
-/** Starts the production driver over a virtual clock and a disk in memory. */
+/** Starts the production driver with a virtual clock and in-memory storage. */
 export async function startKvNode(parts: KvNodeParts = {}): Promise<RunningKvNode> {
   const clock = parts.clock ?? new VirtualClock();
   const storage = parts.storage ?? new ManualStorage(clock);
@@ -90,7 +90,7 @@ export async function startKvNode(parts: KvNodeParts = {}): Promise<RunningKvNod
   return { clock, storage, store, node: new KvNode(driver, store), lease };
 }
 
-/** The same, once it leads and can serve. */
+/** Like `startKvNode`, but waits until the node is a ready leader. */
 export async function startLeader(parts: KvNodeParts = {}): Promise<RunningKvNode> {
   const running = await startKvNode(parts);
   const led = await running.clock.advanceUntil(
@@ -103,13 +103,13 @@ export async function startLeader(parts: KvNodeParts = {}): Promise<RunningKvNod
 export interface Cluster {
   readonly clock: VirtualClock;
   readonly network: VirtualNetwork;
-  /** Node 1 first. */
+  /** Ordered by node ID. */
   readonly nodes: readonly RunningKvNode[];
-  /** The node that leads and can serve, if there is exactly one. */
+  /** Returns the ready leader, if there is exactly one. */
   leader(): RunningKvNode | undefined;
 }
 
-/** Starts three nodes that elect one of them, node 1 as a rule. */
+/** Starts three nodes and waits for a leader, usually node 1. */
 export async function startCluster(options?: Partial<DriverOptions>): Promise<Cluster> {
   const clock = new VirtualClock();
   const network = new VirtualNetwork(clock);

@@ -8,9 +8,8 @@ interface Scheduled {
 }
 
 /**
- * Time that moves only when a test says so. Callbacks run in the order of their time, and those of
- * one moment in the order in which they were set; between two of them every promise that can
- * settle does, so that a run is the same each time.
+ * A clock that moves only when a test advances it. Callbacks run in time order, with ties in
+ * scheduling order. Promises settle between callbacks, so every run is deterministic.
  */
 export class VirtualClock implements Clock {
   #nowMs = 1_000;
@@ -46,23 +45,23 @@ export class VirtualClock implements Clock {
     this.setTimer(0, callback);
   }
 
-  /** Moves the wall clock alone, as somebody who sets it does. */
+  /** Shifts only the wall clock, as if the system time had been changed. */
   setWall(byMs: number): void {
     this.#wallMs += byMs;
   }
 
-  /** Moves both clocks without running anything: a process that was stopped, or was busy. */
+  /** Moves both clocks without running callbacks, like a suspended or busy process. */
   stall(forMs: number): void {
     this.#nowMs += forMs;
     this.#wallMs += forMs;
   }
 
-  /** Timers that have not run and are not cancelled. */
+  /** Number of timers that have neither fired nor been canceled. */
   get pending(): number {
     return this.#scheduled.filter((timer) => !timer.cancelled).length;
   }
 
-  /** Lets time pass, running what falls due on the way. */
+  /** Advances time, running callbacks as they become due. */
   async advance(forMs: number): Promise<void> {
     const endMs = this.#nowMs + forMs;
     await settlePromises();
@@ -75,7 +74,7 @@ export class VirtualClock implements Clock {
     this.stall(Math.max(0, endMs - this.#nowMs));
   }
 
-  /** Lets time pass until `done`, at most `withinMs`; says whether it came about. */
+  /** Advances time until `done()` is true. Returns false if `withinMs` passes first. */
   async advanceUntil(done: () => boolean, withinMs = 60_000): Promise<boolean> {
     const endMs = this.#nowMs + withinMs;
     await settlePromises();
@@ -89,7 +88,7 @@ export class VirtualClock implements Clock {
     return true;
   }
 
-  /** Runs what is due at this very moment. */
+  /** Runs the callbacks that are due now. */
   turn(): Promise<void> {
     return this.advance(0);
   }
@@ -110,7 +109,7 @@ function comesBefore(a: Scheduled, b: Scheduled): boolean {
   return a.dueMs === b.dueMs ? a.order < b.order : a.dueMs < b.dueMs;
 }
 
-/** A turn of the real event loop: everything that only waits for promises has run afterwards. */
+/** Waits one real event-loop iteration, so that all pending promise callbacks run. */
 function settlePromises(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

@@ -5,12 +5,12 @@ export interface Delivery {
   readonly delayMs: number;
 }
 
-/** Carries messages between drivers of one process, a millisecond each, in order, unless cut. */
+/** Delivers messages between in-process drivers in order, with a latency of 1 ms. */
 export class VirtualNetwork {
   readonly #clock: Clock;
   readonly #listeners = new Map<NodeId, TransportListener>();
   readonly #cut = new Set<NodeId>();
-  /** What becomes of a message on its way: none, others, several, each after its own delay. */
+  /** Maps a message to its deliveries, so a test can drop, alter, duplicate or delay it. */
   disturb: (message: Message, to: NodeId) => readonly Delivery[] = (message) => [
     { message, delayMs: 1 },
   ];
@@ -32,7 +32,7 @@ export class VirtualNetwork {
     };
   }
 
-  /** Nothing reaches this node and nothing leaves it. */
+  /** Drops all messages to and from a node. */
   cut(id: NodeId): void {
     this.#cut.add(id);
   }

@@ -6,8 +6,8 @@ import type { Admission } from "./admission-control.js";
 
 const succeeded = (outcome: { readonly succeeded: boolean }): boolean => outcome.succeeded;
 
-/** What becomes of a write of each admission at a bound. */
-async function atBound(bound: "disk" | "queue" | "bytes"): Promise<Record<string, string>> {
+/** Returns the outcome of one write per admission class when the given limit is reached. */
+async function atLimit(bound: "disk" | "queue" | "bytes"): Promise<Record<string, string>> {
   const options = {
     disk: {},
     queue: { pendingProposalsMax: 1 },
@@ -31,8 +31,8 @@ async function atBound(bound: "disk" | "queue" | "bytes"): Promise<Record<string
 }
 
 describe("AdmissionControl", () => {
-  it("lets renewal and upkeep into the log while the disk is full (R10)", async () => {
-    expect(await atBound("disk")).toEqual({
+  it("admits lease renewals and maintenance writes while the disk is full", async () => {
+    expect(await atLimit("disk")).toEqual({
       normal: "DISK_FULL rejected",
       renewal: "resolved",
       upkeep: "resolved",
@@ -40,16 +40,19 @@ describe("AdmissionControl", () => {
     });
   });
 
-  it.each(["queue", "bytes"] as const)("lets upkeep pass a full queue (%s)", async (bound) => {
-    expect(await atBound(bound)).toEqual({
-      normal: "RATE_LIMITED rejected",
-      renewal: "RATE_LIMITED rejected",
-      upkeep: "resolved",
-      own: "resolved",
-    });
-  });
+  it.each(["queue", "bytes"] as const)(
+    "admits maintenance writes past a full queue (%s)",
+    async (bound) => {
+      expect(await atLimit(bound)).toEqual({
+        normal: "RATE_LIMITED rejected",
+        renewal: "RATE_LIMITED rejected",
+        upkeep: "resolved",
+        own: "resolved",
+      });
+    },
+  );
 
-  it("ends what was queued in the turn in which the disk filled up, without effect", async () => {
+  it("rejects writes that were queued when the disk filled up, with no effect", async () => {
     const { node, clock, storage } = await startLeader();
     const write = follow(node.write(put("k", "1")));
     storage.room(false);

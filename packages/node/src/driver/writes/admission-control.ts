@@ -5,55 +5,55 @@ import type { DriverOptions } from "../options.js";
 import type { Gauge } from "../waiter.js";
 
 /**
- * Which limits apply to a proposal. `normal`: all. `renewal`: all but room on the disk, since it
- * keeps alive what others hold (rule R10). `upkeep`: none, as the node itself makes a bounded number
- * of them; expiry must not wait for room, nor for callers to be fewer.
+ * Selects the limits that apply to a proposal. `normal`: all of them. `renewal`: all except disk
+ * space, because it keeps existing leases alive (rule: disk-full). `upkeep`: none, because the node
+ * issues a bounded number of these and expiry must not wait for space or lower load.
  */
 export type Admission = "normal" | "renewal" | "upkeep";
 
-export interface IntakeSetup {
+export interface AdmissionControlSetup {
   readonly options: DriverOptions;
   readonly counters: Counters;
-  /** Why calls are refused at this moment, if they are. */
+  /** Returns the error that calls are currently rejected with, if any. */
   readonly notServing: () => Error | undefined;
   readonly commandBytesMax: number;
-  /** Whether commands are refused for want of room, while reads are served (rule R10). */
+  /** Whether writes are rejected because the disk is full. Reads are still served. */
   readonly diskFull: () => boolean;
-  /** Why writes are refused for the size of the log, if they are. */
+  /** Returns the reason if writes are rejected because the log is too large. */
   readonly logFull: () => string | undefined;
 }
 
-/** Decides whether one more write may wait; what is refused here has no effect. */
+/** Decides whether to admit a write. A write rejected here has no effect. */
 export class AdmissionControl {
-  readonly #setup: IntakeSetup;
+  readonly #setup: AdmissionControlSetup;
   readonly #waiting: Gauge;
 
-  constructor(setup: IntakeSetup, waiting: Gauge) {
+  constructor(setup: AdmissionControlSetup, waiting: Gauge) {
     this.#setup = setup;
     this.#waiting = waiting;
   }
 
-  /** Throws what the caller of a write of so many bytes is told. */
+  /** Throws if a write of `bytes` bytes cannot be admitted. */
   check(bytes: number, admission: Admission): void {
     const refusal = this.#setup.notServing();
     if (refusal !== undefined) throw refusal;
     if (admission === "upkeep") return;
     this.#checkSize(bytes);
-    if (admission === "normal") this.#checkRoom();
+    if (admission === "normal") this.#checkSpace();
     this.#checkWaiting(bytes);
   }
 
-  /** One that no follower could be sent, or no segment could hold, would stop the cluster. */
+  /** A command too large for a follower request or a log segment would stall the cluster. */
   #checkSize(bytes: number): void {
     const { commandBytesMax } = this.#setup;
     if (bytes <= commandBytesMax) return;
     const message =
-      `the write has ${bytes} bytes, more than the ${commandBytesMax} that requestBytesMax and ` +
-      "segmentBytes leave room for; write less at once, or raise them on all members";
+      `the write is ${bytes} bytes, but requestBytesMax and segmentBytes allow at most ` +
+      `${commandBytesMax}; use smaller writes, or raise both settings on all members`;
     throw new EngineError("INVALID_REQUEST", message);
   }
 
-  #checkRoom(): void {
+  #checkSpace(): void {
     const { options, counters, diskFull: isFull, logFull } = this.#setup;
     if (isFull()) {
       counters.diskFull += 1;
@@ -70,12 +70,12 @@ export class AdmissionControl {
     const waiting = this.#waiting;
     if (waiting.count >= options.pendingProposalsMax) {
       counters.rateLimited += 1;
-      const what = `${waiting.count} writes are waiting already (pendingProposalsMax)`;
+      const what = `${waiting.count} writes are already pending (pendingProposalsMax)`;
       throw rateLimited(what, options.retryAfterMs);
     }
     if (waiting.count > 0 && waiting.bytes + bytes > options.pendingProposalBytesMax) {
       counters.rateLimited += 1;
-      const what = `${waiting.bytes} bytes of writes are waiting already (pendingProposalBytesMax)`;
+      const what = `${waiting.bytes} bytes of writes are already pending (pendingProposalBytesMax)`;
       throw rateLimited(what, options.retryAfterMs);
     }
   }

@@ -1,39 +1,40 @@
 import type { Clock, RaftNode, Timer } from "@d-engine/core";
 import type { Latencies } from "../metrics/latencies.js";
-import { isWorthGathering } from "./proposal-pace.js";
+import { isWorthBatching } from "./proposal-pace.js";
 
-export interface GatheringSetup {
+export interface BatchLingerSetup {
   readonly node: RaftNode;
   readonly clock: Clock;
   readonly latencies: Latencies;
-  /** How many writes are not proposed yet. */
+  /** Returns the number of writes not yet proposed. */
   readonly queued: () => number;
-  /** How many writes are not answered yet, the queued ones included. */
+  /** Returns the number of pending writes, including queued ones. */
   readonly unanswered: () => number;
-  /** The queued writes must not wait any longer. */
+  /** Called when the linger time expires and the queued writes must be proposed. */
   readonly onExpired: () => void;
 }
 
-/** The next proposal waits for this share of the callers who were waiting before the commit. */
+/** The next proposal waits for this fraction of the callers that were pending before the commit. */
 const awaitedShare = 7 / 8;
 /**
- * The leader waits for callers as long as it has credit. The credit lasts if the callers return in time in one of four
- * waits. Without credit, the leader tries a wait once in 32 proposals.
+ * The leader lingers only while it has credit. Credit holds if callers return in time in one of
+ * four waits. Without credit, the leader tries lingering once every 32 proposals.
  */
 const credits = { max: 16, callersCame: 3, expired: -1, notWaited: 1 / 32, needed: 1 } as const;
-/** The first tick may come at any moment of an ordinary commit. */
+/** Linger for up to two ticks, since the first can fall anywhere within a normal commit. */
 const ticksMax = 2;
 
 /**
- * Decides how long the writes of a busy leader wait for each other. First they wait until the entries before them
- * are committed (`isWorthGathering`). Callers who are answered then often write again at once, and would just miss
- * the next proposal. So it waits for them, too, but only for as long as a commit takes, which is what they would
- * lose otherwise.
+ * Decides how long a busy leader delays writes to batch them. They first wait for the preceding
+ * entries to commit (`isWorthBatching`). The callers of those entries often write again
+ * immediately and would just miss the next proposal, so it waits for them too. That wait is limited
+ * to one commit time, which is what they would lose otherwise.
  *
- * If calls arrive at a fixed rate instead of after each answer, every such wait expires and the leader stops waiting.
+ * If calls arrive at a fixed rate rather than after each response, every such wait expires and the
+ * leader stops lingering.
  */
 export class BatchLinger {
-  readonly #setup: GatheringSetup;
+  readonly #setup: BatchLingerSetup;
   #awaits: "nothing" | "commit" | "callers" = "nothing";
   #awaitedWrites = 0;
   #ticks = 0;
@@ -46,11 +47,11 @@ export class BatchLinger {
     this.#setup.onExpired();
   };
 
-  constructor(setup: GatheringSetup) {
+  constructor(setup: BatchLingerSetup) {
     this.#setup = setup;
   }
 
-  /** How often a wait was used up. */
+  /** Number of times that the linger time expired. */
   get expired(): number {
     return this.#expired;
   }
@@ -59,10 +60,10 @@ export class BatchLinger {
     return this.#awaits !== "nothing";
   }
 
-  /** Begins to gather, or goes on, and returns whether the queued writes should wait. */
+  /** Starts or continues lingering, and returns whether the queued writes should wait. */
   holds(): boolean {
     const { node, clock, latencies, queued, unanswered } = this.#setup;
-    if (this.#awaits !== "callers" && isWorthGathering(node, latencies)) {
+    if (this.#awaits !== "callers" && isWorthBatching(node, latencies)) {
       this.#awaits = "commit";
       this.#awaitedWrites = awaitedShare * unanswered();
       return true;
@@ -79,7 +80,7 @@ export class BatchLinger {
     if (this.isOn && ++this.#ticks === ticksMax) this.#expire();
   }
 
-  /** The queued writes are being proposed. */
+  /** Called when the queued writes are proposed. */
   end(): void {
     if (!this.isOn) return;
     this.#endWith(this.#awaits === "callers" ? credits.callersCame : credits.notWaited);

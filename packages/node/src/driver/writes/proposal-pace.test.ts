@@ -4,7 +4,7 @@ import { put, utf8 } from "../testing/commands.js";
 import { follow, told } from "../testing/outcome.js";
 import { startCluster } from "../testing/start-kv-node.js";
 
-/** Three nodes whose disks take 4 ms for a write, and whose messages take `delayMs`, after some writes. */
+/** Starts three warmed-up nodes with 4 ms disk writes and a network latency of `delayMs`. */
 async function busyCluster(delayMs: number) {
   const { clock, network, nodes, leader } = await startCluster();
   const { node, storage: disk } = leader()!;
@@ -22,7 +22,7 @@ async function busyCluster(delayMs: number) {
       sync();
     }
   }
-  // Right behind a tick, so that none comes within the next few milliseconds.
+  // Start just after a tick, so that none occurs in the next few milliseconds.
   const tick = { hasCome: false };
   const unsubscribe = node.driver.ticks.subscribe(() => (tick.hasCome = true));
   while (!tick.hasCome) await clock.advance(1);
@@ -32,8 +32,8 @@ async function busyCluster(delayMs: number) {
   return { clock, node, disk, sync, write, logged };
 }
 
-describe("writes that come while others are not committed", () => {
-  it("gather until those are, and are proposed together", async () => {
+describe("writes that arrive while earlier ones are uncommitted", () => {
+  it("batches them into one proposal after the earlier writes commit", async () => {
     const { clock, node, sync, write, logged } = await busyCluster(1);
     const all = write(8);
     await clock.advance(1);
@@ -53,7 +53,7 @@ describe("writes that come while others are not committed", () => {
     expect(new Set(all.map((one) => told(one())))).toEqual(new Set(["resolved"]));
   });
 
-  it("wait no longer than two ticks (L2)", async () => {
+  it("delays them for at most two ticks", async () => {
     const { clock, write, logged } = await busyCluster(1);
     write(8);
     await clock.advance(1);
@@ -65,10 +65,10 @@ describe("writes that come while others are not committed", () => {
   });
 
   it.each([
-    { name: "with few callers", delayMs: 1, first: 7, next: 1 },
-    { name: "when the members are far apart", delayMs: 10, first: 8, next: 1 },
-    { name: "when they are many themselves", delayMs: 1, first: 8, next: 256 },
-  ])("are proposed at once $name", async ({ delayMs, first, next }) => {
+    { name: "when there are few callers", delayMs: 1, first: 7, next: 1 },
+    { name: "when network latency is high", delayMs: 10, first: 8, next: 1 },
+    { name: "when they fill a batch", delayMs: 1, first: 8, next: 256 },
+  ])("proposes them immediately $name", async ({ delayMs, first, next }) => {
     const { clock, write, logged } = await busyCluster(delayMs);
     write(first);
     await clock.advance(1);
@@ -78,10 +78,10 @@ describe("writes that come while others are not committed", () => {
   });
 });
 
-describe("gathered writes whose predecessors are committed", () => {
+describe("batched writes after the earlier writes commit", () => {
   type Cluster = Awaited<ReturnType<typeof busyCluster>>;
 
-  /** Commits eight writes, behind which one more has gathered. */
+  /** Commits eight writes, with a ninth batched behind them. */
   async function commitEight({ clock, sync, write }: Cluster): Promise<void> {
     const [first] = write(8);
     await clock.advance(1);
@@ -100,7 +100,7 @@ describe("gathered writes whose predecessors are committed", () => {
     await clock.advance(1);
   }
 
-  /** Whether the ninth write is kept back. Nobody joins it, and all are committed afterwards. */
+  /** Returns whether the ninth write lingers when no other write joins it, then commits all. */
   async function waitsInVain(cluster: Cluster): Promise<boolean> {
     const before = cluster.logged();
     await commitEight(cluster);
@@ -109,7 +109,7 @@ describe("gathered writes whose predecessors are committed", () => {
     return isKept;
   }
 
-  it("wait until seven eighths of the callers are there again", async () => {
+  it("waits until seven eighths of the callers have written again", async () => {
     const cluster = await busyCluster(1);
     const { clock, node, write, logged } = cluster;
     await commitEight(cluster);
@@ -123,7 +123,7 @@ describe("gathered writes whose predecessors are committed", () => {
     expect(node.driver.metrics().gatheringsExpired).toBe(0);
   });
 
-  it("wait for them no longer than a commit takes (L2)", async () => {
+  it("lingers for at most one commit time", async () => {
     const cluster = await busyCluster(1);
     const { clock, node, logged } = cluster;
     await commitEight(cluster);
@@ -134,7 +134,7 @@ describe("gathered writes whose predecessors are committed", () => {
     expect(node.driver.metrics().gatheringsExpired).toBe(1);
   });
 
-  it("seldom wait after sixteen waits have expired, until callers come in time again", async () => {
+  it("rarely lingers after sixteen expired waits, until callers return in time again", async () => {
     const cluster = await busyCluster(1);
     const comeInTime = async (): Promise<void> => {
       await commitEight(cluster);
@@ -152,7 +152,7 @@ describe("gathered writes whose predecessors are committed", () => {
     expect(after).toEqual([true, true, true, true, false]);
   });
 
-  it("leave no timer behind when the node stops", async () => {
+  it("leaves no timer running when the node stops", async () => {
     const cluster = await busyCluster(1);
     const { clock, node, disk } = cluster;
     await commitEight(cluster);
@@ -161,7 +161,7 @@ describe("gathered writes whose predecessors are committed", () => {
     expect(node.driver.metrics()).toMatchObject({ pendingProposals: 0, gatheringsExpired: 0 });
   });
 
-  it("are proposed before leadership is handed over", async () => {
+  it("proposes the batch before transferring leadership", async () => {
     const cluster = await busyCluster(1);
     await commitEight(cluster);
     const { driver } = cluster.node;
@@ -170,7 +170,7 @@ describe("gathered writes whose predecessors are committed", () => {
   });
 });
 
-it("asks for a round before the turn has ended, unless many readers waited for the last", async () => {
+it("requests a read index early, unless the last round had many readers", async () => {
   const { clock, leader } = await startCluster();
   const { node } = leader()!;
   const soon: (() => void)[] = [];

@@ -1,20 +1,21 @@
 import type { RaftNode } from "@d-engine/core";
 import type { Latencies } from "../metrics/latencies.js";
 
-/** With fewer calls under way there are few callers, and each would feel the wait. */
+/** Fewer calls in flight than this means few callers, each of whom would notice the delay. */
 const busyCalls = 8;
-/** A commit that takes more than so many of the leader's own writes spends its time in the network. */
+/** A commit that takes longer than this many local disk writes is dominated by the network. */
 const nearSyncs = 2;
 
 /**
- * Whether a small proposal is better sent when the entries before it are committed, with all that comes until
- * then. Each proposal costs every member a message, an answer and a durable write, as much as some dozens of puts
- * do, and followers cannot begin a write before their last has ended anyway.
+ * Whether a small proposal should wait for the preceding entries to commit, batching the writes
+ * that arrive meanwhile. Each proposal costs every member a message, a response and a durable
+ * write, as much as a few dozen puts. Followers also cannot start a write until their previous one
+ * has finished.
  *
- * That holds among members that are close to each other. Over a distance, waiting would add a round trip. A lone
- * node has its log gather the proposals.
+ * This applies only at low latency, since waiting would otherwise add a round trip. A single node
+ * relies on the log's group commit instead.
  */
-export function isWorthGathering(
+export function isWorthBatching(
   node: Pick<RaftNode, "isLeader" | "lastIndex" | "commitIndex" | "configuration">,
   { recentCommitMs, recentSyncMs }: Pick<Latencies, "recentCommitMs" | "recentSyncMs">,
 ): boolean {
@@ -22,7 +23,7 @@ export function isWorthGathering(
   return node.configuration.members.length > 1 && recentCommitMs < nearSyncs * recentSyncMs;
 }
 
-/** Whether so many reads wait that a round saved is worth more than the wait for the end of a turn. */
+/** Whether enough reads are pending to justify batching a whole event-loop iteration. */
 export function isManyReaders(node: Pick<RaftNode, "configuration">, reads: number): boolean {
   return reads >= busyCalls && node.configuration.members.length > 1;
 }

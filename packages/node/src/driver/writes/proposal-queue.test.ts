@@ -13,7 +13,7 @@ import { ProposalQueue } from "./proposal-queue.js";
 const limits = { entriesMax: 100, bytesMax: 1_000 };
 const idleTimer = { nowMs: () => 0, ended: () => undefined };
 
-/** A queue whose proposals of `counts` commands each are accepted in `terms`, one after the other. */
+/** Creates a queue with the given batches already accepted, in order. */
 function accepted(...batches: { term: number; first: number; count: number }[]) {
   const queue = new ProposalQueue<string>(limits, idleTimer);
   const calls: (() => ReturnType<ReturnType<typeof follow>>)[] = [];
@@ -42,9 +42,9 @@ function noop(index: number, term: number): Entry {
 }
 
 describe("ProposalQueue.applied", () => {
-  it("resolves the waiter of exactly this index and term", async () => {
+  it("resolves only the waiter with a matching index and term", async () => {
     const { queue, standings } = accepted({ term: 1, first: 5, count: 3 });
-    queue.applied(command(4, 1), "of somebody else");
+    queue.applied(command(4, 1), "another caller's result");
     queue.applied(command(5, 1), "first");
     expect(await standings()).toEqual(["resolved", "pending", "pending"]);
     queue.applied(command(6, 1), "second");
@@ -52,7 +52,7 @@ describe("ProposalQueue.applied", () => {
     expect(await standings()).toEqual(["resolved", "resolved", "resolved"]);
   });
 
-  it("rejects the rest of a batch when a later term takes the place of one of it", async () => {
+  it("rejects the rest of a batch when a later term overwrites one of its entries", async () => {
     const { queue, standings } = accepted({ term: 1, first: 5, count: 3 });
     queue.applied(command(5, 1), "kept");
     queue.applied(noop(6, 2), undefined);
@@ -63,7 +63,7 @@ describe("ProposalQueue.applied", () => {
     ]);
   });
 
-  it("rejects batches behind the overwritten place too, but not those of the later term", async () => {
+  it("rejects later batches too, except those from the new term", async () => {
     const { queue, standings } = accepted(
       { term: 1, first: 5, count: 1 },
       { term: 1, first: 6, count: 1 },
@@ -79,8 +79,8 @@ describe("ProposalQueue.applied", () => {
     expect((await standings())[2]).toBe("resolved");
   });
 
-  it("rejects what an older term's entry took the place of (scenario 1, seed 501934)", async () => {
-    // We led term 3 without having seen 5 and 6 of term 2; the leader of term 4 had them.
+  it("rejects writes replaced by entries from an older term", async () => {
+    // This node led term 3 without entries 5 and 6 of term 2, which the leader of term 4 had.
     const { queue, standings } = accepted(
       { term: 3, first: 5, count: 1 },
       { term: 3, first: 6, count: 2 },
@@ -96,14 +96,14 @@ describe("ProposalQueue.applied", () => {
     expect(await standings()).toEqual([...Array(3).fill("PROPOSE_FAILED rejected"), "resolved"]);
   });
 
-  it("stops when an entry is left out", () => {
+  it("throws when an entry is skipped", () => {
     const { queue } = accepted({ term: 2, first: 5, count: 3 });
     expect(() => queue.applied(command(6, 2), "too early")).toThrow(InvariantViolation);
   });
 });
 
 describe("ProposalQueue.skipped", () => {
-  it("says OUTCOME_UNKNOWN for what a snapshot covers, and leaves the rest", async () => {
+  it("fails writes covered by a snapshot with OUTCOME_UNKNOWN and keeps the rest", async () => {
     const { queue, standings } = accepted(
       { term: 1, first: 5, count: 2 },
       { term: 1, first: 7, count: 2 },
@@ -122,7 +122,7 @@ describe("ProposalQueue.skipped", () => {
 });
 
 describe("ProposalQueue.expire", () => {
-  it("keeps what is not due, and counts only what somebody waits for", async () => {
+  it("expires only overdue writes and counts only pending ones", async () => {
     const queue = new ProposalQueue<string>(limits, idleTimer);
     const calls = [10, 20, 30].map((deadlineMs) =>
       follow(queue.add(Uint8Array.of(1, 2), deadlineMs, String, undefined).promise),
@@ -144,7 +144,7 @@ describe("ProposalQueue.expire", () => {
     expect(queue.outcomes).toMatchObject({ proposalsExpired: 2, proposalsUnknown: 0 });
   });
 
-  it("measures a batch once, from its first command to its last result", () => {
+  it("times a batch once, from its first command to its last result", () => {
     const ended: [number, number][] = [];
     let nowMs = 5;
     const timer = {
@@ -159,7 +159,7 @@ describe("ProposalQueue.expire", () => {
     expect(ended).toEqual([[3, 3]]);
   });
 
-  it("forgets a batch that nobody waits for, and survives its application", () => {
+  it("drops a fully expired batch and tolerates its entries being applied later", () => {
     const { queue } = accepted({ term: 1, first: 5, count: 2 });
     queue.expire(1_000);
     expect(queue.promises()).toEqual([]);
@@ -169,7 +169,7 @@ describe("ProposalQueue.expire", () => {
 });
 
 describe("ProposalQueue.take", () => {
-  it("cuts at entriesMax and at bytesMax, and lets a larger command go alone", () => {
+  it("splits at entriesMax and bytesMax, and proposes an oversized command alone", () => {
     const queue = new ProposalQueue<string>({ entriesMax: 2, bytesMax: 10 }, idleTimer);
     for (const bytes of [1, 1, 1, 9, 1, 50, 1]) {
       queue.add(new Uint8Array(bytes), 1_000, String, undefined);

@@ -12,14 +12,14 @@ import type { WaitTimer } from "../metrics/latencies.js";
 import type { DriverMetrics } from "../metrics/metrics.js";
 import { expireWaiters, Gauge, Waiter } from "../waiter.js";
 
-/** Commands that go to the core as one `propose`, and who waits for each. */
+/** The commands of one `propose` input, and a waiter for each. */
 export interface ProposalBatch<Result> {
   readonly commands: Uint8Array[];
   readonly waiters: Waiter<Result>[];
   bytes: number;
-  /** No waiter of the batch is due before this. */
+  /** The earliest deadline in the batch. */
   earliestMs: number;
-  /** When the first of them came. */
+  /** When the first command arrived. */
   readonly sinceMs: number;
 }
 
@@ -33,7 +33,7 @@ interface Accepted<Result> {
   readonly sinceMs: number;
 }
 
-/** Writes that ended without a result, since the start, by what their callers were told. */
+/** Counts of writes that ended without a result since startup, by the error reported. */
 export type ProposalOutcomes = Pick<
   DriverMetrics,
   "proposalsExpired" | "proposalsOverwritten" | "proposalsUnknown"
@@ -45,15 +45,14 @@ export interface ProposalLimits {
 }
 
 /**
- * Everyone who waits for a write: first queued, then with the core, then in the log. The waiters
- * of one proposal stay together in one array from beginning to end, so a write costs one object
- * and no lookup.
+ * Tracks pending writes through three stages: queued, submitted to the core, and in the log. The
+ * waiters of a proposal stay in one array throughout, so a write costs one object and no lookup.
  *
- * Bounded by whoever calls `add`, through `gauge`, and in the log by the core's own limit on
- * uncommitted bytes.
+ * Callers of `add` enforce the size limit through `gauge`. Writes in the log are also bounded by
+ * the core's limit on uncommitted bytes.
  */
 export class ProposalQueue<Result> {
-  /** Writes that somebody waits for, and their bytes. */
+  /** The number and size of pending writes. */
   readonly gauge = new Gauge();
   readonly outcomes: { -readonly [K in keyof ProposalOutcomes]: number } = {
     proposalsExpired: 0,
@@ -64,7 +63,7 @@ export class ProposalQueue<Result> {
   readonly #timer: WaitTimer;
   readonly #queued = new Fifo<ProposalBatch<Result>>();
   readonly #asked = new Map<RequestId, ProposalBatch<Result>>();
-  /** Ascending by `first`, and so by term. */
+  /** Sorted by `first`, and therefore also by term. */
   readonly #accepted = new Fifo<Accepted<Result>>();
 
   constructor(limits: ProposalLimits, timer: WaitTimer) {
@@ -76,22 +75,22 @@ export class ProposalQueue<Result> {
     return this.#queued.length > 0;
   }
 
-  /** Commands that the next `take` would find in the newest batch. */
+  /** Number of commands in the newest queued batch. */
   get openEntries(): number {
     return this.#queued.peekLast()?.commands.length ?? 0;
   }
 
-  /** Whether all that is queued is one batch with fewer commands than that. */
+  /** Whether the queue holds a single batch with fewer than `entries` commands. */
   hasFewerThan(entries: number): boolean {
     return this.#queued.length === 1 && this.openEntries < entries;
   }
 
-  /** Whether the core has been asked under this id and has not answered. */
+  /** Whether this request is waiting for the core's reply. */
   asked(requestId: RequestId): boolean {
     return this.#asked.has(requestId);
   }
 
-  /** Queues one command; the caller's promise is that of the returned waiter. */
+  /** Queues a command and returns the waiter that holds the caller's promise. */
   add(
     command: Uint8Array,
     deadlineMs: number,
@@ -107,7 +106,7 @@ export class ProposalQueue<Result> {
     return waiter;
   }
 
-  /** Takes the oldest batch for proposing, without what was given up meanwhile. */
+  /** Takes the oldest batch to propose, omitting writes that were aborted or timed out. */
   take(requestId: RequestId): readonly Uint8Array[] | undefined {
     for (let batch = this.#queued.shift(); batch !== undefined; batch = this.#queued.shift()) {
       const wanted = batch.waiters.every(isOpen) ? batch : withoutClosed(batch);
@@ -118,33 +117,33 @@ export class ProposalQueue<Result> {
     return undefined;
   }
 
-  /** The commands of this request are in the log from `first` on. */
+  /** Records that this request's commands were appended starting at index `first`. */
   accepted(requestId: RequestId, term: Term, first: LogIndex): void {
     const batch = this.#asked.get(requestId);
-    invariant(batch !== undefined, () => `proposal ${requestId} was answered twice`);
+    invariant(batch !== undefined, () => `duplicate reply for proposal ${requestId}`);
     this.#asked.delete(requestId);
     const { waiters, earliestMs, sinceMs } = batch;
     this.#accepted.push({ term, first, waiters, next: 0, earliestMs, sinceMs });
   }
 
-  /** The commands of this request have no effect, now or later; returns how many they were. */
+  /** Fails a request whose commands will never take effect. Returns the number of commands. */
   refused(requestId: RequestId, error: Error): number {
     const batch = this.#asked.get(requestId);
-    invariant(batch !== undefined, () => `proposal ${requestId} was answered twice`);
+    invariant(batch !== undefined, () => `duplicate reply for proposal ${requestId}`);
     this.#asked.delete(requestId);
     for (const waiter of batch.waiters) waiter.fail(error);
     return batch.waiters.length;
   }
 
   /**
-   * Tells who waited for this entry. Called for every applied entry in log order; `result` is
-   * that of the command, `undefined` for entries without one.
+   * Settles the waiter for this entry. Called for every applied entry in log order. `result` is
+   * `undefined` for an entry without a command.
    */
   applied(entry: Entry, result: Result | undefined): void {
     let batch = this.#accepted.peek();
-    // Another leader's entry took the place of ours, or of one before ours: by log matching (paper
-    // §5.3) ours can never commit any more. In our very place it may be of an older term too: one
-    // that we had not seen when we led, and that a later leader committed with its own (figure 8).
+    // Another leader's entry replaced ours or an earlier one, so by log matching (Raft §5.3) ours
+    // can never commit. At our own index it may even be from an older term: an entry that we lacked
+    // as leader and that a later leader committed along with its own (figure 8).
     while (batch !== undefined && isOverwritten(batch, entry)) {
       this.#accepted.shift();
       const before = this.gauge.count;
@@ -154,7 +153,7 @@ export class ProposalQueue<Result> {
     }
     if (batch === undefined || entry.index < batch.first) return;
     const offset = entry.index - batch.first;
-    invariant(offset === batch.next, () => `entry ${entry.index} was applied out of turn`);
+    invariant(offset === batch.next, () => `entry ${entry.index} was applied out of order`);
     batch.next += 1;
     if (batch.next === batch.waiters.length) {
       this.#accepted.shift();
@@ -163,14 +162,14 @@ export class ProposalQueue<Result> {
     batch.waiters[offset]?.complete(result as Result);
   }
 
-  /** A snapshot replaced the log up to `index`: what came of the writes in it cannot be told. */
+  /** Fails writes whose outcome is unknown because a snapshot replaced the log up to `index`. */
   skipped(index: LogIndex): void {
     for (let batch = this.#accepted.peek(); batch !== undefined; batch = this.#accepted.peek()) {
       const end = Math.min(batch.waiters.length, index - batch.first + 1);
       if (end <= batch.next) return;
       const error = new EngineError(
         "OUTCOME_UNKNOWN",
-        `a snapshot up to entry ${index} replaced the log that held this write`,
+        `a snapshot up to entry ${index} replaced the log that contained this write`,
       );
       const before = this.gauge.count;
       failFrom(batch, batch.next, error, end);
@@ -181,7 +180,7 @@ export class ProposalQueue<Result> {
     }
   }
 
-  /** Ends what is due: without effect while still queued, of unknown outcome afterwards. */
+  /** Fails overdue writes. Queued ones have no effect; proposed ones may still apply. */
   expire(nowMs: number): void {
     this.expireQueued(nowMs);
     const before = this.gauge.count;
@@ -192,11 +191,11 @@ export class ProposalQueue<Result> {
       idle ||= batch.earliestMs === Number.POSITIVE_INFINITY;
     }
     this.outcomes.proposalsUnknown += before - this.gauge.count;
-    // Without this a leader that lost its quorum would keep every batch it ever took in.
+    // Otherwise a leader that lost its quorum would keep every batch it ever accepted.
     if (idle) this.#accepted.retain((batch) => batch.earliestMs !== Number.POSITIVE_INFINITY);
   }
 
-  /** Ends what is due and was never proposed. */
+  /** Fails overdue writes that were never proposed. */
   expireQueued(nowMs: number): void {
     const before = this.gauge.count;
     for (const batch of this.#queued) {
@@ -206,7 +205,7 @@ export class ProposalQueue<Result> {
     this.outcomes.proposalsExpired += before - this.gauge.count;
   }
 
-  /** Ends every wait: `queued` for what the core never saw, `proposed` for what it did. */
+  /** Fails all writes: with `queued` if they never reached the core, otherwise with `proposed`. */
   failAll(queued: Error, proposed: Error): void {
     this.failQueued(queued);
     for (const batch of this.#asked.values()) failFrom(batch, 0, proposed);
@@ -216,14 +215,14 @@ export class ProposalQueue<Result> {
     }
   }
 
-  /** What everyone who waits at this moment was given. */
+  /** Returns the promises of all pending writes. */
   promises(): Promise<unknown>[] {
     const batches = [...this.#queued, ...this.#asked.values(), ...this.#accepted];
     const waiters = batches.flatMap((batch) => batch.waiters as readonly Waiter<Result>[]);
     return waiters.filter(isOpen).map((waiter) => waiter.promise);
   }
 
-  /** Ends the wait of everything that the core has not seen. */
+  /** Fails all writes that have not reached the core. */
   failQueued(error: Error): void {
     for (let batch = this.#queued.shift(); batch !== undefined; batch = this.#queued.shift()) {
       failFrom(batch, 0, error);
@@ -277,21 +276,22 @@ function isOverwritten<Result>({ term, first }: Accepted<Result>, entry: Entry):
 function overwritten<Result>(batch: Accepted<Result>, entry: Entry): EngineError {
   return new EngineError(
     "PROPOSE_FAILED",
-    `proposed in term ${batch.term} at entry ${batch.first + batch.next} or later, but an entry of ` +
-      `term ${entry.term} was committed at ${entry.index}: the write has no effect, propose it again`,
+    `write proposed in term ${batch.term} at entry ${batch.first + batch.next} or later ` +
+      `had no effect, because entry ${entry.index} was committed in term ${entry.term}; ` +
+      "retry the write",
   );
 }
 
 function expiredInQueue(): EngineError {
   return new EngineError(
     "CLUSTER_UNAVAILABLE",
-    "timed out before the write was proposed: it has no effect",
+    "timed out before the write was proposed; it had no effect",
   );
 }
 
 function expiredInLog(): EngineError {
   return new EngineError(
     "OUTCOME_UNKNOWN",
-    "timed out after the write was proposed: it may still take effect, read before retrying",
+    "timed out after the write was proposed; it may still take effect, so read before retrying",
   );
 }
