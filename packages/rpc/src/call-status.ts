@@ -1,5 +1,5 @@
 /**
- * How calls end, by the numbers that gRPC has for it.
+ * The gRPC status codes.
  * @internal
  */
 export const CALL_STATUS = {
@@ -30,7 +30,7 @@ export type CallStatus = keyof typeof CALL_STATUS;
 const names: readonly string[] = Object.keys(CALL_STATUS);
 
 /**
- * The name of a status, as people know it.
+ * Returns the name of a gRPC status code.
  * @internal
  */
 export function callStatusName(code: number): string {

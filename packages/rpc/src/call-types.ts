@@ -1,12 +1,11 @@
 /**
- * What a call, or its answer, comes with besides its messages: names in lower case, values in
- * printable ASCII.
+ * gRPC metadata, with lowercase names and printable ASCII values.
  * @internal
  */
 export type CallHeaders = Readonly<Record<string, string>>;
 
 /**
- * Headers as they arrived. The gRPC library's own metadata is of this form, so that nothing is copied.
+ * Received metadata. The gRPC library's `Metadata` satisfies this interface, which avoids a copy.
  * @internal
  */
 export interface ReceivedHeaders {
@@ -14,7 +13,7 @@ export interface ReceivedHeaders {
 }
 
 /**
- * How a call ended: a number of `CALL_STATUS`, why, and the trailers that came with it.
+ * A call's final status: a `CALL_STATUS` code, a message and the trailers.
  * @internal
  */
 export interface CallEnd {
@@ -24,89 +23,91 @@ export interface CallEnd {
 }
 
 /**
- * A call that is begun.
+ * Parameters for starting a call.
  * @internal
  */
 export interface CallStart {
   /** `/package.Service/Method`. */
   readonly path: string;
   readonly headers?: CallHeaders | undefined;
-  /** Milliseconds from now after which it ends with `DEADLINE_EXCEEDED`. @defaultValue no end */
+  /** Milliseconds until the call fails with `DEADLINE_EXCEEDED`. @defaultValue no deadline */
   readonly timeoutMs?: number | undefined;
   /**
-   * The caller gathers what belongs together into one message, so messages need not wait for the end of the turn.
+   * Set if the caller does its own batching. Messages are then flushed immediately instead of at
+   * the end of the event-loop iteration.
    * @defaultValue false
    */
   readonly isGathered?: boolean;
-  /** The other side has taken the call up, and says who it is. */
+  /** Called with the response headers once the server accepts the call. */
   readonly greeted?: ((headers: ReceivedHeaders) => void) | undefined;
 }
 
 /**
- * What the other side of an open call does.
+ * Receives the messages and final status of a call.
  * @internal
  */
 export interface CallListener {
   received(message: Uint8Array): void;
-  /** Called once, behind everything that was received. */
+  /** Called once, after all messages. */
   ended(end: CallEnd): void;
 }
 
 /**
- * A call in which messages go both ways, each in order.
+ * A bidirectional streaming call.
  * @internal
  */
 export interface OpenCall {
-  /** `taken` is called when the connection has the message. */
+  /** `taken` is called once the message has been handed to the connection. */
   send(message: Uint8Array, taken?: () => void): void;
-  /** No more is sent; the other side ends the call when it has answered. */
+  /** Half-closes the call. The server ends it after responding. */
   end(): void;
-  /** Breaks the call. Idempotent. */
+  /** Cancels the call. Idempotent. */
   cancel(): void;
-  /** Nothing more is received until `resume`; what comes meanwhile stays with the other side. */
+  /** Stops receiving until `resume`. Flow control holds back the sender meanwhile. */
   pause(): void;
   resume(): void;
 }
 
 /**
- * Makes calls to one node, however their bytes travel. The only thing that clients, forwarding and
- * peers know of connections, so that all of them can be run on a simulated network.
+ * Makes calls to one node. Clients, forwarding and peers use only this interface, so they can all
+ * run on a simulated network.
  * @internal
  */
 export interface CallChannel {
   /**
-   * Grows with every byte that comes from the node, also with those by which it takes what it is sent.
-   * So a node that is in the middle of a large message is known to be there. What has merely left this
-   * process shows nothing of that kind. A channel that cannot tell leaves it out.
+   * The number of bytes received from the node, including flow-control frames. It shows that a node
+   * is alive during a large transfer, which the number of bytes sent cannot. Optional.
    */
   readonly bytesReceived?: number | undefined;
   /**
-   * Sends one request and tells what came of it, once: the answer, or how the call ended without one.
-   * Returns what cancels the call.
+   * Makes a unary call. Calls `done` once, with the response or the failure status. Returns a
+   * function that cancels the call.
    */
   ask(
     call: CallStart,
     request: Uint8Array,
     done: (answer: Uint8Array | CallEnd) => void,
   ): () => void;
-  /** What becomes of the call is told to the listener, later. */
+  /** Opens a streaming call. The listener is always called asynchronously. */
   open(call: CallStart, listener: CallListener): OpenCall;
-  /** Breaks what is under way. Idempotent. */
+  /** Cancels all in-flight calls. Idempotent. */
   close(): void;
 }
 
 /**
- * A channel that tells whether it is connected, so that "could not connect", which has no effect, and
- * "broke on the way" stay apart.
+ * A channel that exposes its connection state, so that callers can distinguish "could not connect"
+ * (no effect) from "connection lost" (unknown outcome).
  * @internal
  */
 export interface NodeChannel extends CallChannel {
-  /** Whether a call would be sent at once; begins to connect if not. */
+  /** Whether a call would be sent immediately. Starts connecting if not. */
   readonly isUp: boolean;
-  /** Resolves to false as soon as an attempt to connect has failed, or time is up. */
+  /**
+   * Waits for a connection. Resolves to false as soon as an attempt fails or the timeout elapses.
+   */
   becomesUp(timeoutMs: number): Promise<boolean>;
-  /** Why it did not become up, in one line for people. */
+  /** Returns a one-line explanation of why the channel could not connect. */
   noConnection(): Promise<string>;
-  /** Calls under way end with what there was; a connection that is made anew takes the next. */
+  /** Uses a new connection for later calls. In-flight calls finish on the old one. */
   renew(): void;
 }

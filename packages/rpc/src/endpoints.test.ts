@@ -36,23 +36,23 @@ describe("parseHostPort", () => {
     "http://h:9081/path",
     "-h:9081",
     "user@h:9081",
-  ])('refuses "%s" in one line that shows it', (text) => {
+  ])('rejects "%s" with a one-line message that quotes it', (text) => {
     const attempt = () => parseHostPort(text);
     expect(attempt).toThrow(expect.objectContaining({ code: "INVALID_ADDRESS" }));
     expect(attempt).toThrow(new RegExp(`^[^\\n]*"${text.replace(/[/.]/g, "\\$&")}"[^\\n]*$`));
   });
 
-  it("takes port 0 only where the system may choose it", () => {
+  it("accepts port 0 with portMin 0", () => {
     expect(parseHostPort("h:0", { portMin: 0 }).port).toBe(0);
   });
 });
 
 describe("parseEndpoints", () => {
-  it("keeps the order and drops repetitions of one address in another spelling", () => {
+  it("keeps the order and removes duplicates that are spelled differently", () => {
     expect(parseEndpoints(["b:2", "http://a:1", "A:1", "b:02"])).toEqual(["b:2", "a:1"]);
   });
 
-  it("refuses none and too many", () => {
+  it("rejects an empty or oversized list", () => {
     expect(() => parseEndpoints([])).toThrow(/no endpoint/);
     const many = Array.from({ length: endpointsMax + 1 }, (_, at) => `h:${at + 1}`);
     expect(() => parseEndpoints(many)).toThrow(/at most 64/);

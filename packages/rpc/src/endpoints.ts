@@ -1,27 +1,27 @@
 import { EngineError } from "@d-engine/core";
 
 /**
- * `host:port`; an IPv6 host stands in brackets.
+ * A parsed `host:port`. In text form, an IPv6 host is in brackets.
  * @internal
  */
 export interface HostPort {
   readonly host: string;
   readonly port: number;
-  /** The canonical form, by which addresses are compared. */
+  /** The canonical form, used to compare addresses. */
   readonly text: string;
 }
 
 /**
- * What `parseHostPort` accepts besides the common case.
+ * Options for `parseHostPort`.
  * @internal
  */
 export interface ParseHostPortOptions {
-  /** 0 where the system may choose the port, as a listener may. @defaultValue 1 */
+  /** Pass 0 for a listen address, where the OS may choose the port. @defaultValue 1 */
   readonly portMin?: 0 | 1;
 }
 
 /**
- * More nodes than a cluster can sensibly have; each costs a connection.
+ * Maximum number of endpoints. Each costs a connection, and no sensible cluster has more.
  * @internal
  */
 export const endpointsMax = 64;
@@ -30,9 +30,8 @@ const shape =
   /^(?:http:\/\/)?(?<host>\[[0-9a-fA-F:.]+\]|[A-Za-z0-9_](?:[A-Za-z0-9._-]*)):(?<port>\d{1,5})\/?$/;
 
 /**
- * Reads `host:port` or `http://host:port`. Throws `INVALID_ADDRESS` with the offending text and
- * the form that is wanted; `https` is refused: all connections
- * of a client are encrypted, or none is.
+ * Parses `host:port` or `http://host:port`, and throws `INVALID_ADDRESS` for anything else. `https`
+ * is rejected because TLS is configured per client, not per endpoint.
  * @internal
  */
 export function parseHostPort(text: string, options: ParseHostPortOptions = {}): HostPort {
@@ -50,13 +49,13 @@ export function parseHostPort(text: string, options: ParseHostPortOptions = {}):
   const port = Number(digits);
   const portMin = options.portMin ?? 1;
   if (port < portMin || port > portMax) {
-    throw invalidAddress(`"${text}": the port must lie from ${portMin} to ${portMax}`);
+    throw invalidAddress(`"${text}": the port must be between ${portMin} and ${portMax}`);
   }
   return { host: host.replace(/^\[|\]$/g, ""), port, text: `${host.toLowerCase()}:${port}` };
 }
 
 /**
- * The addresses of a list of endpoints, in order and each once.
+ * Parses a list of endpoints into canonical addresses, keeping their order and removing duplicates.
  * @internal
  */
 export function parseEndpoints(endpoints: readonly string[]): readonly string[] {
@@ -72,8 +71,8 @@ export function parseEndpoints(endpoints: readonly string[]): readonly string[] 
 }
 
 /**
- * Whether an endpoint, `unix:PATH`, is the socket by which processes of one machine reach the engine that
- * has a data directory open. A client of one contacts no other address.
+ * Whether an endpoint is `unix:PATH`, the socket through which local processes reach the engine
+ * that owns a data directory. A client of such a socket contacts no other address.
  * @internal
  */
 export function isSocket(endpoint: string): boolean {

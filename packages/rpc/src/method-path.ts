@@ -1,12 +1,12 @@
 import type { DescMethod } from "@d-engine/proto";
 
 /**
- * The path of a method, as calls have it.
+ * Returns the `:path` of a gRPC method.
  * @internal
  */
 export function pathOf(method: DescMethod): string {
   return `/${method.parent.typeName}/${method.name}`;
 }
 
-/** What every node answers, whoever asks, and changes nothing. */
+/** The health check, which every node serves without authentication or side effects. */
 export const HEALTH_PATH = "/grpc.health.v1.Health/Check";

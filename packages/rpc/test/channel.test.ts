@@ -42,7 +42,7 @@ describe("Http2Channel", () => {
       rmSync(directory, { recursive: true });
     });
 
-    it("connects with what it is given by then, and keeps what cannot be replaced", async () => {
+    it("uses the latest valid TLS settings for each new connection", async () => {
       let given: ClientTls = { ca: other.ca };
       const tls = tlsSourceOf(() => given);
       const channel = new Http2Channel(secure.address, { answerBytesMax, tls });
@@ -57,13 +57,13 @@ describe("Http2Channel", () => {
         given = { ca: authority.ca };
         expect(await channel.becomesUp(2_000)).toBe(true);
         given = { ca: other.ca };
-        expect(await channel.becomesUp(2_000)).toBe(true); // what is open goes on
+        expect(await channel.becomesUp(2_000)).toBe(true); // the existing connection stays up
       } finally {
         channel.close();
       }
     });
 
-    it("says what a plaintext node is, and nothing breaks once it is closed", async () => {
+    it("diagnoses a plaintext node, and stays safe to use after close", async () => {
       const plain = await listening(ServerCredentials.createInsecure());
       const tls = tlsSourceOf({ ca: authority.ca });
       const channel = new Http2Channel(plain.address, { answerBytesMax, tls });
@@ -85,17 +85,17 @@ describe("Http2Channel", () => {
 
   describe("tlsSourceOf", () => {
     it.each([
-      { tls: { cert: "a" }, told: "tls.cert and tls.key belong together" },
+      { tls: { cert: "a" }, told: "tls.cert and tls.key must be set together" },
       { tls: { minVersion: "1.1" as "1.2" }, told: 'must be "1.2" or "1.3"' },
       { tls: { ca: "x", rootCerts: "x" } as ClientTls, told: "tls.rootCerts is not an option" },
-      { tls: { cert: "a", key: "b" }, told: "PEM is expected" },
+      { tls: { cert: "a", key: "b" }, told: "cannot load the certificate, key or CA as PEM" },
       { tls: "yes" as unknown as boolean, told: "must be true, false" },
-    ])("refuses what cannot be: $told", ({ tls, told }) => {
+    ])("rejects invalid settings: $told", ({ tls, told }) => {
       expect(() => tlsSourceOf(tls)).toThrow(told);
       if (typeof tls === "object") expect(() => tlsSourceOf(() => tls)).toThrow(told);
     });
 
-    it("refuses what a function throws or promises, without its words", () => {
+    it("rejects a function that throws or returns a non-object, without leaking secrets", () => {
       const secret = "-----BEGIN PRIVATE KEY-----";
       const broken = (): ClientTls => JSON.parse(secret);
       const late = (async () => Promise.reject(new Error(secret))) as unknown as () => ClientTls;
@@ -108,7 +108,7 @@ describe("Http2Channel", () => {
       }
     });
 
-    it("is nothing for plaintext, and always the same where nothing changes", () => {
+    it("returns undefined for plaintext and a stable context for fixed settings", () => {
       expect(tlsSourceOf(undefined)).toBeUndefined();
       expect(tlsSourceOf(false)).toBeUndefined();
       const source = tlsSourceOf(true);
@@ -116,11 +116,11 @@ describe("Http2Channel", () => {
     });
   });
 
-  describe("the largest message that a channel reads", () => {
+  describe("the message size limit", () => {
     const path = "/d_engine.client.RaftClientService/HandleClientRead";
     const readK = Buffer.from("12016b", "hex");
 
-    it("bounds answers, and not the events of a revision, which come as one message", async () => {
+    it("applies to unary responses but not to streamed messages", async () => {
       await using test = await startTestServer();
       test.shared.data.set("k", Buffer.alloc(200_000));
       const channel = new Http2Channel(test.server.address, { answerBytesMax: 100_000 });
@@ -140,7 +140,7 @@ describe("Http2Channel", () => {
   });
 
   describe("a channel to a node that has moved", () => {
-    it("looks its name up again at once when the old address refuses", async () => {
+    it("repeats the DNS lookup immediately if the old address refuses the connection", async () => {
       const { server, address } = await listening(ServerCredentials.createInsecure());
       const found = [{ address: "::1", family: 6 }];
       vi.spyOn(dns.promises, "lookup").mockImplementation((async () => [...found]) as never);
@@ -158,7 +158,7 @@ describe("Http2Channel", () => {
       }
     });
 
-    it("connects anew while an attempt hangs, as to an address that leads nowhere", async () => {
+    it("starts a new attempt if the first one hangs", async () => {
       const { server, address } = await listening(ServerCredentials.createInsecure());
       let attempts = 0;
       const way = createServer((near) => {
@@ -186,19 +186,23 @@ describe("Http2Channel", () => {
 
   describe("a channel without a connection", () => {
     it.each([
-      { name: "nobody listens", listens: false, says: /refused, so nothing listens there$/ },
       {
-        name: "a node has as many as it takes",
+        name: "nothing is listening",
+        listens: false,
+        says: /refused; nothing is listening there$/,
+      },
+      {
+        name: "the node is at its connection limit",
         listens: true,
         taken: (socket: Socket) => socket.destroy(),
-        says: /accepted and closed at once; .*connectionsMax/,
+        says: /accepted and closed immediately; .*connectionsMax/,
       },
       {
-        name: "a node is busy",
+        name: "the node is busy",
         listens: true,
-        says: /nothing was answered in time; the node is busy$/,
+        says: /the handshake timed out; the node is busy$/,
       },
-    ])("says so when $name", async ({ listens, taken, says }) => {
+    ])("explains the failure when $name", async ({ listens, taken, says }) => {
       const server = createServer((socket) => {
         socket.on("error", () => undefined);
         taken?.(socket);
@@ -217,7 +221,7 @@ describe("Http2Channel", () => {
       }
     });
 
-    it("counts the bytes that come from the node, and not what is sent to it", async () => {
+    it("counts the bytes received from the node, not the bytes sent", async () => {
       const { server, address } = await listening(ServerCredentials.createInsecure());
       const channel = new Http2Channel(address, { answerBytesMax });
       try {

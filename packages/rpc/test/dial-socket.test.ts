@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { freePort } from "../../server/test/free-port.js";
 import { dialSocket } from "../src/client/dial-socket.js";
 
-/** Keeps the chunks as they come, and looks at them only at the end. */
+/** Collects the chunks without copying, and joins them only at the end. */
 async function receivedOf(sent: Buffer): Promise<Buffer> {
   const port = await freePort();
   const server = createServer((socket) => socket.end(sent));
@@ -19,7 +19,7 @@ async function receivedOf(sent: Buffer): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-it("gives each socket chunks that later reads do not change, from the first byte to the end", async () => {
+it("delivers every byte in chunks that later reads do not overwrite", async () => {
   const sent = [1, 300, 5_000, 3_000_000].map((bytes) => randomBytes(bytes));
   const received = await Promise.all(sent.map(receivedOf));
   expect(received.map((bytes, at) => bytes.equals(sent[at]!))).toEqual([true, true, true, true]);

@@ -11,7 +11,7 @@ const decoderOf = (bytesMax: number): HpackDecoder<RequestHeaders> =>
   new HpackDecoder(bytesMax, (fields, isTooLarge) => new RequestHeaders(fields, isTooLarge));
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(" ", ""), "hex");
 
-describe("headers as RFC 7541 has them in appendix C", () => {
+describe("the examples in RFC 7541, appendix C", () => {
   it.each([
     {
       name: "plain (C.3)",
@@ -29,7 +29,7 @@ describe("headers as RFC 7541 has them in appendix C", () => {
         "8287 85bf 4088 25a8 49e9 5ba9 7d7f 8925 a849 e95b b8e8 b4bf",
       ],
     },
-  ])("are read: $name", ({ blocks }) => {
+  ])("decodes requests: $name", ({ blocks }) => {
     const decoder = decoderOf(4_096);
     const [first, second, third] = blocks.map((block) => decoder.decode(hex(block)));
     expect(first).toMatchObject({ method: "GET", path: "/", authority: "www.example.com" });
@@ -39,7 +39,7 @@ describe("headers as RFC 7541 has them in appendix C", () => {
     expect(third?.get("custom-key")).toEqual(["custom-value"]);
   });
 
-  it("are forgotten in their order when the table is full (C.5)", () => {
+  it("evicts the oldest entries when the table is full (C.5)", () => {
     const decoder = decoderOf(4_096);
     // A table of 110 bytes holds two of these three.
     decoder.decode(hex("3f 4f 40 01 61 01 31 40 01 62 01 32 40 01 63 01 33"));
@@ -47,26 +47,26 @@ describe("headers as RFC 7541 has them in appendix C", () => {
     expect(decoder.decode(hex("c0")).get("a")).toEqual(["1"]);
     decoder.decode(hex("40 01 64 01 34"));
     expect(decoder.decode(hex("c0")).get("b")).toEqual(["2"]);
-    expect(() => decoder.decode(hex("c1"))).toThrow("headers that cannot be read: field 65");
+    expect(() => decoder.decode(hex("c1"))).toThrow("HPACK decoding failed: index 65");
   });
 });
 
-describe("headers that cannot be read", () => {
+describe("invalid HPACK blocks", () => {
   it.each([
     { name: "field 0", block: "80" },
-    { name: "a table beyond 4096 bytes", block: "3f e2 1f" },
-    { name: "a string beyond the end", block: "40 05 61" },
-    { name: "a number that never ends", block: "ff ff ff ff ff ff ff" },
-    { name: "a Huffman code that is none", block: "00 81 00 00" },
-    { name: "a Huffman code with the end of a string", block: "00 84 ff ff ff ff 00" },
-    { name: "a Huffman code with eight ones behind it", block: "00 82 1f ff 00" },
-  ])("end the connection: $name", ({ block }) => {
+    { name: "a table size above 4096 bytes", block: "3f e2 1f" },
+    { name: "a truncated string", block: "40 05 61" },
+    { name: "an unterminated integer", block: "ff ff ff ff ff ff ff" },
+    { name: "an invalid Huffman code", block: "00 81 00 00" },
+    { name: "a Huffman string that contains EOS", block: "00 84 ff ff ff ff 00" },
+    { name: "a Huffman string with more than seven bits of padding", block: "00 82 1f ff 00" },
+  ])("cause a connection error: $name", ({ block }) => {
     const decoder = decoderOf(4_096);
-    expect(() => decoder.decode(hex(block))).toThrow("headers that cannot be read");
+    expect(() => decoder.decode(hex(block))).toThrow("HPACK decoding failed");
   });
 });
 
-it("the same bytes mean other headers once the table has changed", () => {
+it("does not reuse a cached block after the dynamic table changes", () => {
   const decoder = decoderOf(4_096);
   const remember = (path: string) => decoder.decode(Buffer.from(`\x44\x02${path}`, "latin1"));
   const newest = () => decoder.decode(hex("be")).path;
@@ -76,14 +76,14 @@ it("the same bytes mean other headers once the table has changed", () => {
   expect(newest()).toBe("/b");
 });
 
-it("what a list counts for is bounded, and the next list is read", () => {
+it("flags an oversized header list and still decodes the next one", () => {
   const decoder = decoderOf(100);
   const field = "00 01 61 0a 30313233343536373839";
   expect(decoder.decode(hex(field.repeat(3))).isTooLarge).toBe(true);
   expect(decoder.decode(hex(field.repeat(2)))).toMatchObject({ isTooLarge: false });
 });
 
-it("headers of another implementation arrive as they were sent", async () => {
+it("decodes headers encoded by node:http2", async () => {
   const received: RequestHeaders[] = [];
   const server = createServer((socket) => {
     new ServerConnection(socket, {
@@ -107,9 +107,9 @@ it("headers of another implementation arrive as they were sent", async () => {
   const session = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
   const character = fc.integer({ min: 0x20, max: 0xff }).filter((at) => at !== 0x7f);
   const unit = character.map((at) => String.fromCharCode(at));
-  // With enough zeros behind them, rare characters have Huffman codes, too.
+  // Trailing zeros make the encoder choose Huffman coding even for rare characters.
   const value = fc.tuple(fc.string({ unit, maxLength: 20 }), fc.constantFrom("", "0".repeat(80)));
-  // A few names again and again, so that the table is used, and filled.
+  // Reuse a few names, so that the dynamic table is used and fills up.
   const headers = fc.dictionary(
     fc.constantFrom("a", "b-c", "x-long-name-of-a-header", "authorization"),
     value,
@@ -130,7 +130,7 @@ it("headers of another implementation arrive as they were sent", async () => {
   await new Promise((resolve) => server.close(resolve));
 });
 
-describe("headers of answers", () => {
+describe("response headers", () => {
   const begun: HeaderFields = [
     [":status", "200"],
     ["content-type", "application/grpc+proto"],
@@ -140,7 +140,7 @@ describe("headers of answers", () => {
     ["grpc-message", "OK"],
   ];
 
-  it("are read by a decoder of theirs, and take a byte each when they are repeated", () => {
+  it("round-trip and take one byte per field when repeated", () => {
     const encoder = new HeaderEncoder((name) => name !== "why");
     const decoder = decoderOf(4_096);
     for (let at = 0; at < 5; at++) {
@@ -160,13 +160,14 @@ describe("headers of answers", () => {
     expect(encoder.encode(ended)).toHaveLength(2);
   });
 
-  it("are read when they have filled the table many times over, as tokens do that change", () => {
+  it("round-trip when changing values overflow the table many times", () => {
     const encoder = new HeaderEncoder(() => true);
     const decoder = decoderOf(16_384);
     let chance = 1;
     for (let at = 0; at < 2_000; at++) {
       chance = (Math.imul(chance, 1_103_515_245) + 12_345) >>> 0;
-      // Forty fields, of which the table holds some; those that come again are the oldest in it, or just gone.
+      // Forty fields do not all fit in the table, so repeats hit entries near eviction or just
+      // evicted.
       const which = (chance >>> 16) % 40;
       const name = `name-${which}`;
       const value = "v".repeat(20 * which);
@@ -175,7 +176,7 @@ describe("headers of answers", () => {
   });
 
   it.each([{ bytes: 0 }, { bytes: 300 }])(
-    "keep to a table of $bytes bytes, also when it shrinks later",
+    "respect a table limit that shrinks to $bytes bytes",
     ({ bytes }) => {
       const encoder = new HeaderEncoder((name) => name !== "why");
       const decoder = decoderOf(4_096);
@@ -184,7 +185,7 @@ describe("headers of answers", () => {
       }
       encoder.limit(bytes);
       const block = encoder.encode(ended);
-      // The new size comes first, in a byte or two.
+      // The block starts with the table size update.
       expect(block[0]).toBe(bytes === 0 ? 0x20 : 0x3f);
       for (let at = 0; at < 3; at++) {
         const last = decoder.decode(at === 0 ? block : encoder.encode(ended));

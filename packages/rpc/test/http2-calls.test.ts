@@ -12,17 +12,17 @@ import { HpackDecoder } from "../src/http2/hpack-decoder.js";
 const endHeaders = 4;
 const lastHeaders = 5;
 
-/** A server that does with each call what a test says. */
+/** One connection to a scripted server. */
 interface Peer {
   readonly socket: Socket;
-  /** What it was asked, by stream: the path, and then the messages. */
+  /** The path and messages received on each stream. */
   readonly asked: Map<number, string>;
   readonly types: number[];
 }
 
 let server: Server;
 let peers: Peer[];
-/** Told when a request is complete. */
+/** Called when a request is complete. */
 let serve: (peer: Peer, stream: number) => void;
 let settings: Buffer;
 let calls: Http2Calls;
@@ -101,8 +101,8 @@ function told(result: Uint8Array | CallEnd): string {
 const reset = (stream: number, code: number): Buffer =>
   frame(FRAME.RST_STREAM, 0, stream, Buffer.of(0, 0, 0, code));
 
-describe("a call that the node has not taken up", () => {
-  it("is made again when its stream is refused", async () => {
+describe("a call that the node has not processed", () => {
+  it("is retried after REFUSED_STREAM", async () => {
     serve = (peer, stream) => {
       serve = answer;
       peer.socket.write(reset(stream, 7));
@@ -111,10 +111,10 @@ describe("a call that the node has not taken up", () => {
     expect(peers.map(({ asked }) => [...asked.keys()])).toEqual([[1, 3]]);
   });
 
-  it("is made again on another connection when the node takes no more calls on this one", async () => {
+  it("is retried on a new connection after GOAWAY", async () => {
     serve = (peer) => {
       serve = answer;
-      // The newest stream that it has taken up is number 0: none.
+      // A last stream id of 0 means that no stream was processed.
       peer.socket.write(frame(FRAME.GOAWAY, 0, 0, Buffer.alloc(8)));
     };
     expect(await ask("a")).toBe("answer to /pa");
@@ -132,7 +132,7 @@ describe("a bad response", () => {
     expect(await ask("a")).toMatch(/^INTERNAL: grpc-encoding must be one of/);
   });
 
-  it("closes its connection if it causes an exception, which is counted", async () => {
+  it("closes its connection if it causes an exception, and counts the error", async () => {
     const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
     onTestFinished(() => warn.mockRestore());
     const before = outgoingConnectionErrors();
@@ -154,15 +154,19 @@ describe("a bad response", () => {
 describe("a call that the node may have served", () => {
   it.each([
     { name: "canceled", code: 8, end: "CANCELLED: the call was canceled by the node" },
-    { name: "broken for its load", code: 11, end: /^RESOURCE_EXHAUSTED: / },
-    { name: "broken by a fault", code: 2, end: "INTERNAL: Received RST_STREAM with code 2" },
-  ])("is not repeated: $name", async ({ code, end }) => {
+    { name: "reset with ENHANCE_YOUR_CALM", code: 11, end: /^RESOURCE_EXHAUSTED: / },
+    {
+      name: "reset with INTERNAL_ERROR",
+      code: 2,
+      end: "INTERNAL: Received RST_STREAM with code 2",
+    },
+  ])("is not retried when $name", async ({ code, end }) => {
     serve = (peer, stream) => void peer.socket.write(reset(stream, code));
     expect(await ask("a")).toEqual(expect.stringMatching(end));
     expect(peers.map(({ asked }) => asked.size)).toEqual([1]);
   });
 
-  it("is not repeated when the connection ends, and the next gets another", async () => {
+  it("is not retried after a disconnect, and the next call reconnects", async () => {
     serve = (peer) => {
       serve = answer;
       peer.socket.destroy();
@@ -172,26 +176,26 @@ describe("a call that the node may have served", () => {
     expect(peers.map(({ asked }) => [...asked.values()])).toEqual([["/pa"], ["/pb"]]);
   });
 
-  it("ends with its deadline, of which the node is told", async () => {
+  it("fails at its deadline and resets the stream", async () => {
     serve = () => undefined;
     expect(await ask("a", 50)).toBe("DEADLINE_EXCEEDED: Deadline exceeded");
     await expect.poll(() => peers[0]?.types.at(-1)).toBe(FRAME.RST_STREAM);
   });
 
-  it("ends when the node gives no sign of life", async () => {
+  it("fails if the node does not respond to a keepalive ping", async () => {
     serve = () => undefined;
     expect(await ask("a")).toBe("UNAVAILABLE: Connection dropped");
     expect(peers[0]?.types).toContain(FRAME.PING);
   });
 
-  it("ends without an answer if that is too large", async () => {
+  it("fails if the response is too large", async () => {
     expect(await ask("a".repeat(90))).toBe(
       "RESOURCE_EXHAUSTED: Received message larger than max (102 vs 100)",
     );
   });
 });
 
-it("calls beyond what the node takes at a time wait for the others", async () => {
+it("queues calls beyond SETTINGS_MAX_CONCURRENT_STREAMS", async () => {
   settings = Buffer.concat([Buffer.of(0, 3), Buffer.of(0, 0, 0, 1)]);
   const waiting: (() => void)[] = [];
   serve = (peer, stream) => waiting.push(() => answer(peer, stream));
@@ -204,7 +208,7 @@ it("calls beyond what the node takes at a time wait for the others", async () =>
   expect(await answers).toEqual(["answer to /pa", "answer to /pb"]);
 });
 
-it("an answer that is none of gRPC is told by its status", async () => {
+it("reports the HTTP status of a non-gRPC response", async () => {
   serve = ({ socket }, stream) => {
     const headers = headerBlock({ ":status": "502", "content-type": "text/html" });
     socket.write(frame(FRAME.HEADERS, endHeaders, stream, headers));
@@ -213,7 +217,7 @@ it("an answer that is none of gRPC is told by its status", async () => {
   expect(await ask("a")).toBe("UNAVAILABLE: Received HTTP status code 502");
 });
 
-it("what was said before there is a connection arrives in order, and the end behind it", async () => {
+it("delivers messages sent before connecting in order, followed by the half-close", async () => {
   const received: string[] = [];
   const ended = new Promise<CallEnd>((resolve) => {
     const call = calls.open(
@@ -232,7 +236,7 @@ it("what was said before there is a connection arrives in order, and the end beh
   expect(received).toEqual(["answer to /s123"]);
 });
 
-it("a port where nobody listens is told with the reason", async () => {
+it("reports the cause when the connection is refused", async () => {
   server.close();
   expect(await ask("a")).toMatch(
     /^UNAVAILABLE: No connection established. Last error: connect ECONNREFUSED/,

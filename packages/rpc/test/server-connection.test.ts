@@ -30,7 +30,7 @@ interface Frame {
 let server: Server;
 let connection: ServerConnection;
 const streams: Http2Stream[] = [];
-/** What arrived on each stream, and its end. */
+/** A transcript of each stream's data and how it ended. */
 let received: Map<number, string>;
 const sockets: RawSocket[] = [];
 
@@ -48,7 +48,7 @@ beforeEach(async () => {
       onFlood: () => undefined,
       opened: (stream, headers) => {
         streams.push(stream);
-        // Connections of earlier tests may end later.
+        // Capture the map, because connections from earlier tests may close late.
         const told = received;
         const note = (text: string): void => {
           told.set(stream.id, (told.get(stream.id) ?? headers.path) + text);
@@ -73,7 +73,7 @@ afterEach(async () => {
   streams.length = 0;
 });
 
-/** A client that has said which windows it has, and the frames that come to it. */
+/** Opens a raw client that has sent its SETTINGS, and records the frames that it receives. */
 async function client(
   settings: Buffer = Buffer.alloc(0),
 ): Promise<{ socket: RawSocket; frames: Frame[] }> {
@@ -94,7 +94,7 @@ function number(value: number): Buffer {
   return bytes;
 }
 
-/** One that takes so many bytes with its prefix. */
+/** Returns a message of `bytes` bytes including its gRPC prefix. */
 const message = (bytes: number): Buffer => Buffer.alloc(bytes - 5);
 const initialWindow = (bytes: number): Buffer => Buffer.concat([Buffer.of(0, 4), number(bytes)]);
 const dataOf = (frames: readonly Frame[], stream?: number): readonly number[] =>
@@ -103,7 +103,7 @@ const dataOf = (frames: readonly Frame[], stream?: number): readonly number[] =>
     .map(({ payload }) => payload.length);
 
 describe("requests", () => {
-  it("arrive whole, whatever pieces they come in", async () => {
+  it("are reassembled from any chunking", async () => {
     const block = callHeaders("/p");
     const conversation = Buffer.concat([
       PREFACE,
@@ -111,7 +111,7 @@ describe("requests", () => {
       frame(FRAME.SETTINGS, 1, 0),
       frame(FRAME.HEADERS, endHeaders, 1, block),
       frame(FRAME.DATA, 0, 1, Buffer.from("ab")),
-      // Headers in three frames, behind a priority and padding.
+      // A field block split across three frames, with priority and padding.
       frame(
         FRAME.HEADERS,
         padded | withPriority,
@@ -120,11 +120,11 @@ describe("requests", () => {
       ),
       frame(FRAME.CONTINUATION, 0, 3, block.subarray(9, 10)),
       frame(FRAME.CONTINUATION, endHeaders, 3, block.subarray(10)),
-      // A type that nobody knows means nothing.
+      // Unknown frame types are ignored.
       frame(99, 255, 0, Buffer.from("?")),
       frame(FRAME.DATA, padded, 1, Buffer.from("\u0003cd000")),
       frame(FRAME.DATA, endStream, 3, Buffer.from("x")),
-      // Headers behind a request end it.
+      // Trailers end the request.
       frame(FRAME.HEADERS, endHeaders | endStream, 1, headerBlock({ trailer: "1" })),
     ]);
     const cuts = fc.uniqueArray(fc.integer({ min: 1, max: conversation.length - 1 }), {
@@ -153,7 +153,7 @@ describe("requests", () => {
     );
   });
 
-  it("that are broken off are told of, and more of them is passed over", async () => {
+  it("are reported when reset, and their later frames are ignored", async () => {
     const { socket } = await client();
     socket.send(
       frame(FRAME.HEADERS, endHeaders, 1, callHeaders("/a")),
@@ -166,7 +166,7 @@ describe("requests", () => {
   });
 });
 
-it("who breaks off calls by the thousand loses the connection (scenario 78)", async () => {
+it("closes the connection after too many rapid resets", async () => {
   const { socket, frames } = await client();
   for (let stream = 1; stream <= 2 * 1_100; stream += 2) {
     socket.send(
@@ -176,12 +176,12 @@ it("who breaks off calls by the thousand loses the connection (scenario 78)", as
   }
   await socket.closed;
   const goodbye = frames.find(({ type }) => type === FRAME.GOAWAY);
-  expect(goodbye?.payload.subarray(8).toString()).toBe("too many streams were reset at once");
+  expect(goodbye?.payload.subarray(8).toString()).toBe("too many rapid stream resets");
   expect(received.size).toBeGreaterThan(1_000);
   expect(received.size).toBeLessThan(1_100);
 });
 
-it("lets the answer to a ping wait for the next write only if the ping follows data", async () => {
+it("defers a PING acknowledgment only if the PING follows data", async () => {
   const { socket, frames } = await client();
   socket.send(frame(FRAME.HEADERS, endHeaders | endStream, 1, callHeaders("/w")));
   await expect.poll(() => streams.length).toBe(1);
@@ -199,8 +199,8 @@ it("lets the answer to a ping wait for the next write only if the ping follows d
   expect(await waitingAfterPing()).toBe(0);
 });
 
-describe("answers", () => {
-  it("keep to the window of their stream, and hold up no other", async () => {
+describe("responses", () => {
+  it("respect their stream window without blocking other streams", async () => {
     const { socket, frames } = await client(initialWindow(10));
     for (const stream of [1, 3]) {
       socket.send(frame(FRAME.HEADERS, endHeaders | endStream, stream, callHeaders("/w")));
@@ -214,10 +214,10 @@ describe("answers", () => {
     expect(dataOf(frames, 1)).toEqual([10]);
     socket.send(frame(FRAME.WINDOW_UPDATE, 0, 1, number(3)));
     await expect.poll(() => dataOf(frames, 1)).toEqual([10, 3]);
-    // A larger initial window holds for streams that are open, too.
+    // A larger initial window also applies to open streams.
     socket.send(frame(FRAME.SETTINGS, 0, 0, initialWindow(14)));
     await expect.poll(() => dataOf(frames, 1)).toEqual([10, 3, 4]);
-    // So does a smaller one: two bytes less than nothing.
+    // So does a smaller one, which leaves the window at -2.
     socket.send(frame(FRAME.SETTINGS, 0, 0, initialWindow(12)));
     socket.send(
       frame(FRAME.WINDOW_UPDATE, 0, 1, number(2)),
@@ -232,7 +232,7 @@ describe("answers", () => {
       .toBe(2);
   });
 
-  it("keep to the window of the connection, and share it in turns", async () => {
+  it("respect the connection window and share it round-robin", async () => {
     const { socket, frames } = await client(initialWindow(1_000_000));
     for (const stream of [1, 3]) {
       socket.send(frame(FRAME.HEADERS, endHeaders | endStream, stream, callHeaders("/w")));
@@ -240,7 +240,7 @@ describe("answers", () => {
     await expect.poll(() => streams.length).toBe(2);
     for (const stream of streams) stream.send([message(50_000)]);
     await expect.poll(() => dataOf(frames).reduce((sum, bytes) => sum + bytes, 0)).toBe(65_535);
-    // Nothing waited yet when the first began.
+    // The first stream started alone, so check only the last frames.
     const order = frames.filter(({ type }) => type === FRAME.DATA).map(({ stream }) => stream);
     expect(order.slice(-2).sort()).toEqual([1, 3]);
     socket.send(frame(FRAME.WINDOW_UPDATE, 0, 0, number(100_000)));
@@ -248,7 +248,7 @@ describe("answers", () => {
     expect(Math.max(...dataOf(frames))).toBe(16_384);
   });
 
-  it("under way are finished when the connection is to end, and nothing new is begun", async () => {
+  it("are completed during a drain, while new streams are ignored", async () => {
     const { socket, frames } = await client();
     socket.send(frame(FRAME.HEADERS, endHeaders | endStream, 1, callHeaders("/old")));
     await expect.poll(() => streams.length).toBe(1);

@@ -6,12 +6,12 @@ import type { BrokenStream } from "../http2/http2-stream.js";
 
 const nothing = new HeaderList([], false);
 
-/** An end that this process has found, and no other told of. */
-export function endedHere(status: keyof typeof CALL_STATUS, details: string): CallEnd {
+/** Builds a locally generated status. */
+export function localStatus(status: keyof typeof CALL_STATUS, details: string): CallEnd {
   return { code: CALL_STATUS[status], details, metadata: nothing };
 }
 
-/** What the last headers of a call say. */
+/** Extracts a call's status from its trailers. */
 export function endOfHeaders(headers: HeaderList): CallEnd {
   const status = headers.first("grpc-status");
   if (/^\d{1,3}$/.test(status)) {
@@ -27,7 +27,7 @@ export function endOfHeaders(headers: HeaderList): CallEnd {
   return { code, details, metadata: headers };
 }
 
-/** What came instead of an answer of gRPC, from a proxy or another server. */
+/** Maps the HTTP status of a non-gRPC response, such as a proxy error, to a gRPC status. */
 function statusOfHttp(status: string): keyof typeof CALL_STATUS {
   switch (status) {
     case "400":
@@ -48,22 +48,25 @@ function statusOfHttp(status: string): keyof typeof CALL_STATUS {
   }
 }
 
-/** A call whose stream was broken off. Only the other end can know what it had done by then. */
-export function endOfBroken({ code, isUntouched, reason }: BrokenStream): CallEnd {
-  if (isUntouched) return endedHere("UNAVAILABLE", "the node took up no more calls");
+/** Returns the status for a reset stream. The peer may have processed any part of the call. */
+export function statusOfReset({ code, isUntouched, reason }: BrokenStream): CallEnd {
+  if (isUntouched) return localStatus("UNAVAILABLE", "the node is not accepting new calls");
   switch (code) {
     case undefined:
-      return endedHere("UNAVAILABLE", `Connection dropped${reason ? `: ${reason}` : ""}`);
+      return localStatus("UNAVAILABLE", `Connection dropped${reason ? `: ${reason}` : ""}`);
     case H2_CODE.cancel:
-      return endedHere("CANCELLED", "the call was canceled by the node");
+      return localStatus("CANCELLED", "the call was canceled by the node");
     case H2_CODE.enhanceYourCalm:
-      return endedHere("RESOURCE_EXHAUSTED", "the node broke the call off for what it takes");
+      return localStatus(
+        "RESOURCE_EXHAUSTED",
+        "the node reset the call for excessive load (ENHANCE_YOUR_CALM)",
+      );
     default:
-      return endedHere("INTERNAL", `Received RST_STREAM with code ${code}`);
+      return localStatus("INTERNAL", `Received RST_STREAM with code ${code}`);
   }
 }
 
-/** Bytes that headers cannot have come as two hexadecimal digits behind a percent sign. */
+/** Decodes the percent-encoding of `grpc-message`. */
 function decoded(text: string): string {
   if (!text.includes("%")) return text;
   try {

@@ -6,36 +6,36 @@ import { Http2Connection } from "../http2/http2-connection.js";
 import { Http2Stream, type StreamListener } from "../http2/http2-stream.js";
 import { WINDOW_BYTES } from "../http2/windows.js";
 
-/** Told of what becomes of a connection. */
+/** Receives a connection's state changes. */
 export interface ClientConnectionListener {
-  /** The other end speaks HTTP/2: calls may begin. */
+  /** The peer's first SETTINGS frame has arrived, so calls can start. */
   ready(): void;
-  /** It takes no more calls; those that it has may still end. Not called when it ends without a word. */
+  /** The connection is draining and accepts no new calls. Not called on an abrupt close. */
   leaving(): void;
-  /** A call has ended, so that there is room for another. */
+  /** A stream has closed, so another call can start. */
   hasRoom(): void;
   closed(): void;
 }
 
-/** Bytes of the headers of one answer, as the gRPC library takes them. */
+/** Maximum size of the response headers, the same as in the gRPC library. */
 const answerHeaderBytesMax = 64 * 1024;
-/** Differ from call to call. */
-const changing: ReadonlySet<string> = new Set(["grpc-timeout"]);
+/** Headers whose values vary per call, and so are not worth indexing. */
+const perCallHeaders: ReadonlySet<string> = new Set(["grpc-timeout"]);
 const preface = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "latin1");
 
-/** The end of a connection that calls. */
+/** The client side of an HTTP/2 connection. */
 export class ClientConnection extends Http2Connection {
   readonly #listener: ClientConnectionListener;
   #nextStream = 1;
   #streamsMax = Number.POSITIVE_INFINITY;
-  #isLeaving = false;
+  #isDraining = false;
 
-  /** Begins at once; `socket` is connected. */
+  /** Sends the connection preface immediately. `socket` must be connected. */
   constructor(socket: Socket, listener: ClientConnectionListener) {
     super(socket, {
       headerBytesMax: answerHeaderBytesMax,
       listOf: (fields, isTooLarge) => new HeaderList(fields, isTooLarge),
-      isRepeated: (name) => !changing.has(name),
+      isRepeated: (name) => !perCallHeaders.has(name),
     });
     this.#listener = listener;
     this.writer.bytes(preface);
@@ -46,14 +46,14 @@ export class ClientConnection extends Http2Connection {
     this.writer.flush();
   }
 
-  /** Whether a call would be sent at once. */
-  get hasPlace(): boolean {
+  /** Whether a new stream can be opened right now. */
+  get canOpenStream(): boolean {
     return this.isUsable && this.streams.size < this.#streamsMax;
   }
 
-  /** Whether calls may begin, now or when others have ended. */
+  /** Whether the connection still accepts calls, possibly after others finish. */
   get isUsable(): boolean {
-    return !this.#isLeaving && !this.isEnding;
+    return !this.#isDraining && !this.isEnding;
   }
 
   /** Opens a stream with these headers. */
@@ -66,21 +66,21 @@ export class ClientConnection extends Http2Connection {
     if (this.streams.size === 0) this.socket.ref();
     this.streams.set(stream.id, stream);
     stream.sendHeaders(fields);
-    // Numbers end; long before that, another connection takes over.
+    // Switch to a new connection long before the stream ids run out.
     if (this.#nextStream > 2 ** 30) this.leave();
     return stream;
   }
 
-  /** Takes no more calls, and closes when those that are open have ended. */
+  /** Stops accepting calls, and closes once the open ones have ended. */
   leave(): void {
-    if (!this.#isLeaving) {
-      this.#isLeaving = true;
+    if (!this.#isDraining) {
+      this.#isDraining = true;
       this.#listener.leaving();
     }
-    this.#endIfLeft();
+    this.#endIfDrained();
   }
 
-  /** Breaks all calls, and closes without waiting for the other end. */
+  /** Fails all calls and closes without waiting for the peer. */
   abandon(): void {
     if (this.isEnding) return;
     this.isEnding = true;
@@ -96,9 +96,9 @@ export class ClientConnection extends Http2Connection {
 
   override over(stream: Http2Stream): void {
     super.over(stream);
-    // An open connection without calls keeps no process alive.
+    // An idle connection must not keep the process alive.
     if (this.streams.size === 0) this.socket.unref();
-    this.#endIfLeft();
+    this.#endIfDrained();
     if (this.isUsable) this.#listener.hasRoom();
   }
 
@@ -111,8 +111,8 @@ export class ClientConnection extends Http2Connection {
   }
 
   protected opened(): void {
-    // `isKnown` says that there is no such stream, which no server opens.
-    this.end(H2_CODE.protocolError, "headers on a stream that was never opened");
+    // The stream id is unknown, and servers never open streams.
+    this.end(H2_CODE.protocolError, "HEADERS on an idle stream");
   }
 
   protected get lastStream(): number {
@@ -129,17 +129,18 @@ export class ClientConnection extends Http2Connection {
   }
 
   protected override onGoaway(lastStream: number): void {
-    // First, so that calls that are told of it look for another connection.
-    this.#isLeaving = true;
+    // Notify the listener first, so that refused calls are retried on another connection.
+    this.#isDraining = true;
     this.#listener.leaving();
     for (const stream of [...this.streams.values()]) {
       if (stream.id > lastStream) stream.break({ code: H2_CODE.refusedStream, isUntouched: true });
     }
-    this.#endIfLeft();
+    this.#endIfDrained();
   }
 
   protected broken(stream: Http2Stream, code: number): void {
-    // A server that has answered breaks off what is left of the request; that is no failure.
+    // After a complete response, RST_STREAM with NO_ERROR only stops the request and is not a
+    // failure.
     if (stream.isReceived && code === H2_CODE.noError) stream.complete();
     else stream.break({ code, isUntouched: code === H2_CODE.refusedStream });
   }
@@ -148,8 +149,8 @@ export class ClientConnection extends Http2Connection {
     this.#listener.closed();
   }
 
-  #endIfLeft(): void {
-    if (!this.#isLeaving || this.isEnding || this.streams.size > 0) return;
+  #endIfDrained(): void {
+    if (!this.#isDraining || this.isEnding || this.streams.size > 0) return;
     this.writer.numbers(FRAME.goaway, 0, 0, 0, H2_CODE.noError);
     this.writer.flush();
     this.hangUp();

@@ -1,33 +1,33 @@
 import { createSecureContext, type SecureContext } from "node:tls";
 import { EngineError, kindOfGiven, nameOfThrown } from "@d-engine/core";
 
-/** How a client verifies nodes, and identifies itself. All values are in PEM format. */
+/** TLS settings for a client. Certificates and keys are in PEM format. */
 export interface ClientTls {
   /**
    * The CA certificates to trust.
    * @defaultValue the CAs that Node.js trusts
    */
   readonly ca?: string | Uint8Array | undefined;
-  /** The client's own certificate, if nodes require one. Give the `key`, too. */
+  /** The client certificate, if the nodes require one. Requires `key`. */
   readonly cert?: string | Uint8Array | undefined;
   readonly key?: string | Uint8Array | undefined;
   /**
-   * The name that the certificates of nodes must be valid for.
+   * The host name to verify node certificates against.
    * @defaultValue the host of each address
    */
   readonly serverName?: string | undefined;
   /**
-   * The oldest version of TLS to accept.
+   * The minimum TLS version.
    * @defaultValue "1.2"
    */
   readonly minVersion?: TlsVersion | undefined;
 }
 
-/** A version of TLS. */
+/** A TLS protocol version. */
 export type TlsVersion = "1.2" | "1.3";
 
 /**
- * Checked, ready for every connection.
+ * Validated TLS settings, reusable across connections.
  * @internal
  */
 export interface TlsContext {
@@ -35,19 +35,22 @@ export interface TlsContext {
   readonly serverName: string | undefined;
 }
 
-/** What connections are made with, as of now. */
+/** Supplies the current TLS settings. */
 export interface TlsSource {
-  /** For a connection that begins. The same object as long as nothing has changed. */
+  /**
+   * Returns the context for a new connection. Returns the same object while the settings are
+   * unchanged.
+   */
   current(): TlsContext;
-  /** Why what was given last cannot be used, so that what came before still is. */
+  /** Why the latest settings are invalid, in which case the previous ones stay in use. */
   readonly problem: string | undefined;
 }
 
 /**
- * `undefined` for plaintext. What a function gives first is checked at once, later ones when a
- * connection is made.
+ * Returns `undefined` for plaintext. A function's first result is validated immediately, and later
+ * results on each new connection.
  *
- * @throws EngineError `INVALID_REQUEST` for what cannot be read, or does not belong together
+ * @throws EngineError `INVALID_REQUEST` for malformed or inconsistent settings
  * @internal
  */
 export function tlsSourceOf(
@@ -89,21 +92,21 @@ class RenewedTls implements TlsSource {
   }
 }
 
-/** @throws EngineError `INVALID_REQUEST`, without what may be secret */
+/** @throws EngineError `INVALID_REQUEST`, whose message never contains a secret */
 function asked(ask: () => ClientTls): ClientTls {
   try {
     return ask();
   } catch (error) {
-    throw bad(`the function given as tls threw ${nameOfThrown(error)}`);
+    throw invalidTls(`the function given as tls threw ${nameOfThrown(error)}`);
   }
 }
 
 const names: ReadonlySet<string> = new Set(["ca", "cert", "key", "serverName", "minVersion"]);
 
 /**
- * What connections are made with; `undefined` for plaintext.
+ * Validates TLS settings and builds their context. Returns `undefined` for plaintext.
  *
- * @throws EngineError `INVALID_REQUEST` for what cannot be read, or does not belong together
+ * @throws EngineError `INVALID_REQUEST` for malformed or inconsistent settings
  * @internal
  */
 export function tlsContextOf(tls: boolean | ClientTls | undefined): TlsContext | undefined {
@@ -113,19 +116,19 @@ export function tlsContextOf(tls: boolean | ClientTls | undefined): TlsContext |
 
 function contextOfClient(given: ClientTls): TlsContext {
   if (typeof given !== "object" || given === null || given instanceof Promise) {
-    throw bad(
-      `tls must be true, false, an object or a function that gives one, got ${kindOfGiven(given)}`,
+    throw invalidTls(
+      `tls must be true, false, an object or a function that returns one, got ${kindOfGiven(given)}`,
     );
   }
   const unknown = Object.keys(given).find((name) => !names.has(name));
   if (unknown !== undefined)
-    throw bad(`tls.${unknown} is not an option; use ${[...names].join(", ")}`);
+    throw invalidTls(`tls.${unknown} is not an option; use ${[...names].join(", ")}`);
   const { ca, cert, key, serverName, minVersion = "1.2" } = given;
   if ((cert === undefined) !== (key === undefined)) {
-    throw bad("tls.cert and tls.key belong together: give both or neither");
+    throw invalidTls("tls.cert and tls.key must be set together");
   }
   if (minVersion !== "1.2" && minVersion !== "1.3") {
-    throw bad(`tls.minVersion must be "1.2" or "1.3", got ${JSON.stringify(minVersion)}`);
+    throw invalidTls(`tls.minVersion must be "1.2" or "1.3", got ${JSON.stringify(minVersion)}`);
   }
   const context = contextOf("tls", {
     ...(ca === undefined ? {} : { ca: pem(ca) }),
@@ -143,7 +146,7 @@ function contextOf(
     return createSecureContext(options);
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
-    throw bad(`${what}: the certificate, key or CA cannot be used; PEM is expected: ${reason}`);
+    throw invalidTls(`${what}: cannot load the certificate, key or CA as PEM: ${reason}`);
   }
 }
 
@@ -151,6 +154,6 @@ function pem(given: string | Uint8Array): string | Buffer {
   return typeof given === "string" ? given : Buffer.from(given);
 }
 
-function bad(message: string): EngineError {
+function invalidTls(message: string): EngineError {
   return new EngineError("INVALID_REQUEST", message);
 }

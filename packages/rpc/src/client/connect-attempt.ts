@@ -5,13 +5,13 @@ import { ClientConnection, type ClientConnectionListener } from "./client-connec
 import type { TlsContext } from "./client-tls.js";
 import { dialSocket } from "./dial-socket.js";
 
-/** Why there is no connection. */
+/** Why a connection attempt failed. */
 export interface FailedAttempt {
-  /** In the words of the system, or of TLS. */
+  /** The error message from the OS or TLS. */
   readonly reason: string;
-  /** The other side has taken a connection, and then closed it or said nothing. */
+  /** True if the peer accepted the TCP connection, but then closed it or stayed silent. */
   readonly wasTaken: boolean;
-  /** It has merely taken too long. */
+  /** True if the attempt timed out. */
   readonly isLate: boolean;
 }
 
@@ -19,13 +19,16 @@ export interface AttemptOptions {
   readonly address: string;
   readonly tls: TlsContext | undefined;
   readonly timeoutMs: number;
-  /** Of the connection, when there is one. */
+  /** The listener for the resulting connection. */
   readonly listener: Omit<ClientConnectionListener, "ready">;
   readonly succeeded: (connection: ClientConnection, plain: Socket) => void;
   readonly failed: (why: FailedAttempt) => void;
 }
 
-/** One attempt to reach a node, until it speaks HTTP/2: only then is it known that calls get through. */
+/**
+ * One connection attempt. It succeeds only after the HTTP/2 handshake, which proves that calls can
+ * get through.
+ */
 export class ConnectAttempt {
   readonly #options: AttemptOptions;
   readonly #plain: Socket;
@@ -42,22 +45,22 @@ export class ConnectAttempt {
     const note = (error: Error): void => {
       reason = error.message || String((error as NodeJS.ErrnoException).code ?? error.name);
     };
-    // Over TLS both tell of the same error, and each ends the process if nobody listens.
+    // With TLS, both sockets emit the same error, and an unhandled one would crash the process.
     plain.on("error", note);
     if (socket !== plain) socket.on("error", note);
     plain.once("connect", () => {
       this.#wasTaken = true;
     });
     socket.once("close", () => this.#fail(reason));
-    socket.once(readyEvent, () => this.#greet(socket));
-    this.#timer = quietTimer(options.timeoutMs, () => this.#fail("no answer in time", true));
+    socket.once(readyEvent, () => this.#handshake(socket));
+    this.#timer = quietTimer(options.timeoutMs, () => this.#fail("timed out", true));
   }
 
   get wasTaken(): boolean {
     return this.#wasTaken;
   }
 
-  /** Whether the process waits for it. */
+  /** Sets whether the attempt keeps the process alive. */
   hold(isAwaited: boolean): void {
     if (isAwaited) this.#plain.ref();
     else this.#plain.unref();
@@ -69,7 +72,7 @@ export class ConnectAttempt {
     this.#plain.destroy();
   }
 
-  #greet(socket: Socket): void {
+  #handshake(socket: Socket): void {
     if (this.#isOver) return;
     const { listener, succeeded } = this.#options;
     const connection = new ClientConnection(socket, {
@@ -80,15 +83,15 @@ export class ConnectAttempt {
         this.#timer.cancel();
         succeeded(connection, this.#plain);
       },
-      leaving: () => this.#told(() => listener.leaving()),
-      hasRoom: () => this.#told(() => listener.hasRoom()),
-      closed: () => this.#told(() => listener.closed()),
+      leaving: () => this.#notify(() => listener.leaving()),
+      hasRoom: () => this.#notify(() => listener.hasRoom()),
+      closed: () => this.#notify(() => listener.closed()),
     });
     this.#connection = connection;
   }
 
-  /** Of a connection that nobody has yet, nobody is told either. */
-  #told(tell: () => void): void {
+  /** Suppresses connection events until the attempt has finished. */
+  #notify(tell: () => void): void {
     if (this.#isOver) tell();
   }
 

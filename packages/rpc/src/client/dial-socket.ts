@@ -4,17 +4,17 @@ import { connect as connectTls } from "node:tls";
 import { isSocket, parseHostPort } from "../endpoints.js";
 import type { TlsContext } from "./client-tls.js";
 
-/** A socket that begins to connect. */
+/** A socket that has started connecting. */
 export interface DialedSocket {
-  /** What is said goes here. */
+  /** The socket to read from and write to. */
   readonly socket: Socket;
-  /** What the system has; the same without encryption. Only this one counts every byte. */
+  /** The underlying TCP socket, which counts every byte. Without TLS it is the same as `socket`. */
   readonly plain: Socket;
-  /** Of `socket`, when it may be written to. */
+  /** The event that `socket` emits once it is writable. */
   readonly readyEvent: "connect" | "secureConnect";
 }
 
-/** Begins to connect to `host:port` or `unix:PATH`. No proxy is asked, and nothing is kept for the next time. */
+/** Starts connecting to `host:port` or `unix:PATH`, without a proxy or any caching. */
 export function dialSocket(address: string, tls: TlsContext | undefined): DialedSocket {
   if (isSocket(address)) return dialPlain({ path: address.slice("unix:".length) });
   const { host, port } = parseHostPort(address);
@@ -23,7 +23,7 @@ export function dialSocket(address: string, tls: TlsContext | undefined): Dialed
   const { context, serverName = host } = tls;
   const socket = connectTls({
     socket: plain,
-    // What the certificate must be valid for. TLS allows no address as the name of a server.
+    // The name to verify the certificate against. SNI does not allow IP addresses.
     host: serverName,
     ...(isIP(serverName) === 0 ? { servername: serverName } : {}),
     secureContext: context,
@@ -32,17 +32,18 @@ export function dialSocket(address: string, tls: TlsContext | undefined): Dialed
   return { socket, plain, readyEvent: "secureConnect" };
 }
 
-/** All plain sockets read into this, and each read is copied out before the next. */
-let readRoom: Buffer | undefined;
+/** The read buffer shared by all plaintext sockets. Each read is copied out before the next. */
+let sharedReadBuffer: Buffer | undefined;
 const readBytesMax = 64 * 1024;
 
 /**
- * Left to itself, Node.js allocates 64 KiB for each read and then shrinks them, which costs more than the copy of
- * a short answer. Listeners for `data` get the same chunks, but must be there when the socket has connected.
+ * Dials a plaintext socket with the shared read buffer. By default Node.js allocates 64 KiB per
+ * read and then shrinks it, which costs more than copying a short response. `data` listeners work
+ * as usual, but must be attached by the time the socket connects.
  */
 function dialPlain(place: NetConnectOpts): DialedSocket {
-  readRoom ??= Buffer.allocUnsafeSlow(readBytesMax);
-  const buffer = readRoom;
+  sharedReadBuffer ??= Buffer.allocUnsafeSlow(readBytesMax);
+  const buffer = sharedReadBuffer;
   const callback = (bytes: number): boolean => {
     const chunk = Buffer.allocUnsafe(bytes);
     buffer.copy(chunk, 0, 0, bytes);
@@ -53,7 +54,10 @@ function dialPlain(place: NetConnectOpts): DialedSocket {
   return { socket, plain: socket, readyEvent: "connect" };
 }
 
-/** Programs that lead names elsewhere replace this function of Node.js, as the gRPC library asked it. */
+/**
+ * Resolves through `dns.promises.lookup`, as the gRPC library did, because programs patch it to
+ * redirect names.
+ */
 const lookup: LookupFunction = (name, options, done) => {
   dns.promises.lookup(name, options).then(
     (found) => {

@@ -1,43 +1,43 @@
 import type { Socket } from "node:net";
 import { CALL_STATUS } from "../call-status.js";
 import type { CallChannel, CallEnd, CallListener, CallStart, OpenCall } from "../call-types.js";
-import { endedHere } from "./call-result.js";
+import { localStatus } from "./call-result.js";
 import type { ClientConnection } from "./client-connection.js";
 import type { TlsContext } from "./client-tls.js";
 import { ConnectAttempt, type FailedAttempt } from "./connect-attempt.js";
 import { Keepalive, type KeepaliveOptions } from "./keepalive.js";
-import { type CallWay, OutgoingCall } from "./outgoing-call.js";
+import { type CallOwner, OutgoingCall } from "./outgoing-call.js";
 
 /**
- * What connections are made with.
+ * Options for `Http2Calls`.
  * @internal
  */
 export interface Http2CallsOptions extends KeepaliveOptions {
-  /** What the node calls itself in headers. */
+  /** The value of the `:authority` header. */
   readonly authority: string;
-  /** Where to connect, and how it is encrypted; asked for each attempt. */
+  /** Returns the address and TLS context. Called for each connection attempt. */
   readonly place: () => { readonly address: string; readonly tls: TlsContext | undefined };
-  /** Bytes of the largest answer to a call with one; -1: any. */
+  /** Maximum size of a unary response, or -1 for no limit. */
   readonly answerBytesMax: number;
-  /** Bytes of the largest message of a call in which they go on. @defaultValue `answerBytesMax` */
+  /** Maximum size of a streamed message. @defaultValue `answerBytesMax` */
   readonly streamedBytesMax?: number;
-  /** How long the first attempt to connect may take, and the longest; each has twice the time of the one before. */
+  /** Initial and maximum connect timeout. The timeout doubles after each failed attempt. */
   readonly attemptMs: number;
   readonly attemptMaxMs: number;
 }
 
 /**
- * Calls over gRPC, in our own framing of HTTP/2. Connects at the first call, and again when the connection
- * has ended.
+ * Makes gRPC calls over our own HTTP/2 implementation. Connects on the first call, and reconnects
+ * on demand.
  * @internal
  */
-export class Http2Calls implements CallChannel, CallWay {
+export class Http2Calls implements CallChannel, CallOwner {
   readonly authority: string;
   readonly scheme: "http" | "https";
   readonly #options: Http2CallsOptions;
-  /** Calls that have not begun. */
+  /** Calls that are waiting for a connection or a free stream. */
   readonly #waiting = new Set<OutgoingCall>();
-  /** Told once whether there is a connection. */
+  /** One-shot callbacks for the result of the current connection attempt. */
   readonly #watchers = new Set<(isUp: boolean) => void>();
   #connection: ClientConnection | undefined;
   #socket: Socket | undefined;
@@ -61,26 +61,29 @@ export class Http2Calls implements CallChannel, CallWay {
     return this.#socket?.bytesRead;
   }
 
-  /** Of the newest attempt that has ended; `undefined` since there is a connection. */
+  /** Why the last connection attempt failed, or `undefined` if it succeeded. */
   get failure(): FailedAttempt | undefined {
     return this.#failure;
   }
 
-  /** Whether the other side has taken the connection that is being made. */
+  /** Whether the peer has accepted the TCP connection of the current attempt. */
   get isTaken(): boolean {
     return this.#attempt?.wasTaken === true;
   }
 
-  /** Begins to connect, unless it has; tells once whether that succeeded. Returns what ends the waiting. */
-  connect(told?: (isUp: boolean) => void): () => void {
+  /**
+   * Starts connecting if necessary, and calls back once with the result. Returns a function that
+   * stops waiting.
+   */
+  connect(callback?: (isUp: boolean) => void): () => void {
     if (this.#isClosed || this.isUp) {
-      told?.(this.isUp);
+      callback?.(this.isUp);
       return () => undefined;
     }
-    if (told !== undefined) this.#watchers.add(told);
+    if (callback !== undefined) this.#watchers.add(callback);
     this.#begin();
     return () => {
-      if (told !== undefined) this.#watchers.delete(told);
+      if (callback !== undefined) this.#watchers.delete(callback);
       this.#hold();
     };
   }
@@ -97,8 +100,8 @@ export class Http2Calls implements CallChannel, CallWay {
       },
       ended: (end) => {
         if (end.code !== CALL_STATUS.OK) done(end);
-        // By then the call was served.
-        else done(answer ?? endedHere("UNKNOWN", "No message received"));
+        // The call was served, so do not report a status that implies no effect.
+        else done(answer ?? localStatus("UNKNOWN", "No message received"));
       },
     };
     const call = new OutgoingCall(this, start, listener, this.#options.answerBytesMax);
@@ -122,9 +125,9 @@ export class Http2Calls implements CallChannel, CallWay {
 
   again(call: OutgoingCall): void {
     this.#waiting.add(call);
-    // Whoever makes a call is told of its end later.
+    // Always report the failure asynchronously.
     if (this.#isClosed) queueMicrotask(() => this.#failWaiting("the client is closed"));
-    else if (this.isUp) this.#goOn();
+    else if (this.isUp) this.#startWaitingCalls();
     else this.#begin();
   }
 
@@ -132,7 +135,7 @@ export class Http2Calls implements CallChannel, CallWay {
     if (this.#waiting.delete(call)) this.#hold();
   }
 
-  /** Calls under way may end; the next ones get a new connection. */
+  /** Lets in-flight calls finish, and uses a new connection for later ones. */
   renew(): void {
     const connection = this.#connection;
     this.#attempt?.abandon();
@@ -148,7 +151,7 @@ export class Http2Calls implements CallChannel, CallWay {
     this.#attempt?.abandon();
     this.#attempt = undefined;
     this.#connection?.abandon();
-    this.#tell(false);
+    this.#notifyWatchers(false);
     this.#failWaiting("the client is closed");
   }
 
@@ -163,7 +166,7 @@ export class Http2Calls implements CallChannel, CallWay {
         listener: {
           leaving: () => this.#lose(connection),
           closed: () => this.#lose(connection),
-          hasRoom: () => this.#goOn(),
+          hasRoom: () => this.#startWaitingCalls(),
         },
         succeeded: (made, plain) => {
           connection = made;
@@ -184,49 +187,49 @@ export class Http2Calls implements CallChannel, CallWay {
     this.#socket = plain;
     plain.unref();
     new Keepalive(connection, this.#options);
-    this.#goOn();
-    this.#tell(true);
+    this.#startWaitingCalls();
+    this.#notifyWatchers(true);
   }
 
   #failed(why: FailedAttempt): void {
     this.#attempt = undefined;
     this.#failure = why;
     this.#attemptMs = Math.min(2 * this.#attemptMs, this.#options.attemptMaxMs);
-    // The name may lead elsewhere by now.
-    const isWorthAnother = why.isLate && this.#attemptMs < this.#options.attemptMaxMs;
-    if (isWorthAnother && (this.#waiting.size > 0 || this.#watchers.size > 0)) return this.#begin();
-    this.#tell(false);
+    // Retry after a timeout, since the name may now resolve to another address.
+    const shouldRetry = why.isLate && this.#attemptMs < this.#options.attemptMaxMs;
+    if (shouldRetry && (this.#waiting.size > 0 || this.#watchers.size > 0)) return this.#begin();
+    this.#notifyWatchers(false);
     this.#failWaiting(`No connection established. Last error: ${why.reason}`);
   }
 
-  /** No call begins on this connection any more. */
+  /** Stops using `connection` for new calls. */
   #lose(connection: ClientConnection | undefined): void {
     if (this.#connection !== connection) return;
     this.#connection = undefined;
     if (!this.#isClosed && this.#waiting.size > 0) this.#begin();
   }
 
-  #goOn(): void {
+  #startWaitingCalls(): void {
     for (const call of this.#waiting) {
       const connection = this.#connection;
-      if (connection?.hasPlace !== true) return;
+      if (connection?.canOpenStream !== true) return;
       this.#waiting.delete(call);
       call.begin(connection);
     }
   }
 
-  #tell(isUp: boolean): void {
+  #notifyWatchers(isUp: boolean): void {
     const watchers = [...this.#watchers];
     this.#watchers.clear();
-    for (const told of watchers) told(isUp);
+    for (const callback of watchers) callback(isUp);
   }
 
   #failWaiting(details: string): void {
-    const end = endedHere("UNAVAILABLE", details);
+    const end = localStatus("UNAVAILABLE", details);
     for (const call of [...this.#waiting]) call.fail(end);
   }
 
-  /** An attempt that nobody waits for keeps no process alive. */
+  /** Lets the attempt keep the process alive only while a caller is waiting for it. */
   #hold(): void {
     this.#attempt?.hold(this.#waiting.size > 0 || this.#watchers.size > 0);
   }

@@ -5,7 +5,7 @@ import { Http2Calls } from "./http2-calls.js";
 import { whyNoConnection } from "./no-connection.js";
 import { tlsFailure } from "./tls-failure.js";
 
-/** Options of a client's channel to one node. */
+/** Options for a client's channel to one node. */
 export interface ChannelOptions {
   /** The largest unary response in bytes, or -1 for no limit. Streamed messages have no limit. */
   readonly answerBytesMax: number;
@@ -20,28 +20,26 @@ export interface ChannelOptions {
 }
 
 /**
- * An attempt to connect may hang because its address leads nowhere any more, as that of a machine that is
- * gone. After this time another one begins, for which the name is looked up anew; each has twice the time
- * of the one before, as a handshake over a long way needs some.
+ * The initial connect timeout. An attempt can hang on a dead address, so the next one repeats the
+ * DNS lookup. The timeout doubles each time to allow for handshakes over slow links.
  */
 const attemptMs = 1_000;
 const attemptMaxMs = 16_000;
-/** Between two attempts to connect that nobody waits for. */
+/** Minimum interval between background connection attempts. */
 const pauseMs = 50;
 
 /**
- * The way of a client to one node, over gRPC. It connects when `isUp` or `becomesUp` is asked, or at the
- * first call.
+ * A client's gRPC channel to one node. Connects on `isUp`, `becomesUp` or the first call.
  * @internal
  */
 export class Http2Channel implements NodeChannel {
   readonly #address: string;
   readonly #options: ChannelOptions;
   readonly #calls: Http2Calls;
-  /** What the newest connection was made with. */
+  /** The TLS context of the latest connection. */
   #tls: TlsContext | undefined;
-  #place = "";
-  /** `isUp` may be asked at any rate. */
+  #resolvedAddress = "";
+  /** Rate-limits the connection attempts that `isUp` triggers. */
   #isPausing = false;
   #closed = false;
 
@@ -52,11 +50,11 @@ export class Http2Channel implements NodeChannel {
       authority: address,
       place: () => {
         this.#tls = options.tls?.current();
-        this.#place = this.#currentPlace();
-        return { address: this.#place, tls: this.#tls };
+        this.#resolvedAddress = this.#resolveAddress();
+        return { address: this.#resolvedAddress, tls: this.#tls };
       },
       answerBytesMax: options.answerBytesMax,
-      // The events of a revision come as they are, or a watch would never get past a large one.
+      // No limit: a revision's events cannot be split, so a watch could never get past a large one.
       streamedBytesMax: -1,
       attemptMs,
       attemptMaxMs,
@@ -137,14 +135,14 @@ export class Http2Channel implements NodeChannel {
       : `${line}; the new TLS settings cannot be used either: ${tls.problem}`;
   }
 
-  /** New connections would be made in another way than the newest one. */
+  /** Whether the address or TLS settings have changed since the latest connection. */
   #hasMoved(): boolean {
     const { tls } = this.#options;
     const hasOtherTls = tls !== undefined && tls.current() !== this.#tls;
-    return hasOtherTls || this.#currentPlace() !== this.#place;
+    return hasOtherTls || this.#resolveAddress() !== this.#resolvedAddress;
   }
 
-  #currentPlace(): string {
+  #resolveAddress(): string {
     return this.#options.placeOf?.(this.#address) ?? this.#address;
   }
 }

@@ -1,23 +1,23 @@
 import type { ClientConnection } from "./client-connection.js";
 
 /**
- * How a connection is looked after.
+ * Keepalive and idle settings for a connection.
  * @internal
  */
 export interface KeepaliveOptions {
-  /** While there are calls, the node is asked for a sign of life after this time without one. */
+  /** Send a PING after this long without traffic while calls are open. */
   readonly keepaliveMs: number;
-  /** Without an answer to that, the connection is broken. */
+  /** Close the connection if there is no response to the PING within this time. */
   readonly keepaliveTimeoutMs: number;
-  /** Without calls it is closed after this. @defaultValue it stays */
+  /** Close the connection after this long without calls. @defaultValue never */
   readonly idleMs?: number | undefined;
 }
 
-/** Finds out that a node is gone without a word, and lets go of connections that nobody uses. */
+/** Detects dead peers and closes idle connections. */
 export class Keepalive {
   readonly #connection: ClientConnection;
   readonly #options: KeepaliveOptions;
-  #askedMs: number | undefined;
+  #pingedMs: number | undefined;
   #busyMs = performance.now();
 
   constructor(connection: ClientConnection, options: KeepaliveOptions) {
@@ -25,23 +25,23 @@ export class Keepalive {
     this.#options = options;
     const { keepaliveMs, keepaliveTimeoutMs, idleMs = keepaliveMs } = options;
     const everyMs = Math.min(keepaliveMs, keepaliveTimeoutMs, idleMs);
-    const timer = setInterval(() => this.#look(), everyMs).unref();
+    const timer = setInterval(() => this.#check(), everyMs).unref();
     connection.socket.once("close", () => clearInterval(timer));
   }
 
-  #look(): void {
+  #check(): void {
     const nowMs = performance.now();
     const { keepaliveMs, keepaliveTimeoutMs, idleMs } = this.#options;
     const connection = this.#connection;
     if (connection.streams.size > 0) this.#busyMs = nowMs;
     else if (idleMs !== undefined && nowMs - this.#busyMs >= idleMs) return connection.leave();
-    const asked = this.#askedMs;
-    if (asked !== undefined && connection.heardMs >= asked) this.#askedMs = undefined;
+    const asked = this.#pingedMs;
+    if (asked !== undefined && connection.heardMs >= asked) this.#pingedMs = undefined;
     else if (asked !== undefined && nowMs - asked >= keepaliveTimeoutMs) connection.destroy();
-    // Half the time, as the looks may fall right before it.
+    // Use half the interval, because a check may fall just before it elapses.
     const isSilent = nowMs - connection.heardMs >= keepaliveMs / 2;
-    if (this.#askedMs !== undefined || connection.streams.size === 0 || !isSilent) return;
-    this.#askedMs = nowMs;
+    if (this.#pingedMs !== undefined || connection.streams.size === 0 || !isSilent) return;
+    this.#pingedMs = nowMs;
     connection.ping();
   }
 }

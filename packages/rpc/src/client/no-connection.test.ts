@@ -6,35 +6,35 @@ const told = (reason: string) =>
 
 it.each([
   {
-    name: "nothing listens",
+    name: "the connection is refused",
     known: { hasFailed: true, wasTaken: false, details: told("Error: connect ECONNREFUSED ::1:1") },
-    says: /refused, so nothing listens there$/,
+    says: /refused; nothing is listening there$/,
   },
   {
     name: "the node has too many connections",
     known: { hasFailed: true, wasTaken: true, details: told("Failed to connect (2026-01-01)") },
-    says: /closed at once; .* connectionsPerAddressMax/,
+    says: /closed immediately; .* connectionsPerAddressMax/,
   },
   {
-    name: "nobody answers",
+    name: "the connect times out",
     known: { hasFailed: false, wasTaken: false, details: "" },
-    says: /no answer in time; .* firewall/,
+    says: /timed out; .* firewall/,
   },
   {
-    name: "the node takes connections and does no more",
+    name: "the node accepts the connection but stays silent",
     known: { hasFailed: false, wasTaken: true, details: "" },
-    says: /nothing was answered in time; the node is busy/,
+    says: /the handshake timed out; the node is busy/,
   },
   {
-    name: "the way is gone over which there was a connection",
+    name: "a previously reachable host becomes unreachable",
     known: { hasFailed: true, wasTaken: true, details: told("connect EHOSTUNREACH 10.0.0.1:1") },
     says: /^connect EHOSTUNREACH 10\.0\.0\.1:1; is a node running there\?$/,
   },
   {
-    name: "nothing is known",
+    name: "the cause is unknown",
     known: { hasFailed: true, wasTaken: false, details: told("null") },
     says: /^is a node running there\?$/,
   },
-])("says what is known when $name", ({ known, says }) => {
+])("explains the failure when $name", ({ known, says }) => {
   expect(whyNoConnection(known)).toMatch(says);
 });

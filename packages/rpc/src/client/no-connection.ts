@@ -1,33 +1,34 @@
-/** What is known of a connection that did not come about. */
+/** The known facts about a failed connection. */
 export interface MissingConnection {
-  /** An attempt has ended, as opposed to one that still waits. */
+  /** True if an attempt has failed, false if one is still pending. */
   readonly hasFailed: boolean;
-  /** The other side has taken a connection; where no attempt has failed, this one. */
+  /** True if the peer accepted a TCP connection: the pending one, if no attempt has failed. */
   readonly wasTaken: boolean;
-  /** How the gRPC library ended a call, for want of a connection. */
+  /** The gRPC status message of the call that could not connect. */
   readonly details: string;
 }
 
-/** What that says of the node, and what to look at, in a part of a line. */
+/** Returns a short diagnosis and hint to append to an error message. */
 export function whyNoConnection({ hasFailed, wasTaken, details }: MissingConnection): string {
   if (!hasFailed) {
     return wasTaken
-      ? "the connection was accepted but nothing was answered in time; the node is busy"
-      : "no answer in time; the node is busy, or a firewall is in between";
+      ? "the connection was accepted, but the handshake timed out; the node is busy"
+      : "timed out; the node is busy, or a firewall is blocking the connection";
   }
   const reason = lastError(details);
-  if (/ECONNREFUSED/.test(reason)) return "the connection was refused, so nothing listens there";
+  if (/ECONNREFUSED/.test(reason)) return "connection refused; nothing is listening there";
   const neverGotThere = /^(?:connect|getaddrinfo) /.test(reason);
   if (wasTaken && !neverGotThere) {
     return (
-      "the connection was accepted and closed at once; the node has as many as it allows (connectionsMax, " +
-      "connectionsPerAddressMax), or what listens there expects TLS or is not d-engine"
+      "the connection was accepted and closed immediately; the node has reached its " +
+      "connection limit (connectionsMax, connectionsPerAddressMax), or the listener expects " +
+      "TLS or is not d-engine"
     );
   }
   return reason === "" ? "is a node running there?" : `${reason}; is a node running there?`;
 }
 
-/** The reason that the gRPC library gives, in one line; empty: it gives none. */
+/** Extracts the cause from a gRPC connect error as one line, or returns an empty string. */
 export function lastError(details: string): string {
   const found = /Last error: (?:Error: )?(.*?)(?:\. Resolution note:.*)?$/s.exec(details)?.[1];
   if (found === undefined || found === "null") return "";

@@ -7,33 +7,36 @@ import type { HeaderList } from "../http2/header-list.js";
 import type { BrokenStream, Http2Stream, StreamListener } from "../http2/http2-stream.js";
 import { type BadMessage, MessageReader } from "../http2/message-reader.js";
 import { startTimer } from "../http2/timers.js";
-import { endedHere, endOfBroken, endOfHeaders } from "./call-result.js";
+import { endOfHeaders, localStatus, statusOfReset } from "./call-result.js";
 import type { ClientConnection } from "./client-connection.js";
 
-/** What calls need of the way to a node. */
-export interface CallWay {
+/** The channel operations that an outgoing call needs. */
+export interface CallOwner {
   readonly authority: string;
   readonly scheme: "http" | "https";
-  /** The node has taken nothing of the call: it is to begin again on another connection. */
+  /** Queues the call to start, or to restart if the server has not processed any of it. */
   again(call: OutgoingCall): void;
-  /** The call is over, or does not have to begin any more. */
+  /** Removes a finished call from the queue. */
   forget(call: OutgoingCall): void;
 }
 
-interface Said {
+interface BufferedMessage {
   readonly message: Uint8Array;
   readonly isLast: boolean;
   taken: (() => void) | undefined;
 }
 
-/** The longest time that both ends can count. */
+/** The longest timeout that both peers support. */
 const timeoutMsMax = Math.floor(timerMsMax / 1_000) * 1_000;
-/** What a call has said is kept until it is known to be taken up; with more than this it cannot begin again. */
+/**
+ * Sent messages are kept for a retry until the server responds. Beyond this size, the call cannot
+ * be retried.
+ */
 const keptBytesMax = 4 * 1024 * 1024;
 
-/** One call of gRPC, from the moment it is made; it may have to wait for a connection. */
+/** One outgoing gRPC call, including any time spent waiting for a connection. */
 export class OutgoingCall implements StreamListener {
-  readonly #way: CallWay;
+  readonly #owner: CallOwner;
   readonly #start: CallStart;
   readonly #listener: CallListener;
   readonly #bytesMax: number;
@@ -41,18 +44,18 @@ export class OutgoingCall implements StreamListener {
   #timer: Timer | undefined;
   #stream: Http2Stream | undefined;
   #reader: MessageReader | undefined;
-  /** What was said, while the node might not have heard any of it. */
-  #said: Said[] | undefined = [];
-  #saidBytes = 0;
-  #hasSaidAll = false;
+  /** Sent messages, kept for a transparent retry until the server responds. */
+  #buffered: BufferedMessage[] | undefined = [];
+  #bufferedBytes = 0;
+  #isHalfClosed = false;
   #isPaused = false;
   #end: CallEnd | undefined;
   #isOver = false;
 
-  /** `bytesMax`: of the largest message that is received; -1: any. */
-  constructor(way: CallWay, start: CallStart, listener: CallListener, bytesMax: number) {
+  /** `bytesMax` is the maximum size of a received message, or -1 for no limit. */
+  constructor(owner: CallOwner, start: CallStart, listener: CallListener, bytesMax: number) {
     this.#bytesMax = bytesMax < 0 ? Number.POSITIVE_INFINITY : bytesMax;
-    this.#way = way;
+    this.#owner = owner;
     this.#start = start;
     this.#listener = listener;
     const { timeoutMs } = start;
@@ -70,53 +73,56 @@ export class OutgoingCall implements StreamListener {
     return this.#isOver;
   }
 
-  /** Says on a connection what was said so far. */
+  /** Opens a stream on `connection` and sends the buffered messages. */
   begin(connection: ClientConnection): void {
     const stream = connection.open(this.#headers(), this);
     const listener = {
       message: (message: Buffer) => this.#listener.received(message),
       ended: () =>
-        this.#report(this.#end ?? endedHere("UNKNOWN", "the call ended without a status")),
+        this.#report(this.#end ?? localStatus("UNKNOWN", "the call ended without a status")),
       failed: (kind: BadMessage, details: string) => {
-        // A failure explains why the last message was cut short.
+        // An error status explains a truncated last message, so report that status instead.
         const hasFailed = this.#end !== undefined && this.#end.code !== CALL_STATUS.OK;
         const status = kind === "tooLarge" ? "RESOURCE_EXHAUSTED" : "INTERNAL";
-        this.#report(kind === "incomplete" && hasFailed ? this.#end! : endedHere(status, details));
+        this.#report(
+          kind === "incomplete" && hasFailed ? this.#end! : localStatus(status, details),
+        );
       },
     };
     this.#reader = new MessageReader(listener, this.#bytesMax, "", stream);
     if (this.#isPaused) this.#reader.setPaused(true);
     this.#stream = stream;
-    for (const said of this.#said ?? []) this.#write(stream, said);
-    if (this.#hasSaidAll && !this.#said?.at(-1)?.isLast) stream.end();
+    for (const entry of this.#buffered ?? []) this.#write(stream, entry);
+    if (this.#isHalfClosed && !this.#buffered?.at(-1)?.isLast) stream.end();
   }
 
-  /** `isLast`: nothing more is said. */
+  /** `isLast` half-closes the call. */
   send(message: Uint8Array, taken?: () => void, isLast = false): void {
-    if (this.#isOver || this.#hasSaidAll) return;
-    this.#hasSaidAll = isLast;
-    const said: Said = { message, isLast, taken };
-    this.#saidBytes += message.length;
-    // Before there is a connection, it has to be kept in any case.
-    if (this.#saidBytes > keptBytesMax && this.#stream !== undefined) this.#said = undefined;
-    this.#said?.push(said);
+    if (this.#isOver || this.#isHalfClosed) return;
+    this.#isHalfClosed = isLast;
+    const entry: BufferedMessage = { message, isLast, taken };
+    this.#bufferedBytes += message.length;
+    // Always buffer while there is no stream yet.
+    if (this.#bufferedBytes > keptBytesMax && this.#stream !== undefined)
+      this.#buffered = undefined;
+    this.#buffered?.push(entry);
     const stream = this.#stream;
     if (stream === undefined) return;
-    if (this.#start.isGathered === true) stream.writer.flushAfter(() => this.#write(stream, said));
-    else this.#write(stream, said);
+    if (this.#start.isGathered === true) stream.writer.flushAfter(() => this.#write(stream, entry));
+    else this.#write(stream, entry);
   }
 
   endInput(): void {
-    if (this.#isOver || this.#hasSaidAll) return;
-    this.#hasSaidAll = true;
+    if (this.#isOver || this.#isHalfClosed) return;
+    this.#isHalfClosed = true;
     this.#stream?.end();
   }
 
-  /** Later, as whoever cancels may not expect to be told at once. */
+  /** Cancels the call. The listener is notified asynchronously to avoid reentrancy. */
   cancel(): void {
     if (this.#isOver) return;
-    const end = endedHere("CANCELLED", "the call was canceled");
-    this.#letGo(H2_CODE.cancel);
+    const end = localStatus("CANCELLED", "the call was canceled");
+    this.#release(H2_CODE.cancel);
     this.#reader?.stop();
     queueMicrotask(() => this.#listener.ended(end));
   }
@@ -126,7 +132,7 @@ export class OutgoingCall implements StreamListener {
     this.#reader?.setPaused(isPaused);
   }
 
-  /** There is no connection, and will be none. */
+  /** Fails a call that could not get a connection. */
   fail(end: CallEnd): void {
     if (!this.#isOver) this.#finish(end);
   }
@@ -134,14 +140,14 @@ export class OutgoingCall implements StreamListener {
   answered(headers: HeaderList, isLast: boolean): void {
     const isInformation = /^1\d\d$/.test(headers.first(":status"));
     if (isInformation) return;
-    this.#said = undefined;
+    this.#buffered = undefined;
     if (!isLast && headers.first(":status") === "200") {
       const encoding = headers.first("grpc-encoding");
       if (encoding !== "") this.#reader?.unpack(encoding);
       this.#start.greeted?.(headers);
       return;
     }
-    // Unless these are the last, the response is not gRPC, and a page of HTML may follow.
+    // These are either trailers or a non-gRPC response, whose body (often HTML) we cancel.
     this.#finish(endOfHeaders(headers), isLast ? undefined : H2_CODE.cancel);
   }
 
@@ -151,19 +157,19 @@ export class OutgoingCall implements StreamListener {
 
   expired(): void {
     if (this.#isOver) return;
-    this.#finish(endedHere("DEADLINE_EXCEEDED", "Deadline exceeded"), H2_CODE.cancel);
+    this.#finish(localStatus("DEADLINE_EXCEEDED", "Deadline exceeded"), H2_CODE.cancel);
   }
 
   broken(how: BrokenStream): void {
     this.#stream = undefined;
     if (this.#isOver) return;
-    if (how.isUntouched && this.#said !== undefined) this.#way.again(this);
-    else this.#finish(endOfBroken(how));
+    if (how.isUntouched && this.#buffered !== undefined) this.#owner.again(this);
+    else this.#finish(statusOfReset(how));
   }
 
   #headers(): HeaderFields {
     const { path, headers = {} } = this.#start;
-    const { scheme, authority } = this.#way;
+    const { scheme, authority } = this.#owner;
     const fields: [string, string][] = [
       [":method", "POST"],
       [":scheme", scheme],
@@ -179,30 +185,30 @@ export class OutgoingCall implements StreamListener {
     return fields;
   }
 
-  #write(stream: Http2Stream, said: Said): void {
-    const { message, isLast, taken } = said;
-    // Told once, also if the call has to begin again.
-    said.taken = undefined;
+  #write(stream: Http2Stream, entry: BufferedMessage): void {
+    const { message, isLast, taken } = entry;
+    // Call `taken` only once, even if the call is retried.
+    entry.taken = undefined;
     stream.send([message], taken, isLast);
   }
 
   /** Ends the call. The listener first receives the messages that have arrived. */
   #finish(end: CallEnd, code?: (typeof H2_CODE)["cancel"]): void {
-    this.#letGo(code);
+    this.#release(code);
     this.#end = end;
     if (this.#reader === undefined) this.#listener.ended(end);
     else this.#reader.close();
   }
 
   #report(end: CallEnd): void {
-    if (!this.#isOver) this.#letGo(H2_CODE.cancel);
+    if (!this.#isOver) this.#release(H2_CODE.cancel);
     this.#listener.ended(end);
   }
 
-  #letGo(code: (typeof H2_CODE)["cancel"] | undefined): void {
+  #release(code: (typeof H2_CODE)["cancel"] | undefined): void {
     this.#isOver = true;
     this.#timer?.cancel();
-    this.#said = undefined;
+    this.#buffered = undefined;
     const stream = this.#stream;
     this.#stream = undefined;
     if (stream !== undefined) {
@@ -210,11 +216,11 @@ export class OutgoingCall implements StreamListener {
       if (code === undefined) stream.leave();
       else stream.reset(code);
     }
-    this.#way.forget(this);
+    this.#owner.forget(this);
   }
 }
 
-/** In eight digits at most. */
+/** Formats `grpc-timeout`, which allows at most eight digits. */
 function timeoutText(ms: number): string {
   const whole = Math.max(1, Math.ceil(ms));
   return whole < 100_000_000 ? `${whole}m` : `${Math.ceil(whole / 1_000)}S`;

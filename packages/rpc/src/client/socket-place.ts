@@ -3,8 +3,8 @@ import { lstatSync, readFileSync } from "node:fs";
 const scheme = "unix:";
 
 /**
- * Where the socket of an endpoint `unix:PATH` is now. Some directories can hold none; there a file at PATH
- * names one, and each process that listens writes it anew.
+ * Resolves a `unix:PATH` endpoint. In directories that cannot hold a socket, PATH is a regular file
+ * with the real socket path, which each new listener rewrites.
  * @internal
  */
 export function socketPlace(endpoint: string): string {
@@ -13,7 +13,7 @@ export function socketPlace(endpoint: string): string {
     if (!lstatSync(path).isFile()) return endpoint;
     return scheme + (readFileSync(path, "utf8").trimEnd() || path);
   } catch {
-    // Nobody listens at the moment, which the attempt to connect tells.
+    // No process is listening right now. The connection attempt will report that.
     return endpoint;
   }
 }

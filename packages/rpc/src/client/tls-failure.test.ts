@@ -16,14 +16,14 @@ describe("tlsFailure", () => {
     ["Error: unable to verify the first certificate", "(--ca)"],
     ["Error: SSL alert number 116", "(--cert, --key)"],
     ["read ECONNRESET", "(--cert, --key)"],
-  ])("says what to do about %j", (reason, wayOut) => {
+  ])("suggests a fix for %j", (reason, wayOut) => {
     const line = tlsFailure(told(reason));
     expect(line).toContain(wayOut);
     expect(line).toMatch(/^(?!Error).*[^\s].*$/);
     expect(line).not.toMatch(/Resolution note|0A00010B|ssl\.c/);
   });
 
-  it("tells what it does not know as it is, and of nothing nothing", () => {
+  it("passes unknown reasons through and returns undefined if there is none", () => {
     expect(tlsFailure(told("connect ECONNREFUSED 127.0.0.1:1"))).toBe(
       "connect ECONNREFUSED 127.0.0.1:1",
     );

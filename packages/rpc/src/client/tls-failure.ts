@@ -1,7 +1,7 @@
 import { lastError } from "./no-connection.js";
 
-/** Known reasons of a broken handshake, and what can be done about each. The first that fits counts. */
-const waysOut: readonly (readonly [RegExp, string])[] = [
+/** Known TLS handshake errors and their fixes. The first match wins. */
+const hints: readonly (readonly [RegExp, string])[] = [
   [/wrong version number|packet length too long/i, "does the node use TLS?"],
   [/altnames/i, "set serverName (--server-name)"],
   [/expired/i, "renew the node's certificate"],
@@ -21,14 +21,14 @@ const waysOut: readonly (readonly [RegExp, string])[] = [
  */
 export function connectFailure(details: string): string {
   const text = lastError(details);
-  // OpenSSL packs its reason in numbers, functions and source files.
+  // OpenSSL wraps the reason in error numbers, function names and source locations.
   return /^[0-9A-F]+:error:[0-9A-F]+:[^:]*:[^:]*:([^:]+)/.exec(text)?.[1] ?? text;
 }
 
-/** Why a connection over TLS did not come about, as the gRPC library told it, in one line. */
+/** Describes a TLS connection failure in one line, with a suggested fix if one is known. */
 export function tlsFailure(details: string): string | undefined {
   const line = connectFailure(details);
   if (line === "") return undefined;
-  const wayOut = waysOut.find(([pattern]) => pattern.test(line))?.[1];
-  return wayOut === undefined ? line : `${line}; ${wayOut}`;
+  const hint = hints.find(([pattern]) => pattern.test(line))?.[1];
+  return hint === undefined ? line : `${line}; ${hint}`;
 }

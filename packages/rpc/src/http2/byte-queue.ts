@@ -1,9 +1,9 @@
-/** Shorter parts are copied. A view would keep its whole socket read alive, which can be 64 KiB for one byte. */
+/** Shorter parts are copied, since a view would retain its whole read buffer (up to 64 KiB). */
 const viewBytesMin = 8 * 1024;
 const copyBlockBytesMax = 2 * viewBytesMin;
 
 /**
- * Buffers the parts of a body. Its memory stays proportional to its length, however small the parts are.
+ * Buffers the parts of a body. Memory use stays proportional to the length, even with tiny parts.
  * @internal
  */
 export class ByteQueue {
@@ -27,14 +27,14 @@ export class ByteQueue {
     this.#block = undefined;
   }
 
-  /** Puts `part` ahead of all other bytes. */
+  /** Prepends `part` to the queue. */
   unshift(part: Buffer): void {
     const rest = this.take(Buffer.allocUnsafe(this.#length));
     this.push(part);
     this.push(rest);
   }
 
-  /** Fills `target` with the oldest bytes, and returns it. The queue must hold that many. */
+  /** Moves the oldest bytes into `target` and returns it. The queue must hold enough to fill it. */
   take(target: Buffer): Buffer {
     let filled = 0;
     let used = 0;
@@ -68,7 +68,7 @@ export class ByteQueue {
       this.#pieces[last] = this.#block.subarray(0, filled + part.length);
       return;
     }
-    // The block grows with the queue, so that neither wasted space nor the number of pieces gets large.
+    // The block size grows with the queue, which bounds both wasted space and the number of pieces.
     this.#block = Buffer.allocUnsafe(Math.min(this.#length, copyBlockBytesMax));
     part.copy(this.#block);
     this.#pieces.push(this.#block.subarray(0, part.length));

@@ -2,7 +2,10 @@ import { ConnectionFault, protocolFault, sizeFault } from "./connection-fault.js
 import { FLAG, FRAME, H2_CODE, WINDOW_BYTES_MAX } from "./frame-types.js";
 import { withoutPadding } from "./padding.js";
 
-/** Entries in one SETTINGS frame. Each may cost a pass over all streams, and only six are defined. */
+/**
+ * Maximum entries per SETTINGS frame. Each may cost a pass over all streams, and only six are
+ * defined.
+ */
 const settingsMax = 32;
 
 /**
@@ -15,7 +18,7 @@ export function checkFrame(type: number, flags: number, id: number, payload: Buf
     case FRAME.headers:
       if ((id & 1) === 0) throw protocolFault(`HEADERS on stream ${id}`);
       if ((flags & FLAG.priority) === 0) return;
-      // Proves that the payload is long enough to hold a priority.
+      // Throws unless the payload is long enough to hold the priority fields.
       withoutPadding(payload, flags, true);
       return checkPriority(id, payload, (flags & FLAG.padded) === 0 ? 0 : 1);
     case FRAME.priority:
@@ -27,17 +30,17 @@ export function checkFrame(type: number, flags: number, id: number, payload: Buf
     case FRAME.settings:
       return checkSettings(flags, id, payload);
     case FRAME.ping:
-      if (id !== 0) throw protocolFault("PING on a stream");
+      if (id !== 0) throw protocolFault("PING with a nonzero stream id");
       if (payload.length !== 8) throw sizeFault("PING");
       return;
     case FRAME.goaway:
-      if (id !== 0) throw protocolFault("GOAWAY on a stream");
+      if (id !== 0) throw protocolFault("GOAWAY with a nonzero stream id");
       if (payload.length < 8) throw sizeFault("GOAWAY");
       return;
     case FRAME.windowUpdate:
       if (payload.length !== 4) throw sizeFault("WINDOW_UPDATE");
       if ((payload.readUInt32BE(0) & WINDOW_BYTES_MAX) === 0)
-        throw protocolFault("WINDOW_UPDATE of 0");
+        throw protocolFault("WINDOW_UPDATE with an increment of 0");
       return;
     case FRAME.pushPromise:
       throw protocolFault("PUSH_PROMISE is not allowed");
@@ -54,7 +57,7 @@ function checkPriority(id: number, payload: Buffer, at: number): void {
 }
 
 function checkSettings(flags: number, id: number, { length }: Buffer): void {
-  if (id !== 0) throw protocolFault("SETTINGS on a stream");
+  if (id !== 0) throw protocolFault("SETTINGS with a nonzero stream id");
   if ((flags & FLAG.ack) === 0 ? length % 6 !== 0 : length > 0) throw sizeFault("SETTINGS");
   if (length > 6 * settingsMax) {
     throw new ConnectionFault(H2_CODE.enhanceYourCalm, `more than ${settingsMax} settings`);

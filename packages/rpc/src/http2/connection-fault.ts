@@ -4,7 +4,7 @@ import { H2_CODE, type H2Code } from "./frame-types.js";
 type FaultCode = Exclude<H2Code, typeof H2_CODE.internalError>;
 
 /**
- * The other end broke the protocol, or a bound: the whole connection ends.
+ * A connection error (RFC 9113, section 5.4.1): the peer violated the protocol or a limit.
  * @internal
  */
 export class ConnectionFault extends Error {
@@ -22,10 +22,10 @@ export function protocolFault(message: string): ConnectionFault {
 }
 
 export function sizeFault(frame: string): ConnectionFault {
-  return new ConnectionFault(H2_CODE.frameSizeError, `${frame} of a wrong size`);
+  return new ConnectionFault(H2_CODE.frameSizeError, `invalid ${frame} frame size`);
 }
 
-/** One end has sent more than it may, or lets the other send more than can be. */
+/** Returns the error for a peer that exceeded a flow-control window or made one overflow. */
 export function windowFault(): ConnectionFault {
-  return new ConnectionFault(H2_CODE.flowControlError, "the window of flow control is exceeded");
+  return new ConnectionFault(H2_CODE.flowControlError, "flow-control window exceeded");
 }

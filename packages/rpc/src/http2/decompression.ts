@@ -2,7 +2,10 @@ import { gunzip, inflate } from "node:zlib";
 
 type Decompress = typeof gunzip;
 
-/** The supported values of `grpc-encoding`, besides `identity`. A map, because the peer chooses the name. */
+/**
+ * The supported `grpc-encoding` values besides `identity`. A Map, because the name is untrusted
+ * input.
+ */
 export const DECOMPRESSORS: ReadonlyMap<string, Decompress> = new Map([
   ["deflate", inflate],
   ["gzip", gunzip],
@@ -14,16 +17,19 @@ export const DECOMPRESSORS: ReadonlyMap<string, Decompress> = new Map([
  */
 export const ACCEPTED_ENCODINGS: readonly string[] = ["identity", ...DECOMPRESSORS.keys()];
 
-/** Starts one decompression, and calls `done` when it has finished or turned out to be unnecessary. */
+/** Starts one decompression, and calls `done` when it finishes or is skipped. */
 type Job = (done: () => void) => void;
 
 /** The thread pool has four threads. The log needs one of them, and password checks another. */
 const runningMax = 2;
-/** Each stream queues at most one job, so the limits on connections and calls bound this. */
+/** Each stream queues at most one job, so the connection and call limits bound these queues. */
 const queues = new Map<object, Job[]>();
 let running = 0;
 
-/** Runs `job` when the thread pool has capacity. Connections take turns, so one cannot starve the others. */
+/**
+ * Runs `job` when the thread pool has capacity. Connections are served round-robin to prevent
+ * starvation.
+ */
 export function queueDecompression(connection: object, job: Job): void {
   const queue = queues.get(connection);
   if (queue === undefined) queues.set(connection, [job]);
@@ -44,6 +50,6 @@ function startJobs(): void {
 
 function finished(): void {
   running -= 1;
-  // Not directly: a long queue of canceled jobs would overflow the stack.
+  // Defer, because a long queue of canceled jobs would overflow the stack.
   queueMicrotask(startJobs);
 }

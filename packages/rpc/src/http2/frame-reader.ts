@@ -1,11 +1,11 @@
 import { ConnectionFault } from "./connection-fault.js";
 import { FRAME_HEADER_BYTES, FRAME_PAYLOAD_BYTES, H2_CODE } from "./frame-types.js";
 
-/** Told of each frame. The payload is a view of what arrived, which does not change. */
+/** Called for each frame. The payload is a view of the received bytes, which are never modified. */
 export type FrameListener = (type: number, flags: number, stream: number, payload: Buffer) => void;
 
 /**
- * Cuts what arrives on a connection into frames. Copies only those that arrive in pieces.
+ * Splits a connection's byte stream into frames. Copies only frames that span several chunks.
  * @internal
  */
 export class FrameReader {
@@ -13,7 +13,7 @@ export class FrameReader {
   #pieces: Buffer[] = [];
   /** Bytes in `#pieces`. */
   #have = 0;
-  /** Bytes that the frame in `#pieces` has, or only its header while that is not complete. */
+  /** The size of the partial frame, or of a frame header until the header is complete. */
   #need = FRAME_HEADER_BYTES;
   #isStopped = false;
 
@@ -22,10 +22,10 @@ export class FrameReader {
   }
 
   /**
-   * Reads the frames of `chunk`. If `mustWait` says so between two of them, it returns the rest, which has to
-   * be pushed before anything else.
+   * Parses the frames in `chunk`. If `mustWait` returns true between frames, returns the unread
+   * rest, which the caller must push next.
    *
-   * @throws ConnectionFault for a frame that is larger than this node allows
+   * @throws ConnectionFault if a frame exceeds the maximum frame size
    */
   push(chunk: Buffer, mustWait?: () => boolean): Buffer | undefined {
     let at = this.#have === 0 ? 0 : this.#complete(chunk);
@@ -44,13 +44,13 @@ export class FrameReader {
     return undefined;
   }
 
-  /** Nothing is read any more, also of the chunk in hand. */
+  /** Stops parsing, even in the middle of the current chunk. */
   stop(): void {
     this.#isStopped = true;
     this.#pieces = [];
   }
 
-  /** Ends the frame that has begun; returns where the next one starts. */
+  /** Continues the partial frame and returns the offset of the next one. */
   #complete(chunk: Buffer): number {
     let at = 0;
     for (;;) {
@@ -85,6 +85,6 @@ function frameBytes(bytes: Buffer, at: number): number {
   if (payload <= FRAME_PAYLOAD_BYTES) return FRAME_HEADER_BYTES + payload;
   throw new ConnectionFault(
     H2_CODE.frameSizeError,
-    `a frame of ${payload} bytes, ${FRAME_PAYLOAD_BYTES} are allowed`,
+    `frame of ${payload} bytes exceeds the limit of ${FRAME_PAYLOAD_BYTES}`,
   );
 }

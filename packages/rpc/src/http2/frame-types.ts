@@ -1,5 +1,5 @@
 /**
- * Types of frames (RFC 9113, section 6).
+ * Frame types (RFC 9113, section 6).
  * @internal
  */
 export const FRAME = {
@@ -15,11 +15,11 @@ export const FRAME = {
   continuation: 9,
 } as const;
 
-/** Flags of frames. The same bit means different things in different types. */
+/** Frame flags. A bit's meaning depends on the frame type. */
 export const FLAG = { endStream: 1, ack: 1, endHeaders: 4, padded: 8, priority: 32 } as const;
 
 /**
- * What a stream or a connection is ended with (RFC 9113, section 7).
+ * Error codes for RST_STREAM and GOAWAY (RFC 9113, section 7).
  * @internal
  */
 export const H2_CODE = {
@@ -36,13 +36,13 @@ export const H2_CODE = {
 } as const;
 
 /**
- * One of `H2_CODE`.
+ * An HTTP/2 error code.
  * @internal
  */
 export type H2Code = (typeof H2_CODE)[keyof typeof H2_CODE];
 
 /**
- * What one end tells the other of itself (RFC 9113, section 6.5.2).
+ * SETTINGS identifiers (RFC 9113, section 6.5.2).
  * @internal
  */
 export const SETTING = {
@@ -55,7 +55,7 @@ export const SETTING = {
 } as const;
 
 export const FRAME_HEADER_BYTES = 9;
-/** The size of frames that everybody takes, and the largest that this node asks for. */
+/** The default SETTINGS_MAX_FRAME_SIZE, which every peer supports. We never advertise more. */
 export const FRAME_PAYLOAD_BYTES = 16_384;
 export const WINDOW_BYTES_DEFAULT = 65_535;
 export const WINDOW_BYTES_MAX = 2 ** 31 - 1;

@@ -5,7 +5,7 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { FRAME } from "./frame-types.js";
 import { FrameWriter } from "./frame-writer.js";
 
-it("writes all frames of a turn at once, in order, and large parts as they are", async () => {
+it("flushes the frames of one event-loop iteration together, without copying large payloads", async () => {
   const socket = new PassThrough();
   const written: Buffer[] = [];
   socket.on("data", (chunk: Buffer) => written.push(chunk));
@@ -24,7 +24,7 @@ it("writes all frames of a turn at once, in order, and large parts as they are",
   expect(written).toHaveLength(3);
 });
 
-it("says nothing behind the end, which would break off what is on its way", async () => {
+it("does not write after the socket has ended, which would drop pending data", async () => {
   const socket = new PassThrough();
   const errors: unknown[] = [];
   socket.on("error", (error) => errors.push(error));
@@ -39,7 +39,7 @@ it("says nothing behind the end, which would break off what is on its way", asyn
   expect(socket.read()).toHaveLength(17);
 });
 
-it("lets a frame that is in no hurry leave with the next one, or by itself if none comes", async () => {
+it("sends a deferred frame with the next write, or alone after a delay", async () => {
   const socket = new PassThrough();
   const written: number[] = [];
   socket.on("data", (chunk: Buffer) => written.push(chunk.length));
@@ -59,7 +59,7 @@ it("lets a frame that is in no hurry leave with the next one, or by itself if no
   expect(written).toEqual([17 + 13, 17]);
 });
 
-it("writes frames that are in a hurry before the turn has ended, behind those that wait", async () => {
+it("flushes urgent frames immediately, after those already queued", async () => {
   const socket = new PassThrough();
   const write = vi.spyOn(socket, "write");
   const written = () => write.mock.calls.map(([chunk]) => Buffer.from(chunk).toString("hex"));

@@ -10,50 +10,58 @@ import {
 import { MESSAGE_PREFIX_BYTES } from "./message-reader.js";
 import { quietTimer } from "./timers.js";
 
-/** Longer pieces are handed over as they are; below that a copy is cheaper than another piece. */
+/**
+ * Larger pieces are written without copying. Below this size, a copy is cheaper than another chunk.
+ */
 const pieceCopiedBytesMax = 2_048;
-/** A connection's first slab, and its largest: each is twice as large as the one before. */
+/** Initial and maximum slab size. Each new slab is twice as large as the last. */
 const slabBytesMin = pieceCopiedBytesMax;
 const slabBytesMax = 32 * 1024;
-/** With more than this waiting for the socket, answers wait in their streams, where they are counted. */
+/**
+ * Once the socket buffer is this large, data stays queued in its streams, where it is accounted
+ * for.
+ */
 const socketBytesMax = 256 * 1024;
-/** How long a frame that is in no hurry waits for others to leave with. */
-const alongMs = 10;
+/** How long a deferred frame waits to piggyback on another write. */
+const deferMs = 10;
 
-/** Collects the frames of one turn of the event loop, and writes them at once. */
+/** Batches the frames of one event-loop iteration into a single write. */
 export class FrameWriter {
   readonly #socket: Socket;
   readonly #guard: (work: () => void) => void;
   #chunks: Uint8Array[] = [];
-  /** Small frames stand here one after the other. Never written to twice; `#reserve` may put another in its place. */
+  /**
+   * Small frames are packed into this buffer. It is never overwritten; `#reserve` replaces it when
+   * full.
+   */
   #slab = Buffer.alloc(0);
-  /** The part of the slab that this turn's newest frames fill, not yet among the chunks. */
+  /** The range of the slab that has been filled but not yet added to the chunks. */
   #from = 0;
   #to = 0;
   #bytes = 0;
   #taken: (() => void)[] = [];
   #isScheduled = false;
-  #isHurried = false;
-  #along: Timer | undefined;
+  #flushesSoon = false;
+  #deferTimer: Timer | undefined;
   readonly #flush = (): void => this.flush();
 
-  /** `guard` runs the callbacks of `whenTaken`. */
+  /** `guard` wraps the callbacks of `whenTaken`. */
   constructor(socket: Socket, guard = (work: () => void): void => work()) {
     this.#socket = socket;
     this.#guard = guard;
   }
 
-  /** Whether answers should wait until the socket has room. */
+  /** Whether streams should wait for the socket to drain. */
   get isFull(): boolean {
     return this.waitingBytes >= socketBytesMax;
   }
 
-  /** What the other end has not taken. */
+  /** Bytes buffered here and in the socket. */
   get waitingBytes(): number {
     return this.#bytes + this.#socket.writableLength;
   }
 
-  /** Begins a frame, whose payload follows. */
+  /** Writes a frame header. The caller must write the payload next. */
   begin(type: number, flags: number, stream: number, payloadBytes: number): void {
     const at = this.#reserve(FRAME_HEADER_BYTES);
     const slab = this.#slab;
@@ -65,7 +73,10 @@ export class FrameWriter {
     slab.writeUInt32BE(stream, at + 5);
   }
 
-  /** A frame with one whole message of gRPC, which has `bytes` in these pieces and must not change any more. */
+  /**
+   * Writes a DATA frame with one whole gRPC message of `bytes` bytes. The pieces must not be
+   * modified afterwards.
+   */
   message(flags: number, stream: number, pieces: readonly Uint8Array[], bytes: number): void {
     this.begin(FRAME.data, flags, stream, MESSAGE_PREFIX_BYTES + bytes);
     const at = this.#reserve(MESSAGE_PREFIX_BYTES);
@@ -74,22 +85,22 @@ export class FrameWriter {
     for (const piece of pieces) this.bytes(piece);
   }
 
-  /** What was written, and what follows until then, leaves when the callback that is running has ended. */
+  /** Flushes on the next tick instead of at the end of the event-loop iteration. */
   flushSoon(): void {
-    if (this.#isHurried) return;
-    this.#isHurried = true;
+    if (this.#flushesSoon) return;
+    this.#flushesSoon = true;
     this.#isScheduled = true;
     process.nextTick(this.#flush);
   }
 
-  /** Calls `write`, and has its frames leave at once, behind those that wait. */
+  /** Calls `write`, then flushes all pending frames immediately. */
   flushAfter(write: () => void): void {
     this.#isScheduled = true;
     write();
     this.flush();
   }
 
-  /** Part of a payload, which must not change any more. */
+  /** Appends payload bytes, which must not be modified afterwards. */
   bytes(part: Uint8Array): void {
     if (part.length <= pieceCopiedBytesMax) {
       const at = this.#reserve(part.length);
@@ -101,7 +112,7 @@ export class FrameWriter {
     this.#bytes += part.length;
   }
 
-  /** A frame with a payload of one or two numbers. */
+  /** Writes a frame whose payload is one or two 32-bit integers. */
   numbers(type: number, flags: number, stream: number, ...values: readonly number[]): void {
     this.begin(type, flags, stream, 4 * values.length);
     for (const value of values) {
@@ -110,25 +121,25 @@ export class FrameWriter {
     }
   }
 
-  /** A whole frame. */
+  /** Writes a complete frame. */
   frame(type: number, flags: number, stream: number, payload: Uint8Array): void {
     this.begin(type, flags, stream, payload.length);
     this.bytes(payload);
   }
 
-  /** A frame that is not worth a write of its own: it leaves with the next one that is, or a moment later. */
+  /** Writes a low-priority frame, which is sent with the next flush or after a short delay. */
   frameAlong(type: number, flags: number, stream: number, payload: Uint8Array): void {
     const wasScheduled = this.#isScheduled;
     this.#isScheduled = true;
     this.frame(type, flags, stream, payload);
     this.#isScheduled = wasScheduled;
-    this.#along ??= quietTimer(alongMs, () => {
-      this.#along = undefined;
+    this.#deferTimer ??= quietTimer(deferMs, () => {
+      this.#deferTimer = undefined;
       this.flush();
     });
   }
 
-  /** A block of headers, in as many frames as it takes. */
+  /** Writes a field block as HEADERS, plus CONTINUATION frames if needed. */
   headers(stream: number, block: Uint8Array, isLast: boolean): void {
     const isSmall = block.length <= FRAME_PAYLOAD_BYTES;
     let at = 0;
@@ -145,14 +156,14 @@ export class FrameWriter {
     this.numbers(FRAME.rstStream, 0, stream, code);
   }
 
-  /** Calls back when the socket has taken everything up to here. */
+  /** Calls `taken` once everything written so far has been flushed to the socket. */
   whenTaken(taken: () => void): void {
     this.#taken.push(taken);
   }
 
   flush(): void {
     this.#isScheduled = false;
-    this.#isHurried = false;
+    this.#flushesSoon = false;
     this.#closePart();
     const chunks = this.#chunks;
     if (chunks.length === 0) return;
@@ -160,7 +171,7 @@ export class FrameWriter {
     this.#chunks = [];
     this.#taken = [];
     this.#bytes = 0;
-    // Whoever writes behind the end breaks the connection, and what is still on its way is lost.
+    // A write after `end` would destroy the socket and lose data that is still buffered.
     if (!this.#socket.writable) return;
     const last = chunks.length - 1;
     if (last > 0) this.#socket.cork();

@@ -4,50 +4,50 @@
  */
 export type HeaderFields = readonly (readonly [name: string, value: string])[];
 
-interface Remembered {
+interface TableEntry {
   readonly text: string;
   readonly bytes: number;
 }
 
 const fieldOverheadBytes = 32;
 const tableBytesDefault = 4_096;
-/** The static table ends here; what was remembered last comes next. */
+/** The size of the static table. Dynamic entries follow it, newest first. */
 const staticFields = 61;
 
-/** Number 8 of the static table. */
+/** Static table entry 8, `:status: 200`. */
 const statusOk = Buffer.of(0x88);
-/** Not to be remembered, and to be remembered, with a name of its own. */
+/** Prefixes for a literal field with a new name, without and with incremental indexing. */
 const literal = Buffer.of(0x00);
-const remembered = Buffer.of(0x40);
+const literalIndexed = Buffer.of(0x40);
 const notPrintable = /[^\x20-\x7e]/g;
 
 /**
- * Encodes the headers of one connection, in the order in which they are sent (RFC 7541), without Huffman codes.
- * Fields that come again take a byte or two, as the other end remembers them. Values that no header may have
- * get question marks.
+ * The HPACK encoder (RFC 7541) for one connection, without Huffman coding. Blocks must be sent in
+ * the order encoded. Repeated fields are indexed and take a byte or two. Invalid characters in
+ * values are replaced with question marks.
  * @internal
  */
 export class HeaderEncoder {
   readonly #isRepeated: (name: string, value: string) => boolean;
-  /** The newest last. */
-  readonly #table: Remembered[] = [];
+  /** The dynamic table, oldest entry first. */
+  readonly #table: TableEntry[] = [];
   #usedBytes = 0;
   #tableBytes = tableBytesDefault;
-  /** Whether the other end has yet to hear that this one goes by its smaller table. */
-  #owesSize = false;
-  /** Blocks of frozen lists, which are sent again and again, as long as the table stays as it is. */
+  /** Whether the next block must start with a dynamic table size update. */
+  #needsSizeUpdate = false;
+  /** Caches the encoded blocks of frozen field lists until the dynamic table changes. */
   #blocks = new WeakMap<HeaderFields, Buffer>();
 
-  /** `isRepeated`: whether a field will probably be sent again. */
+  /** `isRepeated` says whether a field is likely to be sent again, and so is worth indexing. */
   constructor(isRepeated: (name: string, value: string) => boolean) {
     this.#isRepeated = isRepeated;
   }
 
-  /** The other end has told how large its table may be. A smaller one is never enlarged again. */
+  /** Applies the peer's SETTINGS_HEADER_TABLE_SIZE. The table only ever shrinks. */
   limit(tableBytes: number): void {
     if (tableBytes >= this.#tableBytes) return;
     this.#tableBytes = tableBytes;
-    this.#owesSize = true;
+    this.#needsSizeUpdate = true;
     this.#changed();
     this.#evict(0);
   }
@@ -57,9 +57,9 @@ export class HeaderEncoder {
     if (known !== undefined) return known;
     const before = this.#blocks;
     const parts: Buffer[] = [];
-    if (this.#owesSize) {
+    if (this.#needsSizeUpdate) {
       parts.push(integer(0x20, 5, this.#tableBytes));
-      this.#owesSize = false;
+      this.#needsSizeUpdate = false;
       this.#changed();
     }
     for (const [name, value] of fields) parts.push(...this.#field(name, value));
@@ -81,11 +81,11 @@ export class HeaderEncoder {
       this.#table.push({ text, bytes });
       this.#usedBytes += bytes;
     }
-    const kind = isKept ? remembered : literal;
+    const kind = isKept ? literalIndexed : literal;
     return [kind, string(name), string(value.replace(notPrintable, "?"))];
   }
 
-  /** Makes room as the other end does. */
+  /** Evicts the oldest entries to fit `bytes`, mirroring the peer's decoder. */
   #evict(bytes: number): void {
     while (this.#usedBytes + bytes > this.#tableBytes && this.#table.length > 0) {
       this.#usedBytes -= this.#table.shift()!.bytes;
@@ -102,7 +102,7 @@ function string(text: string): Buffer {
   return Buffer.concat([integer(0, 7, bytes.length), bytes]);
 }
 
-/** In the lower bits of a byte that begins with `first`, and seven more bits in each byte behind it. */
+/** Encodes an HPACK integer (RFC 7541, section 5.1). `first` holds the bits above the prefix. */
 function integer(first: number, prefixBits: number, value: number): Buffer {
   const most = (1 << prefixBits) - 1;
   if (value < most) return Buffer.of(first | value);

@@ -4,11 +4,11 @@ import type { HeaderField } from "./static-table.js";
 const none: readonly never[] = [];
 
 /**
- * The headers or trailers of a call, as they arrived. Immutable, as calls with the same ones share a list.
+ * Received headers or trailers. Immutable, because calls with identical headers share an instance.
  * @internal
  */
 export class HeaderList implements ReceivedHeaders {
-  /** Whether there were more than this end takes; the fields are then incomplete. */
+  /** Whether the list exceeded our size limit, in which case some fields are missing. */
   readonly isTooLarge: boolean;
   readonly #fields: readonly HeaderField[];
 
@@ -21,13 +21,13 @@ export class HeaderList implements ReceivedHeaders {
     return this.#fields.every(({ name, isMalformed }) => !isMalformed && !name.startsWith(":"));
   }
 
-  /** The first value of that name; empty if there is none. */
+  /** Returns the first value for `name`, or an empty string. */
   first(name: string): string {
     for (const field of this.#fields) if (field.name === name) return field.value;
     return "";
   }
 
-  /** Names that end in `-bin` have bytes. */
+  /** Returns all values for `name`. Values of `-bin` headers are decoded to bytes. */
   get(name: string): readonly (string | Uint8Array)[] {
     let values: (string | Uint8Array)[] | undefined;
     for (const field of this.#fields) {

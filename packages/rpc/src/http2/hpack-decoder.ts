@@ -4,31 +4,34 @@ import type { HeaderList } from "./header-list.js";
 import { decodeHuffman } from "./huffman.js";
 import { type HeaderField, STATIC_TABLE } from "./static-table.js";
 
-/** What a field counts for besides its text, in the table and in a list (RFC 7541, section 4.1). */
+/**
+ * The overhead added to each field's size in the table and in a header list (RFC 7541, section
+ * 4.1).
+ */
 const fieldOverheadBytes = 32;
-/** The size that both ends begin with. This node asks for no other. */
+/** The default dynamic table size. We never advertise another. */
 const tableBytesMax = 4_096;
-/** Blocks that are remembered while the table stays as it is. */
+/** Limits of the decoded-block cache, which is cleared when the dynamic table changes. */
 const blocksMax = 64;
 const blockBytesMax = 512;
-/** RFC 9113, section 8.2.1: visible ASCII without upper case, and a colon only at the start. */
+/** RFC 9113, section 8.2.1: visible ASCII without uppercase, and a colon only at the start. */
 const validName = /^:?[!-9;-@[-~]+$/;
 const invalidInValue = /[\0\r\n]/;
 
 /**
- * Decodes the headers of one connection, in the order in which they arrive (RFC 7541). Clients repeat the same
- * block for call after call, so blocks that leave the table alone are remembered.
+ * The HPACK decoder (RFC 7541) for one connection. Blocks must be decoded in arrival order. Clients
+ * repeat the same block for many calls, so blocks that do not modify the dynamic table are cached.
  * @internal
  */
 export class HpackDecoder<Headers extends HeaderList = HeaderList> {
   readonly #listBytesMax: number;
   readonly #listOf: (fields: readonly HeaderField[], isTooLarge: boolean) => Headers;
-  /** The newest last. */
+  /** The dynamic table, oldest entry first. */
   #table: HeaderField[] = [];
   #tableBytes = 0;
   #tableLimit = tableBytesMax;
   readonly #blocks = new Map<string, Headers>();
-  /** The block before, if it was one of those: to compare it costs less than to look it up. */
+  /** The previous block, if it was cached. Comparing against it is cheaper than a lookup. */
   #last: { readonly key: string; readonly headers: Headers } | undefined;
   #bytes: Buffer = Buffer.alloc(0);
   #at = 0;
@@ -41,7 +44,7 @@ export class HpackDecoder<Headers extends HeaderList = HeaderList> {
     this.#listOf = listOf;
   }
 
-  /** @throws ConnectionFault for a block that cannot be decoded: the table is lost, and so is the connection */
+  /** @throws ConnectionFault for an invalid block, which leaves the dynamic table unusable */
   decode(block: Buffer): Headers {
     const last = this.#last;
     if (last !== undefined && isText(block, last.key)) return last.headers;
@@ -61,17 +64,18 @@ export class HpackDecoder<Headers extends HeaderList = HeaderList> {
     while (this.#at < block.length) {
       const first = block[this.#at]!;
       const field = this.#next(first);
-      // All but indexed fields, and those that are not to be remembered.
+      // Only literals with incremental indexing and size updates modify the table.
       hasChangedTable ||= (first & 0xc0) === 0x40 || (first & 0xe0) === 0x20;
       if (field === undefined) {
-        if (listBytes > 0) throw broken("a table size update follows a field");
+        if (listBytes > 0) throw compressionError("table size update after a field");
         continue;
       }
       listBytes += sizeOf(field);
       if (listBytes <= this.#listBytesMax) fields.push(field);
       else if (field.name === "content-type") lateContentType = field;
     }
-    // Kept beyond the limit, because it decides in which form the request is refused.
+    // Keep `content-type` even beyond the limit, because it determines the format of the error
+    // response.
     if (lateContentType !== undefined) fields.push(lateContentType);
     const headers = this.#listOf(fields, listBytes > this.#listBytesMax);
     if (hasChangedTable) this.#blocks.clear();
@@ -79,17 +83,17 @@ export class HpackDecoder<Headers extends HeaderList = HeaderList> {
     return headers;
   }
 
-  /** `undefined` for a change of the table's size. */
+  /** Decodes the next field. Returns `undefined` for a dynamic table size update. */
   #next(first: number): HeaderField | undefined {
     if (first >= 0x80) return this.#field(this.#integer(7));
     if (first >= 0x40) {
       const field = this.#literal(6);
-      this.#remember(field);
+      this.#addToTable(field);
       return field;
     }
     if (first < 0x20) return this.#literal(4);
     const limit = this.#integer(5);
-    if (limit > tableBytesMax) throw broken(`a table of ${limit} bytes`);
+    if (limit > tableBytesMax) throw compressionError(`table size ${limit} exceeds the limit`);
     this.#tableLimit = limit;
     this.#evict();
     return undefined;
@@ -99,7 +103,7 @@ export class HpackDecoder<Headers extends HeaderList = HeaderList> {
     const index = this.#integer(prefixBits);
     const name = index === 0 ? this.#string() : this.#field(index).name;
     const value = this.#string();
-    // Checked here, so that a field in the table is checked only once.
+    // Validate here, so that an indexed field is validated only once.
     const isValid = validName.test(name) && !invalidInValue.test(value);
     return isValid ? { name, value } : { name, value, isMalformed: true };
   }
@@ -109,11 +113,11 @@ export class HpackDecoder<Headers extends HeaderList = HeaderList> {
       index <= STATIC_TABLE.length
         ? STATIC_TABLE[index - 1]
         : this.#table[this.#table.length - (index - STATIC_TABLE.length)];
-    if (field === undefined) throw broken(`field ${index}, which there is not`);
+    if (field === undefined) throw compressionError(`index ${index} is out of range`);
     return field;
   }
 
-  #remember(field: HeaderField): void {
+  #addToTable(field: HeaderField): void {
     this.#table.push(field);
     this.#tableBytes += sizeOf(field);
     this.#evict();
@@ -130,15 +134,15 @@ export class HpackDecoder<Headers extends HeaderList = HeaderList> {
     const length = this.#integer(7);
     const from = this.#at;
     const to = from + length;
-    if (to > this.#bytes.length) throw broken("a string beyond its end");
+    if (to > this.#bytes.length) throw compressionError("string extends past the end of the block");
     this.#at = to;
     if (!isHuffman) return this.#bytes.toString("latin1", from, to);
     const text = decodeHuffman(this.#bytes, from, to);
-    if (text === undefined) throw broken("a string that is no Huffman code");
+    if (text === undefined) throw compressionError("invalid Huffman encoding");
     return text;
   }
 
-  /** In the lower bits of the next byte, and in those behind it if they are all ones. */
+  /** Decodes an HPACK integer (RFC 7541, section 5.1). */
   #integer(prefixBits: number): number {
     const most = (1 << prefixBits) - 1;
     let value = this.#byte() & most;
@@ -148,12 +152,12 @@ export class HpackDecoder<Headers extends HeaderList = HeaderList> {
       value += (byte & 0x7f) << shift;
       if (byte < 0x80) return value;
     }
-    throw broken("a number that is too large");
+    throw compressionError("integer overflow");
   }
 
   #byte(): number {
     const byte = this.#bytes[this.#at++];
-    if (byte === undefined) throw broken("no more bytes where some must be");
+    if (byte === undefined) throw compressionError("unexpected end of block");
     return byte;
   }
 }
@@ -168,6 +172,6 @@ function sizeOf({ name, value }: HeaderField): number {
   return name.length + value.length + fieldOverheadBytes;
 }
 
-function broken(what: string): ConnectionFault {
-  return new ConnectionFault(H2_CODE.compressionError, `headers that cannot be read: ${what}`);
+function compressionError(what: string): ConnectionFault {
+  return new ConnectionFault(H2_CODE.compressionError, `HPACK decoding failed: ${what}`);
 }

@@ -19,7 +19,7 @@ import { HeaderEncoder, type HeaderFields } from "./header-encoder.js";
 import type { HeaderList } from "./header-list.js";
 import { HpackDecoder } from "./hpack-decoder.js";
 import type { BrokenStream, Http2Stream, StreamOwner } from "./http2-stream.js";
-import { OpenBlock, type WholeBlock } from "./open-block.js";
+import { type FieldBlock, FieldBlockAssembler } from "./open-block.js";
 import { withoutPadding } from "./padding.js";
 import { ReceiveWindow } from "./receive-window.js";
 import { Sending } from "./sending.js";
@@ -28,27 +28,30 @@ import { quietTimer } from "./timers.js";
 import { WINDOW_BYTES } from "./windows.js";
 
 /**
- * What the two ends of a connection do differently.
+ * The settings that differ between the client and server sides of a connection.
  * @internal
  */
 export interface ConnectionSides<Headers extends HeaderList> {
-  /** Bytes of the headers of one call. */
+  /** Maximum size of a received header list. */
   readonly headerBytesMax: number;
   readonly listOf: (fields: readonly HeaderField[], isTooLarge: boolean) => Headers;
-  /** Whether a field that is sent will probably be sent again. */
+  /** Whether an outgoing field is likely to be sent again, and so is worth indexing. */
   readonly isRepeated: (name: string, value: string) => boolean;
-  /** Reports an unexpected exception, for which the connection is closed. Must not throw. */
+  /** Reports an unexpected exception that is closing the connection. Must not throw. */
   readonly onError?: (error: unknown) => void;
 }
 
-/** Answers wait in their streams before this much waits for the socket: beyond are signs that nobody reads. */
-const unreadSignsMax = 2 * 1024 * 1024;
-/** From the last that is sent until the other end must have closed the connection. */
+/**
+ * Stream data is throttled well below this, so a larger backlog means that the peer is not reading
+ * our control frames.
+ */
+const controlBacklogBytesMax = 2 * 1024 * 1024;
+/** How long the peer has to close its side after we half-close. */
 const hangUpMs = 1_000;
 const empty = Buffer.alloc(0);
 
 /**
- * One end of a connection of HTTP/2 (RFC 9113): what is the same for whoever calls and whoever is called.
+ * The parts of an HTTP/2 connection (RFC 9113) that clients and servers share.
  * @internal
  */
 export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
@@ -61,28 +64,28 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   readonly #reader = new FrameReader((type, flags, id, payload) =>
     this.#frame(type, flags, id, payload),
   );
-  readonly #block: OpenBlock;
+  readonly #block: FieldBlockAssembler;
   readonly #decoder: HpackDecoder<Headers>;
   readonly #encoder: HeaderEncoder;
   readonly #onError: (error: unknown) => void;
   readonly #window: ReceiveWindow;
-  /** Frames of data that had left when the other end pinged last. */
+  /** The number of DATA frames sent as of the peer's last PING. */
   #framesAtPing = 0;
   #hasTheirSettings = false;
   #hasAcknowledged = false;
   #hangingUp: Timer | undefined;
-  /** Nothing is read any more; what was sent may still be on its way. */
+  /** True once we have stopped reading. Sent data may still be in transit. */
   protected isEnding = false;
-  /** When anything has come last. */
+  /** When bytes were last received. */
   heardMs = performance.now();
-  /** Questions that had to be answered at once, since somebody counted them last. */
+  /** PING frames received since the monitor last reset this counter. */
   pings = 0;
 
   constructor(socket: Socket, sides: ConnectionSides<Headers>) {
     const { headerBytesMax, listOf, isRepeated, onError = reportConnectionError } = sides;
     this.socket = socket;
     this.#onError = onError;
-    this.#block = new OpenBlock(headerBytesMax);
+    this.#block = new FieldBlockAssembler(headerBytesMax);
     this.#decoder = new HpackDecoder(headerBytesMax, listOf);
     this.#encoder = new HeaderEncoder(isRepeated);
     this.writer = new FrameWriter(socket, (work) => this.guard(work));
@@ -90,23 +93,23 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     this.#window = new ReceiveWindow(this.writer);
     socket.setNoDelay(true);
     socket.on("data", (chunk: Buffer) => this.#received(chunk));
-    socket.on("drain", () => this.guard(() => this.sending.goOn()));
+    socket.on("drain", () => this.guard(() => this.sending.pump()));
     socket.once("close", () => this.guard(() => this.#closed()));
   }
 
-  /** Whether both ends have told, and taken, their settings. */
+  /** Whether we have received the peer's SETTINGS and the peer has acknowledged ours. */
   get settingsAcked(): boolean {
     return this.#hasTheirSettings && this.#hasAcknowledged;
   }
 
-  /** Bytes that the other end has not taken. */
+  /** Bytes queued in the streams, the writer and the socket. */
   get unsentBytes(): number {
     let bytes = this.writer.waitingBytes;
     for (const stream of this.streams.values()) bytes += stream.unsentBytes;
     return bytes;
   }
 
-  /** Ends the connection now, and tells the other end why. */
+  /** Sends GOAWAY with `reason`, closes the connection and fails all streams. */
   end(code: H2Code, reason: string): void {
     if (this.isEnding) return;
     this.sendGoaway(code, reason);
@@ -136,7 +139,10 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     this.writer.numbers(FRAME.ping, 0, 0, 0, 0);
   }
 
-  /** Says that a message is arriving, where the other end would otherwise hear nothing for long, if one is. */
+  /**
+   * Sends WINDOW_UPDATE early if at least `bytesMin` bytes are owed, so that a peer sending a large
+   * message sees progress. Returns whether it did.
+   */
   flushWindowUpdate(bytesMin: number): boolean {
     return this.#window.flush(bytesMin);
   }
@@ -164,29 +170,31 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     this.sending.remove(stream);
   }
 
-  /** Bytes have arrived. Those that belong to frames go to `readFrames`, in their order. */
+  /** Handles received bytes. Implementations must pass frame data to `readFrames` in order. */
   protected abstract arrived(chunk: Buffer): void;
-  /** Headers that do not belong to an open stream. */
+  /** Handles HEADERS that open a new stream. */
   protected abstract opened(id: number, headers: Headers, isLast: boolean): void;
-  /** Whether a stream of this number was ever opened. */
+  /** Whether the stream with this id has left the idle state. */
   protected abstract isKnown(id: number): boolean;
-  /** The other end has broken off a stream. */
+  /** Handles RST_STREAM from the peer. */
   protected abstract broken(stream: Http2Stream, code: number): void;
   protected abstract closed(): void;
-  /** The newest stream of the other end that was taken up. */
+  /** The id of the last peer-initiated stream that we accepted, as reported in GOAWAY. */
   protected abstract get lastStream(): number;
 
-  /** DATA or HEADERS arrived for a stream that is closed. They may have crossed our reset. */
+  /**
+   * Handles DATA or HEADERS on a closed stream. They may have been sent before our reset arrived.
+   */
   protected lateFrame(_id: number, _type: number): void {
-    // A client ignores them.
+    // Clients ignore late frames.
   }
 
-  /** The peer broke the protocol on one stream. */
+  /** Handles a stream error (RFC 9113, section 5.4.2). */
   protected streamError(stream: Http2Stream, code: H2Code): void {
     stream.reset(code);
   }
 
-  /** The other end takes up no stream beyond `lastStream`. */
+  /** Handles GOAWAY. The peer will not process streams above `lastStream`. */
   protected onGoaway(lastStream: number): void {
     this.saidGoodbye(lastStream);
   }
@@ -218,12 +226,13 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     } else if (id === SETTING.enablePush) {
       if (value > 1) throw protocolFault(`SETTINGS_ENABLE_PUSH is ${value}, not 0 or 1`);
     } else if (id === SETTING.maxFrameSize) {
-      // Larger frames than all have to take would only keep other streams waiting.
-      if (value < FRAME_PAYLOAD_BYTES || value > 0xff_ffff) throw protocolFault("that frame size");
+      // Validate but ignore the value: larger frames would only delay other streams.
+      if (value < FRAME_PAYLOAD_BYTES || value > 0xff_ffff)
+        throw protocolFault("SETTINGS_MAX_FRAME_SIZE is out of range");
     }
   }
 
-  /** Tells the other end what holds for it. */
+  /** Sends our SETTINGS and enlarges the connection's receive window. */
   protected tellSettings(settings: readonly (readonly [id: number, value: number])[]): void {
     const payload = Buffer.alloc(6 * settings.length);
     for (const [at, [id, value]] of settings.entries()) {
@@ -234,7 +243,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     this.writer.numbers(FRAME.windowUpdate, 0, 0, WINDOW_BYTES - WINDOW_BYTES_DEFAULT);
   }
 
-  /** Reads no more, and tells the other end that, and why. */
+  /** Stops reading and sends GOAWAY with `code` and `reason`. */
   protected sendGoaway(code: H2Code, reason: string): void {
     this.isEnding = true;
     this.#reader.stop();
@@ -245,15 +254,17 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     this.writer.flush();
   }
 
-  /** The other end reads what was sent last, and closes its side. Were that broken off, it could lose the end. */
+  /**
+   * Half-closes and waits for the peer to close. Destroying the socket could drop our last frames.
+   */
   protected hangUp(): void {
     this.isEnding = true;
-    this.socket.resume().end(); // A paused socket would not see the peer's end.
+    this.socket.resume().end(); // A paused socket would not see the peer's FIN.
     this.#hangingUp = quietTimer(hangUpMs, () => this.socket.destroy());
   }
 
   protected breakStreams(how?: BrokenStream): void {
-    // Each by itself, so that a listener that throws does not leave the others waiting.
+    // Guard each stream separately, so that one throwing listener cannot leave the others hanging.
     for (const stream of [...this.streams.values()]) this.guard(() => stream.break(how));
   }
 
@@ -261,13 +272,16 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   protected readFrames(bytes: Buffer, mustWait?: () => boolean): Buffer | undefined {
     if (this.isEnding) return undefined;
     const rest = this.#reader.push(bytes, mustWait);
-    if (this.writer.waitingBytes <= unreadSignsMax) return rest;
-    throw new ConnectionFault(H2_CODE.enhanceYourCalm, "responses to control frames are not read");
+    if (this.writer.waitingBytes <= controlBacklogBytesMax) return rest;
+    throw new ConnectionFault(
+      H2_CODE.enhanceYourCalm,
+      "the peer is not reading responses to control frames",
+    );
   }
 
   #received(chunk: Buffer): void {
     this.heardMs = performance.now();
-    // Like `guard`, without a closure for each read.
+    // Inlined `guard`, to avoid allocating a closure per read.
     try {
       if (!this.isEnding) this.arrived(chunk);
     } catch (error) {
@@ -283,7 +297,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
 
   #frame(type: number, flags: number, id: number, payload: Buffer): void {
     if (this.#block.isOpen && type !== FRAME.continuation) {
-      throw protocolFault("headers are interrupted by another frame");
+      throw protocolFault("expected a CONTINUATION frame");
     }
     if (!this.#hasTheirSettings && type !== FRAME.settings) {
       throw protocolFault("the first frame is not SETTINGS");
@@ -295,7 +309,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
       case FRAME.headers:
         return this.#headers(this.#block.begin(id, withoutPadding(payload, flags, true), flags));
       case FRAME.continuation:
-        return this.#headers(this.#block.goOn(id, payload, flags));
+        return this.#headers(this.#block.append(id, payload, flags));
       case FRAME.rstStream:
         return this.#reset(id, payload);
       case FRAME.settings:
@@ -340,8 +354,8 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     stream.listener?.received(part, stream.isReceived);
   }
 
-  /** Headers are always decoded, as later ones build on them. */
-  #headers(block: WholeBlock | undefined): void {
+  /** Decodes every field block, even on closed streams, to keep the HPACK state in sync. */
+  #headers(block: FieldBlock | undefined): void {
     if (block === undefined) return;
     const { stream: id, isLast } = block;
     const headers = this.#decoder.decode(block.bytes);
@@ -372,18 +386,19 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     this.pings += 1;
     this.writer.begin(FRAME.settings, FLAG.ack, 0, 0);
     if (isFirst) this.greeted();
-    this.sending.goOn();
+    this.sending.pump();
   }
 
-  /** The other end speaks HTTP/2, and has said what holds for this one. */
+  /** Called when the peer's first SETTINGS frame arrives. */
   protected greeted(): void {
-    // Whoever is called waits for calls.
+    // Servers have nothing to do here.
   }
 
   #ping(payload: Buffer, flags: number): void {
     if ((flags & FLAG.ack) !== 0) return;
     this.pings += 1;
-    // Go's client pings after every answer to size its windows. Answering at once would cost a write for each call.
+    // Go's client pings after every response to size its windows. An immediate ACK would cost a
+    // write per call.
     const followsData = this.sending.frames !== this.#framesAtPing;
     this.#framesAtPing = this.sending.frames;
     if (followsData) this.writer.frameAlong(FRAME.ping, FLAG.ack, 0, payload);
@@ -401,12 +416,12 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
         this.streamError(stream, H2_CODE.flowControlError);
       }
     }
-    this.sending.goOn();
+    this.sending.pump();
   }
 
   #expectKnown(id: number): void {
     if (id === 0 || !this.isKnown(id)) {
-      throw protocolFault(`a frame on stream ${id}, which is not open`);
+      throw protocolFault(`unexpected frame on idle stream ${id}`);
     }
   }
 

@@ -5,49 +5,53 @@ import type { HeaderList } from "./header-list.js";
 import { MESSAGE_PREFIX_BYTES } from "./message-reader.js";
 
 /**
- * How a stream ended that was not complete.
+ * Describes how a stream ended prematurely.
  * @internal
  */
 export interface BrokenStream {
-  /** What the other end gave as its reason; `undefined`: the connection is gone. */
+  /** The RST_STREAM error code, or `undefined` if the connection was lost. */
   readonly code: number | undefined;
-  /** Whether the other end has said that it did nothing with it. */
+  /** Whether the peer guarantees that it did not process the stream. */
   readonly isUntouched: boolean;
-  /** Why this end closed the connection, if it did. */
+  /** Why we closed the connection, if we did. */
   readonly reason?: string;
 }
 
 /**
- * Whoever a stream belongs to: who serves the request on it, or who made it.
+ * Receives the events of a stream: the request handler on a server, or the call on a client.
  * @internal
  */
 export interface StreamListener {
-  /** Headers behind those that opened the stream. `isLast`: nothing more comes. */
+  /** Called with response headers or trailers. `isLast` is the END_STREAM flag. */
   answered?(headers: HeaderList, isLast: boolean): void;
-  /** A part of a body, which does not change any more. `isLast`: nothing more comes. */
+  /**
+   * Called with body bytes, which are never modified afterwards. `isLast` is the END_STREAM flag.
+   */
   received(part: Buffer, isLast: boolean): void;
-  /** The deadline of the request has passed. */
+  /** Called when the request's deadline has passed. */
   expired(): void;
-  /** The stream is over before both ends had said everything. */
+  /** Called when the stream ends before both sides have finished. */
   broken(how: BrokenStream): void;
 }
 
 /**
- * What a stream asks of its connection.
+ * The connection operations that a stream needs.
  * @internal
  */
 export interface StreamOwner {
   readonly writer: FrameWriter;
   sendHeaders(stream: Http2Stream, fields: HeaderFields, isLast: boolean): void;
-  /** Lets the stream send what it has, as far as there is room. */
+  /** Schedules the stream's queued data, subject to flow control. */
   wantsToSend(stream: Http2Stream): void;
-  /** Whether the stream may send so many bytes now, in one frame. They count as sent then. */
+  /**
+   * Reserves window for one frame of `bytes` if it can be sent immediately. Returns whether it did.
+   */
   takesAtOnce(stream: Http2Stream, bytes: number): boolean;
-  /** So much of what the stream has received was read. */
+  /** Reports that `bytes` of the stream's received data have been consumed. */
   hasRead(stream: Http2Stream, bytes: number): void;
-  /** Everything is sent. */
+  /** Called once the stream has sent END_STREAM. */
   sentAll(stream: Http2Stream): void;
-  /** The stream is over. */
+  /** Called once the stream is closed. */
   over(stream: Http2Stream): void;
   /** Runs `work`; an exception closes the connection instead of reaching the process. */
   guard?(work: () => void): void;
@@ -58,45 +62,45 @@ interface Piece {
   readonly taken: (() => void) | undefined;
 }
 
-/** The connection is gone. */
+/** The reason used when the connection is lost. */
 const gone: BrokenStream = { code: undefined, isUntouched: false };
 
 /**
- * One end of a stream of HTTP/2, which carries one request and its answer.
+ * One HTTP/2 stream, which carries one request and its response.
  * @internal
  */
 export class Http2Stream {
   readonly id: number;
   readonly openedMs: number;
-  /** Whether all of the request must be there in time: calls that send one message. */
+  /** Whether the whole request must arrive within a time limit, as for unary calls. */
   readonly mustComplete: boolean;
   readonly owner: StreamOwner;
   listener: StreamListener | undefined;
-  /** Called once when the stream is over, however it ended. */
+  /** Called once when the stream closes, for any reason. */
   onOver: (() => void) | undefined;
-  /** Body bytes that `content-length` still promises; -1 without that header. */
+  /** Body bytes still expected according to `content-length`, or -1 without that header. */
   expectedBytes = -1;
-  /** When the caller stops waiting. */
+  /** The request's deadline. */
   deadlineMs = Number.POSITIVE_INFINITY;
-  /** What the other end still takes, and what it may still send. */
+  /** The stream's flow-control windows, in bytes. */
   sendWindow: number;
   receiveWindow: number;
-  /** Whether the other end, and this one, say no more. */
+  /** Whether END_STREAM has been received and sent, respectively. */
   isReceived = false;
   isSent = false;
   isOver = false;
   /** Whether the peer has reset the stream. */
   isResetByPeer = false;
-  /** When something of the answer left last, or began to wait. */
+  /** When outgoing data last made progress or was first queued. */
   movedMs: number;
-  /** Answers that were handed over and have not left completely. */
+  /** Bytes queued but not yet sent. */
   unsentBytes = 0;
-  /** Received, and not read by whoever serves the request. */
+  /** Bytes received but not yet consumed by the listener. */
   unreadBytes = 0;
   readonly #queue: Piece[] = [];
-  /** Of the first piece. */
+  /** Bytes already sent from the first queued piece. */
   #sentBytes = 0;
-  /** Whether this end says no more, and which headers it says last, if any. */
+  /** Whether we have finished queuing data, and the trailers to send after it. */
   #isEnding = false;
   #trailers: HeaderFields | undefined;
 
@@ -115,7 +119,7 @@ export class Http2Stream {
     this.mustComplete = begun.mustComplete;
   }
 
-  /** Of its connection. */
+  /** The connection's frame writer. */
   get writer(): FrameWriter {
     return this.owner.writer;
   }
@@ -125,8 +129,8 @@ export class Http2Stream {
   }
 
   /**
-   * Sends one message that lies in these pieces; `taken` is called when the last has left. They must not change.
-   * `isLast`: this end says no more behind it.
+   * Sends one gRPC message made of `pieces`, which must not be modified afterwards. Calls `taken`
+   * once it is written. `isLast` ends our side of the stream.
    */
   send(pieces: readonly Uint8Array[], taken?: () => void, isLast = false): void {
     if (this.isOver || this.#isEnding) return;
@@ -134,7 +138,7 @@ export class Http2Stream {
     let length = 0;
     for (const piece of pieces) length += piece.length;
     if (this.#queue.length === 0) {
-      if (this.#sendAtOnce(pieces, length, taken)) return;
+      if (this.#trySendNow(pieces, length, taken)) return;
       this.movedMs = performance.now();
     }
     const prefix = Buffer.alloc(MESSAGE_PREFIX_BYTES);
@@ -142,7 +146,7 @@ export class Http2Stream {
     this.#enqueue([prefix, ...pieces], taken);
   }
 
-  /** Sends part of a plain HTTP body, without the prefix of a gRPC message. Otherwise like `send`. */
+  /** Like `send`, but for part of a plain HTTP body, without the gRPC message prefix. */
   sendBody(part: Uint8Array, taken?: () => void, isLast = false): void {
     if (this.isOver || this.#isEnding) return;
     this.#isEnding = isLast;
@@ -155,24 +159,24 @@ export class Http2Stream {
     else this.owner.guard(work);
   }
 
-  /** Says no more behind what was sent, but perhaps trailers. */
+  /** Ends our side of the stream after the queued data, optionally with trailers. */
   end(trailers?: HeaderFields): void {
     if (this.isOver || this.#isEnding) return;
     this.#isEnding = true;
     this.#trailers = trailers;
     if (this.#queue.length > 0) return;
     if (trailers === undefined) this.owner.writer.begin(FRAME.data, FLAG.endStream, this.id, 0);
-    this.#saidAll();
+    this.#finishSending();
   }
 
-  /** Ends the stream now, and drops what has not left. */
+  /** Sends RST_STREAM and drops any unsent data. */
   reset(code: H2Code): void {
     if (this.isOver) return;
     this.owner.writer.reset(this.id, code);
     this.break({ code, isUntouched: false });
   }
 
-  /** The stream is over too early, of which its listener is told. */
+  /** Closes the stream prematurely and notifies its listener. */
   break(how: BrokenStream = gone): void {
     const { listener } = this;
     if (this.isOver) return;
@@ -180,14 +184,14 @@ export class Http2Stream {
     listener?.broken(how);
   }
 
-  /** The other end has said everything; what this one had to say is of no use any more. */
+  /** Closes a stream that the peer has finished, canceling our side if it is still open. */
   leave(): void {
     if (this.isOver) return;
     if (!this.isSent) this.owner.writer.reset(this.id, H2_CODE.cancel);
     this.complete();
   }
 
-  /** Both ends have said what they had to say. */
+  /** Marks the stream as closed and releases its resources. */
   complete(): void {
     if (this.isOver) return;
     this.isOver = true;
@@ -198,12 +202,12 @@ export class Http2Stream {
     this.owner.over(this);
   }
 
-  /** So much of what was received is done with, and may be followed by more. */
+  /** Marks `bytes` of received data as consumed, which returns flow-control credit to the peer. */
   read(bytes: number): void {
     this.owner.hasRead(this, bytes);
   }
 
-  /** Pieces that wait for flow-control credit or for the socket. */
+  /** The number of pieces waiting for flow-control credit or for the socket. */
   get queuedPieces(): number {
     return this.#queue.length;
   }
@@ -212,7 +216,7 @@ export class Http2Stream {
     return this.#queue.length > 0;
   }
 
-  /** Sends one frame with as much as there is, up to `bytesMax`; returns how much that was. */
+  /** Sends one DATA frame of up to `bytesMax` bytes and returns its size. */
   sendFrame(bytesMax: number, nowMs: number): number {
     const { writer } = this.owner;
     const queue = this.#queue;
@@ -243,12 +247,12 @@ export class Http2Stream {
     }
     queue.splice(0, done);
     this.movedMs = nowMs;
-    if (isLast) this.#saidAll();
+    if (isLast) this.#finishSending();
     return bytes;
   }
 
-  /** Nearly all messages are small and find room, so they need not stand in the queue. */
-  #sendAtOnce(
+  /** Fast path: most messages fit in one frame and in the window, so they skip the queue. */
+  #trySendNow(
     pieces: readonly Uint8Array[],
     bytes: number,
     taken: (() => void) | undefined,
@@ -257,7 +261,7 @@ export class Http2Stream {
     const { writer } = this.owner;
     writer.message(this.#isEnding ? FLAG.endStream : 0, this.id, pieces, bytes);
     if (taken !== undefined) writer.whenTaken(taken);
-    if (this.#isEnding) this.#saidAll();
+    if (this.#isEnding) this.#finishSending();
     return true;
   }
 
@@ -270,7 +274,7 @@ export class Http2Stream {
     this.owner.wantsToSend(this);
   }
 
-  #saidAll(): void {
+  #finishSending(): void {
     if (this.#trailers !== undefined) this.owner.sendHeaders(this, this.#trailers, true);
     this.isSent = true;
     this.owner.sentAll(this);

@@ -1,6 +1,6 @@
 /**
- * The lengths of the Huffman codes of HPACK, from 5 to 30 bits in base 36, for the 256 bytes and the end of a
- * string (RFC 7541, appendix B). The code is canonical, so the lengths determine it.
+ * The HPACK Huffman code lengths (5 to 30 bits) as base-36 digits, for the 256 byte values and EOS
+ * (RFC 7541, appendix B). The code is canonical, so the lengths determine it.
  */
 const codeBits =
   "dnsssssssoussussssssssusssssssss6aacd68baa8b8666555666666678f6cad67777777777777777777777878djde6" +
@@ -8,20 +8,23 @@ const codeBits =
   "qqkjmnmpqqqrrqopjlqrrqrollqqsrrrkoklmllnmmppooqnqrqqrrrrrsrrrrrqu";
 
 const endOfString = 256;
-/** Steps of four bits, for each node of the code's tree: the next node, and the byte that was completed, if any. */
+/**
+ * The decoder consumes four bits per step. For each tree node, its tables give the next node and
+ * any completed byte.
+ */
 const stepBits = 4;
 const steps = 1 << stepBits;
 
 interface Decoding {
   readonly next: Int16Array;
   readonly emits: Int16Array;
-  /** Nodes at which a string may end: up to seven ones since the last byte. */
+  /** Nodes at which a string may end, after up to seven one-bits of padding. */
   readonly ends: Uint8Array;
 }
 
 let decoding: Decoding | undefined;
 
-/** The text that the bytes stand for, one character a byte; `undefined` for what no encoder writes. */
+/** Decodes a Huffman-coded string as Latin-1. Returns `undefined` if the encoding is invalid. */
 export function decodeHuffman(bytes: Buffer, from: number, to: number): string | undefined {
   decoding ??= buildDecoding();
   const { next, emits, ends } = decoding;
@@ -54,7 +57,7 @@ function buildDecoding(): Decoding {
         at = children[2 * at + ((step >> bit) & 1)]!;
         if (at > -2) continue;
         const symbol = -2 - at;
-        // The code for the end is never written out.
+        // EOS must not appear in a string.
         at = symbol === endOfString ? -1 : 0;
         if (at === 0) emits[node * steps + step] = symbol;
       }
@@ -66,7 +69,10 @@ function buildDecoding(): Decoding {
   return { next, emits, ends };
 }
 
-/** Two children for each inner node: the number of another one, or -2 minus the symbol. -1: none yet. */
+/**
+ * Builds the code tree with two slots per inner node. Each holds a node index, -2 minus a symbol,
+ * or -1 if unset.
+ */
 function treeOf(bits: readonly number[]): readonly number[] {
   const children = [-1, -1];
   const symbols = bits.map((_, symbol) => symbol).sort((a, b) => bits[a]! - bits[b]! || a - b);

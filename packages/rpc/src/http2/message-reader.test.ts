@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { grpcFrame } from "../../../server/test/raw-socket.js";
 import { MessageReader } from "./message-reader.js";
 
-/** What a reader tells, in order. */
+/** Returns a listener that records a reader's events in order. */
 function listen(): {
   told: string[];
   over: Promise<void>;
@@ -34,7 +34,7 @@ it.each([
   { encoding: "gzip", pack: gzipSync },
   { encoding: "deflate", pack: deflateSync },
 ])(
-  "messages arrive whole and in order, in any pieces, packed or not ($encoding)",
+  "reassembles compressed and plain messages in order from any chunking ($encoding)",
   async ({ encoding, pack }) => {
     const message = fc.record({ text: fc.string({ maxLength: 40 }), isPacked: fc.boolean() });
     const input = fc.record({
@@ -64,7 +64,7 @@ it.each([
   },
 );
 
-it("tells nothing behind a message that is too large, packed or not", async () => {
+it("delivers nothing after an oversized message, whether or not it is compressed", async () => {
   for (const [encoding, large] of [
     ["", grpcFrame(Buffer.alloc(101))],
     ["gzip", grpcFrame(gzipSync(Buffer.alloc(101)), 1)],
@@ -81,13 +81,13 @@ it("tells nothing behind a message that is too large, packed or not", async () =
   }
 });
 
-it("refuses a message that is too large also when it arrives whole and alone", () => {
+it("rejects an oversized message that arrives in a single chunk", () => {
   const { told, listener } = listen();
   new MessageReader(listener, 100, "").push(grpcFrame(Buffer.alloc(101)), true);
   expect(told).toEqual(["tooLarge"]);
 });
 
-it("lends messages from the same memory, but keeps those apart that wait behind a packed one", async () => {
+it("reuses its buffer for lent messages without corrupting those queued after a compressed one", async () => {
   const { told, over, listener } = listen();
   const memories = new Set<ArrayBufferLike>();
   const message = (bytes: Buffer): void => {
@@ -107,7 +107,7 @@ it("lends messages from the same memory, but keeps those apart that wait behind 
   expect(told).toEqual([as, bs, "c", as, bs, "end"]);
 });
 
-it("decompresses one message at a time, and gives no credit while it is paused", async () => {
+it("decompresses one message at a time and returns no credit while paused", async () => {
   const { told, over, listener } = listen();
   let credit = 0;
   const source = {

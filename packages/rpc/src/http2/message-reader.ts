@@ -3,7 +3,7 @@ import { ByteQueue } from "./byte-queue.js";
 import { ACCEPTED_ENCODINGS, DECOMPRESSORS, queueDecompression } from "./decompression.js";
 
 /**
- * Each message starts with a flag that says whether it is compressed, and its length in four bytes.
+ * Each gRPC message starts with a one-byte compressed flag and a four-byte length.
  * @internal
  */
 export const MESSAGE_PREFIX_BYTES = 5;
@@ -19,11 +19,11 @@ export type BadMessage = "tooLarge" | "incomplete" | "unknownEncoding" | "garble
  * @internal
  */
 export interface MessageListener {
-  /** The message has a buffer of its own, unless the reader lends them. */
+  /** Receives a message in its own buffer, or in a reused buffer after `lend`. */
   message(bytes: Buffer): void;
-  /** All messages were delivered. */
+  /** Called once all messages have been delivered. */
   ended(): void;
-  /** The body is malformed, or a message is too large. Nothing follows. */
+  /** Called if the body is malformed or a message is too large. No further calls follow. */
   failed(kind: BadMessage, message: string): void;
 }
 
@@ -34,15 +34,15 @@ export interface MessageListener {
 export interface MessageSource {
   /** Identifies the connection. */
   readonly owner: object;
-  /** Lets the peer send `bytes` more. */
+  /** Returns `bytes` of flow-control credit to the peer. */
   read(bytes: number): void;
   /** Runs deferred work; an exception closes the connection. */
   guard(work: () => void): void;
 }
 
-/** Larger messages get a buffer of their own even from a reader that lends. */
+/** Larger messages always get their own buffer, even after `lend`. */
 const lentBytesMax = 256 * 1024;
-/** After this many messages of a backlog, the reader yields to the event loop. */
+/** The reader yields to the event loop after this many backlogged messages. */
 const sliceMessages = 256;
 const prefix = Buffer.alloc(MESSAGE_PREFIX_BYTES);
 const detached: MessageSource = { owner: {}, read: () => undefined, guard: (work) => work() };
@@ -61,21 +61,24 @@ export class MessageReader {
   /** Length of the next message; -1 until its prefix has arrived. */
   #size = -1;
   #isCompressed = false;
-  /** Bytes for which the peer has not received credit yet. */
+  /** Bytes for which flow-control credit has not been returned yet. */
   #uncredited = 0;
-  /** Backlog messages delivered since the last yield. Pauses do not reset it: they may end in a microtask. */
+  /**
+   * Backlog messages delivered since the last yield. Not reset by a pause, which may last only a
+   * microtask.
+   */
   #sliceCount = 0;
   #isUnary = false;
   #isPaused = false;
-  /** A decompression or the next slice is pending. */
+  /** True while a decompression or the next slice is pending. */
   #isBusy = false;
   #hasEnded = false;
   #isClosed = false;
   #isDone = false;
-  /** Where lent messages are assembled; `undefined` unless the reader lends. */
+  /** The reusable message buffer, or `undefined` unless `lend` was called. */
   #lent: Buffer | undefined;
 
-  /** `encoding` is the header `grpc-encoding`. */
+  /** `encoding` is the value of the `grpc-encoding` header. */
   constructor(listener: MessageListener, bytesMax: number, encoding: string, source = detached) {
     this.#listener = listener;
     this.#bytesMax = bytesMax;
@@ -83,7 +86,7 @@ export class MessageReader {
     this.#source = source;
   }
 
-  /** Bytes that were received and not delivered yet. */
+  /** Bytes received but not yet delivered. */
   get bufferedBytes(): number {
     return this.#queue.length;
   }
@@ -93,12 +96,17 @@ export class MessageReader {
     this.#encoding = encoding;
   }
 
-  /** From now on a message is valid only until the listener returns, because its memory is reused. */
+  /**
+   * Reuses one buffer for messages from now on, so each is valid only until the listener returns.
+   */
   lend(): void {
     this.#lent ??= Buffer.alloc(0);
   }
 
-  /** The call cannot start before its body ends, so its message stays compressed until then. */
+  /**
+   * Marks the call as unary. It cannot start before its body ends, so decompression waits until
+   * then.
+   */
   expectOne(): void {
     this.#isUnary = true;
   }
@@ -112,7 +120,7 @@ export class MessageReader {
     queueMicrotask(() => this.#continue());
   }
 
-  /** Takes the next part of the body. `isLast`: the body ends with it. */
+  /** Accepts the next part of the body. `isLast` marks the end. */
   push(part: Buffer, isLast: boolean): void {
     if (this.#isDone) return;
     this.#uncredited += part.length;
@@ -133,13 +141,13 @@ export class MessageReader {
     this.#deliver(false);
   }
 
-  /** Drops what is buffered. The listener is not called again. */
+  /** Drops buffered data. The listener is not called again. */
   stop(): void {
     this.#isDone = true;
     this.#queue.clear();
   }
 
-  /** The common case: `part` is exactly one uncompressed message, and nothing is ahead of it. */
+  /** Detects the common case: `part` is exactly one uncompressed message, and nothing is queued. */
   #isOneMessage(part: Buffer): boolean {
     if (this.#isPaused || this.#isBusy || this.#size >= 0 || this.#queue.length > 0) return false;
     const size = part.length - MESSAGE_PREFIX_BYTES;
@@ -232,7 +240,7 @@ export class MessageReader {
     this.#isBusy = false;
     if (!this.#isPaused) this.#listener.message(message);
     else {
-      // It waits at the front of the queue, as if it had arrived uncompressed.
+      // Put the message back at the front of the queue, as if it had arrived uncompressed.
       this.#queue.unshift(message);
       this.#size = message.length;
       this.#isCompressed = false;

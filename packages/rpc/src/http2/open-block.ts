@@ -1,20 +1,23 @@
 import { ConnectionFault } from "./connection-fault.js";
 import { FLAG, H2_CODE } from "./frame-types.js";
 
-/** The headers of one request, as they were sent. */
-export interface WholeBlock {
+/** A complete, still encoded field block. */
+export interface FieldBlock {
   readonly stream: number;
   readonly bytes: Buffer;
-  /** Whether the request has no body. */
+  /** Whether the HEADERS frame had END_STREAM set. */
   readonly isLast: boolean;
 }
 
-/** A block may be larger than the headers in it by a little, and is mostly smaller. */
+/** Allowance for a block that is larger than its decoded headers. Most blocks are smaller. */
 const overheadBytes = 4_096;
 const framesMax = 64;
 
-/** Puts headers together that go on in further frames; between those there may be no other. */
-export class OpenBlock {
+/**
+ * Reassembles a field block from HEADERS and CONTINUATION frames. No other frame may come between
+ * them.
+ */
+export class FieldBlockAssembler {
   readonly #bytesMax: number;
   #block: { readonly stream: number; readonly isLast: boolean } | undefined;
   #parts: Buffer[] = [];
@@ -28,8 +31,8 @@ export class OpenBlock {
     return this.#block !== undefined;
   }
 
-  /** The headers, unless they go on. */
-  begin(stream: number, part: Buffer, flags: number): WholeBlock | undefined {
+  /** Handles HEADERS. Returns the block, or `undefined` if CONTINUATION frames follow. */
+  begin(stream: number, part: Buffer, flags: number): FieldBlock | undefined {
     const isLast = (flags & FLAG.endStream) !== 0;
     if ((flags & FLAG.endHeaders) !== 0) return { stream, bytes: part, isLast };
     this.#block = { stream, isLast };
@@ -38,16 +41,19 @@ export class OpenBlock {
     return undefined;
   }
 
-  /** The headers, when they are complete. */
-  goOn(stream: number, part: Buffer, flags: number): WholeBlock | undefined {
+  /** Handles CONTINUATION. Returns the block once it is complete. */
+  append(stream: number, part: Buffer, flags: number): FieldBlock | undefined {
     const block = this.#block;
     if (block?.stream !== stream) {
-      throw new ConnectionFault(H2_CODE.protocolError, "headers that go on have not begun");
+      throw new ConnectionFault(
+        H2_CODE.protocolError,
+        "CONTINUATION without a preceding HEADERS frame",
+      );
     }
     this.#bytes += part.length;
     this.#parts.push(part);
     if (this.#bytes > this.#bytesMax || this.#parts.length > framesMax) {
-      const message = `headers of more than ${this.#bytesMax} bytes, or ${framesMax} frames`;
+      const message = `field block exceeds ${this.#bytesMax} bytes or ${framesMax} frames`;
       throw new ConnectionFault(H2_CODE.enhanceYourCalm, message);
     }
     if ((flags & FLAG.endHeaders) === 0) return undefined;

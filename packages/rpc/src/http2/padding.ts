@@ -1,7 +1,7 @@
 import { protocolFault } from "./connection-fault.js";
 import { FLAG } from "./frame-types.js";
 
-/** The payload without its padding and without a priority, if it begins with one. */
+/** Strips the padding and any priority fields from a frame payload. */
 export function withoutPadding(payload: Buffer, flags: number, mayHavePriority: boolean): Buffer {
   let from = 0;
   let to = payload.length;
@@ -10,6 +10,6 @@ export function withoutPadding(payload: Buffer, flags: number, mayHavePriority: 
     to -= payload[0] ?? 0;
   }
   if (mayHavePriority && (flags & FLAG.priority) !== 0) from += 5;
-  if (from > to) throw protocolFault("more padding than payload");
+  if (from > to) throw protocolFault("padding exceeds the frame payload");
   return from === 0 && to === payload.length ? payload : payload.subarray(from, to);
 }

@@ -3,16 +3,16 @@ import type { FrameWriter } from "./frame-writer.js";
 import type { Http2Stream } from "./http2-stream.js";
 import { WINDOW_BYTES } from "./windows.js";
 
-/** Credit is returned in portions of at least this size, to save frames. */
+/** Credit is returned in increments of at least this size, to save frames. */
 const portionBytes = WINDOW_BYTES / 4;
 
 /**
- * Returns flow-control credit to the peer. The connection gets it back on arrival, so that a paused stream
- * cannot block the others; a stream gets it back when its bytes have been read.
+ * Returns flow-control credit to the peer. Connection credit is returned on arrival, so that a
+ * paused stream cannot block the others. Stream credit is returned once the bytes are consumed.
  */
 export class ReceiveWindow {
   readonly #writer: FrameWriter;
-  /** Bytes received since the connection last got credit. */
+  /** Bytes received since the last connection-level WINDOW_UPDATE. */
   #owedBytes = 0;
 
   constructor(writer: FrameWriter) {
@@ -24,7 +24,9 @@ export class ReceiveWindow {
     this.flush(portionBytes);
   }
 
-  /** Returns the connection's credit if it is at least `bytesMin`, and says whether it did. */
+  /**
+   * Sends a connection-level WINDOW_UPDATE if at least `bytesMin` is owed. Returns whether it did.
+   */
   flush(bytesMin: number): boolean {
     if (this.#owedBytes < bytesMin) return false;
     this.#writer.numbers(FRAME.windowUpdate, 0, 0, this.#owedBytes);

@@ -3,14 +3,16 @@ import { FRAME_PAYLOAD_BYTES, WINDOW_BYTES_DEFAULT, WINDOW_BYTES_MAX } from "./f
 import type { FrameWriter } from "./frame-writer.js";
 import type { Http2Stream } from "./http2-stream.js";
 
-/** Sends the answers of a connection in turns, a frame each, as far as the other end and the socket have room. */
+/**
+ * Sends DATA frames round-robin across streams, subject to flow control and socket backpressure.
+ */
 export class Sending {
   readonly #writer: FrameWriter;
   readonly #waiting = new Set<Http2Stream>();
   #window = WINDOW_BYTES_DEFAULT;
-  /** What a new stream may send. */
+  /** The initial send window of a new stream. */
   streamWindow = WINDOW_BYTES_DEFAULT;
-  /** Frames that have left. */
+  /** The number of DATA frames sent. */
   frames = 0;
 
   constructor(writer: FrameWriter) {
@@ -20,12 +22,14 @@ export class Sending {
   add(stream: Http2Stream): void {
     if (this.#waiting.has(stream)) return;
     this.#waiting.add(stream);
-    this.goOn();
+    this.pump();
   }
 
-  /** Takes the room for one frame of so many bytes, if there is that much and no other stream waits for any. */
+  /**
+   * Reserves window for one frame of `bytes`, if it is available and no other stream is waiting.
+   */
   takesAtOnce(stream: Http2Stream, bytes: number): boolean {
-    if (bytes > this.#roomOf(stream)) return false;
+    if (bytes > this.#frameLimitOf(stream)) return false;
     if (this.#waiting.size > 0 || this.#writer.isFull) return false;
     this.#count(stream, bytes);
     return true;
@@ -35,13 +39,16 @@ export class Sending {
     this.#waiting.delete(stream);
   }
 
-  /** The other end takes so much more, in all streams together. */
+  /** Applies a connection-level WINDOW_UPDATE. */
   widen(by: number): void {
     if (this.#window + by > WINDOW_BYTES_MAX) throw windowFault();
     this.#window += by;
   }
 
-  /** Returns false, and changes nothing, if the window would overflow. */
+  /**
+   * Applies a stream-level WINDOW_UPDATE. Returns false and changes nothing if the window would
+   * overflow.
+   */
   widenStream(stream: Http2Stream, by: number): boolean {
     if (stream.sendWindow + by > WINDOW_BYTES_MAX) return false;
     stream.sendWindow += by;
@@ -49,7 +56,7 @@ export class Sending {
     return true;
   }
 
-  /** The other end has told what each stream may send, which holds for those that are open, too. */
+  /** Applies a new SETTINGS_INITIAL_WINDOW_SIZE, which also adjusts all open streams. */
   resizeStreams(window: number, open: Iterable<Http2Stream>): void {
     if (window > WINDOW_BYTES_MAX) throw windowFault();
     const change = window - this.streamWindow;
@@ -57,21 +64,21 @@ export class Sending {
     for (const stream of open) if (!this.widenStream(stream, change)) throw windowFault();
   }
 
-  goOn(): void {
+  pump(): void {
     if (this.#waiting.size === 0) return;
     const nowMs = performance.now();
-    // Whoever has more goes to the end of the set, which the loop reaches again.
+    // A stream with more data is re-added at the end of the set, where the loop visits it again.
     for (const stream of this.#waiting) {
       if (this.#window <= 0 || this.#writer.isFull) return;
       this.#waiting.delete(stream);
       if (stream.sendWindow <= 0 || !stream.hasData) continue;
-      this.#count(stream, stream.sendFrame(this.#roomOf(stream), nowMs));
+      this.#count(stream, stream.sendFrame(this.#frameLimitOf(stream), nowMs));
       if (stream.hasData) this.#waiting.add(stream);
     }
   }
 
-  /** What the next frame of the stream may have. */
-  #roomOf(stream: Http2Stream): number {
+  /** The maximum payload of the stream's next frame. */
+  #frameLimitOf(stream: Http2Stream): number {
     return Math.min(FRAME_PAYLOAD_BYTES, this.#window, stream.sendWindow);
   }
 

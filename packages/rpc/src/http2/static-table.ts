@@ -1,4 +1,4 @@
-/** The headers that HPACK knows by number, from 1 (RFC 7541, appendix A). */
+/** The HPACK static table, indexed from 1 (RFC 7541, appendix A). */
 const text = `
 :authority
 :method GET
@@ -63,13 +63,13 @@ via
 www-authenticate`;
 
 /**
- * One header.
+ * A header field.
  * @internal
  */
 export interface HeaderField {
   readonly name: string;
   readonly value: string;
-  /** The name or the value contains a character that HTTP/2 forbids. */
+  /** Set if the name or value contains a character that HTTP/2 forbids. */
   readonly isMalformed?: true;
 }
 

@@ -1,12 +1,12 @@
 const idsMax = 256;
 
 /**
- * The streams that this end closed while the client could still be sending on them. Their late frames must
- * be ignored; on any other closed stream, a frame is a protocol error (RFC 9113, section 5.1).
+ * Streams that we closed while the client could still be sending. Their late frames must be
+ * ignored, while a frame on any other closed stream is a protocol error (RFC 9113, section 5.1).
  */
 export class AbandonedStreams {
   readonly #ids = new Set<number>();
-  /** Streams up to this id get the benefit of the doubt. */
+  /** Streams up to this id are no longer tracked, and are assumed to be abandoned. */
   #forgotten = 0;
 
   add(id: number): void {

@@ -3,7 +3,7 @@ import type { Http2Stream } from "../http2/http2-stream.js";
 import { WINDOW_BYTES } from "../http2/windows.js";
 import type { ServerConnection } from "./server-connection.js";
 
-/** What connections are held to. */
+/** The timeouts and limits enforced on each connection. */
 export interface ConnectionLimits {
   readonly idlePingsMax: number;
   readonly slowRequestMs: number;
@@ -21,10 +21,10 @@ export interface ViolationCounters {
   unreadRequests?: number;
 }
 
-/** What is known of a connection from earlier looks. */
-interface Seen {
-  lookedMs: number;
-  /** When a call was open last. */
+/** Per-connection state kept between sweeps. */
+interface MonitorState {
+  checkedMs: number;
+  /** When the connection last had an open stream. */
   busyMs: number;
   pingedMs: number | undefined;
   pingsSinceMs: number;
@@ -34,70 +34,73 @@ interface Seen {
   movedMs: number;
 }
 
-const lookEveryMs = 1_000;
+const checkIntervalMs = 1_000;
 const pingWindowMs = 60_000;
-/** A connection that carried less than this since a stream stopped moves nothing at all. */
+/** A connection counts as making progress each time it writes this many bytes. */
 const movingBytes = 64 * 1024;
-/** While other streams move, one that does not gets this many times as long. */
-const patience = 10;
-/** Less than this is no part of a large message. */
-const receiptBytesMin = 1_024;
-/** What one connection may have sent that nobody reads: eight streams with a full window. */
+/** A stalled stream gets this multiple of the timeout while other streams make progress. */
+const stalledStreamFactor = 10;
+/** Fewer unacknowledged bytes than this do not indicate a large message. */
+const windowUpdateBytesMin = 1_024;
+/** Maximum unread data per connection: eight full stream windows. */
 const unreadOfConnectionBytesMax = 8 * WINDOW_BYTES;
 
-/** Holds the connections of a port to their bounds, a few times a second. */
+/** Enforces the limits on a server's connections, several times a second. */
 export class ConnectionMonitor {
-  readonly #bounds: ConnectionLimits;
+  readonly #limits: ConnectionLimits;
   readonly #metrics: ViolationCounters;
-  readonly #seen = new WeakMap<ServerConnection, Seen>();
-  readonly #lookEveryMs: number;
+  readonly #states = new WeakMap<ServerConnection, MonitorState>();
+  readonly #checkIntervalMs: number;
 
   constructor(bounds: ConnectionLimits, metrics: ViolationCounters) {
-    this.#bounds = bounds;
+    this.#limits = bounds;
     this.#metrics = metrics;
-    this.#lookEveryMs = Math.min(lookEveryMs, bounds.slowReaderMs, bounds.slowRequestMs);
+    this.#checkIntervalMs = Math.min(checkIntervalMs, bounds.slowReaderMs, bounds.slowRequestMs);
   }
 
-  /** Returns whether there is more to do soon: a deadline to keep, or another receipt to give. */
+  /**
+   * Checks all connections. Returns true if a pending deadline or WINDOW_UPDATE needs another sweep
+   * soon.
+   */
   sweep(connections: Iterable<ServerConnection>): boolean {
     const nowMs = performance.now();
     let isUrgent = false;
     for (const connection of [...connections]) {
       connection.guard(() => {
-        if (this.#tendOne(connection, nowMs)) isUrgent = true;
+        if (this.#sweepOne(connection, nowMs)) isUrgent = true;
       });
     }
     return isUrgent;
   }
 
-  #tendOne(connection: ServerConnection, nowMs: number): boolean {
-    const seen = this.#seenOf(connection, nowMs);
-    let isUrgent = connection.flushWindowUpdate(receiptBytesMin);
+  #sweepOne(connection: ServerConnection, nowMs: number): boolean {
+    const seen = this.#stateOf(connection, nowMs);
+    let isUrgent = connection.flushWindowUpdate(windowUpdateBytesMin);
     for (const stream of [...connection.streams.values()]) {
       if (nowMs >= stream.deadlineMs) stream.listener?.expired();
       else if (stream.deadlineMs !== Number.POSITIVE_INFINITY) isUrgent = true;
     }
     this.#keepAlive(connection, seen, nowMs);
-    if (nowMs - seen.lookedMs >= this.#lookEveryMs) {
-      seen.lookedMs = nowMs;
-      this.#look(connection, seen, nowMs);
+    if (nowMs - seen.checkedMs >= this.#checkIntervalMs) {
+      seen.checkedMs = nowMs;
+      this.#checkLimits(connection, seen, nowMs);
     }
     return isUrgent;
   }
 
-  #seenOf(connection: ServerConnection, nowMs: number): Seen {
-    let seen = this.#seen.get(connection);
+  #stateOf(connection: ServerConnection, nowMs: number): MonitorState {
+    let seen = this.#states.get(connection);
     if (seen === undefined) {
       const times = { lookedMs: nowMs, busyMs: nowMs, pingsSinceMs: nowMs, movedMs: nowMs };
       seen = { ...times, pingedMs: undefined, idlePings: 0, answered: 0, writtenBytes: 0 };
-      this.#seen.set(connection, seen);
+      this.#states.set(connection, seen);
     }
     return seen;
   }
 
-  /** Asks whether the other end is there, and lets go of connections without calls. */
-  #keepAlive(connection: ServerConnection, seen: Seen, nowMs: number): void {
-    const { connectionIdleMs, keepaliveIntervalMs, keepaliveTimeoutMs } = this.#bounds;
+  /** Pings a silent peer, and closes dead or idle connections. */
+  #keepAlive(connection: ServerConnection, seen: MonitorState, nowMs: number): void {
+    const { connectionIdleMs, keepaliveIntervalMs, keepaliveTimeoutMs } = this.#limits;
     if (!connection.settingsAcked) return;
     if (connection.streams.size > 0) seen.busyMs = nowMs;
     if (nowMs - seen.busyMs >= connectionIdleMs) return connection.drain();
@@ -111,8 +114,8 @@ export class ConnectionMonitor {
     }
   }
 
-  #look(connection: ServerConnection, seen: Seen, nowMs: number): void {
-    const { slowRequestMs, idlePingsMax } = this.#bounds;
+  #checkLimits(connection: ServerConnection, seen: MonitorState, nowMs: number): void {
+    const { slowRequestMs, idlePingsMax } = this.#limits;
     const written = connection.socket.bytesWritten;
     if (written - seen.writtenBytes >= movingBytes) {
       seen.writtenBytes = written;
@@ -122,11 +125,11 @@ export class ConnectionMonitor {
     for (const stream of [...connection.streams.values()]) {
       unreadBytes += stream.unreadBytes;
       if (stream.mustComplete && !stream.isReceived && nowMs - stream.openedMs >= slowRequestMs) {
-        // Nothing was done yet.
+        // The request is incomplete, so it had no effect.
         this.#metrics.slowRequests += 1;
         stream.reset(H2_CODE.enhanceYourCalm);
       } else if (this.#isReaderSlow(stream, seen, nowMs)) {
-        // What became of the call its caller cannot know.
+        // The call may have been executed, so its outcome is unknown to the client.
         this.#metrics.slowReaders += 1;
         stream.reset(H2_CODE.cancel);
       }
@@ -140,15 +143,18 @@ export class ConnectionMonitor {
     }
   }
 
-  #isReaderSlow(stream: Http2Stream, seen: Seen, nowMs: number): boolean {
-    const { slowReaderMs } = this.#bounds;
+  #isReaderSlow(stream: Http2Stream, seen: MonitorState, nowMs: number): boolean {
+    const { slowReaderMs } = this.#limits;
     if (stream.unsentBytes === 0) return false;
     const connectionStoodMs = nowMs - Math.max(seen.movedMs, stream.movedMs);
-    return connectionStoodMs >= slowReaderMs || nowMs - stream.movedMs >= patience * slowReaderMs;
+    return (
+      connectionStoodMs >= slowReaderMs ||
+      nowMs - stream.movedMs >= stalledStreamFactor * slowReaderMs
+    );
   }
 
-  /** Only of a connection that was told nothing but answers to its pings: others measure by them. */
-  #idlePings(connection: ServerConnection, seen: Seen, nowMs: number): number {
+  /** Counts pings only while no DATA is being sent. Active clients ping to measure the link. */
+  #idlePings(connection: ServerConnection, seen: MonitorState, nowMs: number): number {
     if (nowMs - seen.pingsSinceMs >= pingWindowMs) {
       seen.pingsSinceMs = nowMs;
       seen.idlePings = 0;

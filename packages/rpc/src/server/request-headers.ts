@@ -7,10 +7,10 @@ export class RequestHeaders extends HeaderList {
   readonly path: string = "";
   readonly authority: string = "";
   readonly contentType: string = "";
-  /** -1 if the header is absent. */
+  /** The value of `content-length`, or -1 if it is absent. */
   readonly contentLength: number = -1;
   readonly isGrpc: boolean;
-  /** The request breaks a rule of RFC 9113, sections 8.2 and 8.3. */
+  /** Whether the request is malformed according to RFC 9113, sections 8.2 and 8.3. */
   readonly isMalformed: boolean;
 
   constructor(fields: readonly HeaderField[], isTooLarge: boolean) {
@@ -38,7 +38,7 @@ export class RequestHeaders extends HeaderList {
       }
     }
     const hasTarget = this.method === "CONNECT" || (this.path !== "" && (seen & schemeBit) !== 0);
-    // Fields beyond the size limit were dropped, so nothing follows from their absence.
+    // Fields beyond the size limit were dropped, so a missing field is not an error then.
     this.isMalformed = isMalformed || (!isTooLarge && (this.method === "" || !hasTarget));
     this.isGrpc = this.method === "POST" && isGrpcType(this.contentType);
   }
@@ -53,7 +53,7 @@ const pseudoBits: ReadonlyMap<string, number> = new Map([
   [":path", 8],
   [":authority", 16],
 ]);
-/** These belong to HTTP/1.1. */
+/** Connection-specific headers, which HTTP/2 forbids. */
 const connectionHeaders: ReadonlySet<string> = new Set([
   "connection",
   "keep-alive",
@@ -62,7 +62,7 @@ const connectionHeaders: ReadonlySet<string> = new Set([
   "upgrade",
 ]);
 
-/** gRPC-Web does not count: its clients cannot read trailers, and would see only the status 200. */
+/** Excludes gRPC-Web, whose clients cannot read trailers and would see only the status 200. */
 function isGrpcType(contentType: string): boolean {
   return contentType === "application/grpc" || /^application\/grpc[+;]/.test(contentType);
 }

@@ -11,7 +11,7 @@ import { RequestHeaders } from "./request-headers.js";
 
 /** Shares the event loop among connections, so that a burst of requests cannot starve timers. */
 export interface RequestScheduler {
-  /** Whether new input must queue up behind other connections. */
+  /** Whether new input must queue after other connections. */
   readonly isBusy: boolean;
   /** Whether this event-loop iteration's time slice is used up. */
   isSpent(): boolean;
@@ -20,41 +20,44 @@ export interface RequestScheduler {
 }
 
 export interface ServerConnectionOptions {
-  /** Requests that may be open at a time. */
+  /** Maximum number of concurrent streams. */
   readonly streamsMax: number;
   readonly headerBytesMax: number;
-  /** Whether a request to this path goes on, so that it may take as long as it likes. */
+  /** Whether requests to this path are streaming, and so have no time limit. */
   readonly isOpenEnded: (path: string) => boolean;
-  /** Says when requests may be read. Without it they are read as they come. */
+  /** Schedules the reading of requests. Without it, they are read on arrival. */
   readonly turns?: RequestScheduler;
-  /** Whether a request to this path is one between members. A connection with only those has priority. */
+  /** Whether this path is a peer RPC. A connection that carries only peer RPCs has priority. */
   readonly isOfMember?: (path: string) => boolean;
-  /** Takes up a request. */
+  /** Handles a new request. */
   readonly opened: (stream: Http2Stream, headers: RequestHeaders) => StreamListener | undefined;
-  /** A large message may be arriving, which wants receipts. */
+  /** Called when a large message may be arriving, which needs early WINDOW_UPDATE frames. */
   readonly receivesMuch: () => void;
-  /** Requests whose streams are gone and which are still worked on. */
+  /** Returns how many requests are still being processed after their streams closed. */
   readonly lingering: () => number;
   readonly closed: () => void;
-  /** An unexpected exception has closed the connection. */
+  /** Called when an unexpected exception closes the connection. */
   readonly onError: (error: unknown) => void;
-  /** The connection is being closed for sending too much of something. */
+  /** Called when the connection is closed for flooding. */
   readonly onFlood: (reason: string) => void;
 }
 
-/** Fields that nearly every answer has. */
+/** Fields that appear in nearly every response. */
 const repeated: ReadonlySet<string> = new Set([
   "content-type: application/grpc+proto",
   "grpc-status: 0",
   "grpc-message: OK",
 ]);
 const empty = Buffer.alloc(0);
-/** Less at a time is no part of a large message. */
-const muchBytes = 1_024;
-/** Frames of one read that a member may have handled out of turn. Anyone can claim to be a member. */
+/** Smaller reads do not indicate a large message. */
+const largeReadBytes = 1_024;
+/**
+ * How many frames per read a peer may have handled with priority. Limited because anyone can claim
+ * to be a peer.
+ */
 const priorityFramesMax = 256;
 
-/** The end of a connection that is called. */
+/** The server side of an HTTP/2 connection. */
 export class ServerConnection extends Http2Connection<RequestHeaders> {
   readonly #options: ServerConnectionOptions;
   readonly #preface = new Preface();
@@ -65,11 +68,11 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
    */
   readonly #resets = new TokenBucket({ perSecond: 33, capacity: 1_000 }, 0);
   readonly #abandoned = new AbandonedStreams();
-  /** The newest request that was taken up, and the newest that has come. */
+  /** The highest stream id accepted, and the highest received. */
   #lastStream = 0;
   #newestStream = 0;
   #isDraining = false;
-  /** The newest stream of all earlier reads from the socket. */
+  /** The highest stream id received before the current socket read. */
   #newestOfEarlierReads = 0;
   #caller: "unknown" | "member" | "client" = "unknown";
   #priorityFrames = 0;
@@ -86,16 +89,16 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
       onError: options.onError,
     });
     this.#options = options;
-    // What is wrong with a connection shows in its end.
+    // Socket errors are followed by `close`, which does the cleanup.
     socket.on("error", () => undefined);
   }
 
-  /** Frames of answers that have left. */
+  /** The number of DATA frames sent. */
   get answered(): number {
     return this.sending.frames;
   }
 
-  /** Whether there was a call, whose end may still be on its way. */
+  /** Whether any call was accepted, in which case its response may still be in transit. */
   get hasServed(): boolean {
     return this.#lastStream > 0;
   }
@@ -104,7 +107,7 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
     return this.#lastStream;
   }
 
-  /** Takes no more requests, and ends the connection when those that are open have ended. */
+  /** Sends GOAWAY, and closes the connection once the open streams have ended. */
   drain(): void {
     if (this.#isDraining || this.isEnding) return;
     this.#isDraining = true;
@@ -119,7 +122,7 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
   }
 
   sentAll(stream: Http2Stream): void {
-    // The rest of the request is of no use to anybody.
+    // The response is complete, so tell the client to stop sending the request.
     if (!stream.isReceived) this.writer.reset(stream.id, H2_CODE.noError);
     this.#resets.add(1);
     stream.complete();
@@ -132,8 +135,8 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
   }
 
   protected arrived(chunk: Buffer): void {
-    if (chunk.length > muchBytes) this.#options.receivesMuch();
-    const frames = this.#preface.isComplete ? chunk : this.#behindPreface(chunk);
+    if (chunk.length > largeReadBytes) this.#options.receivesMuch();
+    const frames = this.#preface.isComplete ? chunk : this.#stripPreface(chunk);
     if (frames === undefined) return;
     this.#newestOfEarlierReads = this.#newestStream;
     this.#priorityFrames = 0;
@@ -147,7 +150,7 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
 
   #readLater(frames: Buffer, turns: RequestScheduler): void {
     const read = (): void => {
-      // The other end is not silent while it waits for this one.
+      // Time spent waiting for our scheduler must not count as peer silence.
       this.heardMs = performance.now();
       const rest = this.readFrames(frames, this.#mustWait);
       if (rest === undefined) this.socket.resume();
@@ -156,7 +159,7 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
     turns.wait(() => this.guard(read));
   }
 
-  #behindPreface(chunk: Buffer): Buffer | undefined {
+  #stripPreface(chunk: Buffer): Buffer | undefined {
     const rest = this.#preface.take(chunk);
     if (rest === "other") {
       if (startsHttp1(chunk) === true) this.socket.write(HTTP1_REFUSAL);
@@ -179,7 +182,7 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
   protected opened(id: number, headers: RequestHeaders, isLast: boolean): void {
     this.#newestStream = id;
     if (this.#isDraining) {
-      // The GOAWAY has said that this stream is not served.
+      // Our GOAWAY has already told the client that this stream will not be processed.
       return this.#abandoned.add(id);
     }
     this.#lastStream = id;
@@ -190,9 +193,12 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
     const { streamsMax, isOpenEnded, isOfMember, opened, lingering } = this.#options;
     if (this.#caller !== "client") this.#caller = isOfMember?.(headers.path) ? "member" : "client";
     if (this.streams.size >= streamsMax && this.settingsAcked) {
-      throw new ConnectionFault(H2_CODE.enhanceYourCalm, `more than ${streamsMax} calls at a time`);
+      throw new ConnectionFault(
+        H2_CODE.enhanceYourCalm,
+        `more than ${streamsMax} concurrent streams`,
+      );
     }
-    // Nothing was done, so that the caller may try again.
+    // REFUSED_STREAM tells the client that it is safe to retry.
     if (this.streams.size + lingering() >= streamsMax) {
       return this.#refuse(id, H2_CODE.refusedStream);
     }
@@ -209,12 +215,16 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
 
   protected broken(stream: Http2Stream, code: number): void {
     stream.break({ code, isUntouched: false });
-    // A reset is rapid if it arrives together with its request: the client cannot have waited for anything.
+    // A reset is rapid if it arrives in the same read as its request, so the client cannot have
+    // waited.
     if (stream.id > this.#newestOfEarlierReads) this.#countRapidReset();
     else this.#resets.add(1);
   }
 
-  /** Provoking our resets would be as cheap as sending them (CVE-2025-8671). */
+  /**
+   * Count our own resets too: provoking them is as cheap for an attacker as sending them
+   * (CVE-2025-8671).
+   */
   protected override streamError(stream: Http2Stream, code: H2Code): void {
     this.#abandoned.add(stream.id);
     stream.reset(code);
@@ -224,7 +234,7 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
   protected override lateFrame(id: number, type: number): void {
     if (this.#abandoned.has(id)) return;
     if (type === FRAME.data) return this.#refuse(id, H2_CODE.streamClosed);
-    throw new ConnectionFault(H2_CODE.streamClosed, `HEADERS on stream ${id}, which is closed`);
+    throw new ConnectionFault(H2_CODE.streamClosed, `HEADERS on closed stream ${id}`);
   }
 
   protected closed(): void {
@@ -238,7 +248,7 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
 
   #countRapidReset(): void {
     if (this.#resets.tryTake(1, this.heardMs)) return;
-    throw new ConnectionFault(H2_CODE.enhanceYourCalm, "too many streams were reset at once");
+    throw new ConnectionFault(H2_CODE.enhanceYourCalm, "too many rapid stream resets");
   }
 
   #endIfDrained(): void {
