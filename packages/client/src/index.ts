@@ -1,5 +1,5 @@
 /**
- * A cluster reached over the network. Begin with {@link connect}.
+ * The network client for a d-engine cluster. Start with {@link connect}.
  * @module @d-engine/client
  */
 

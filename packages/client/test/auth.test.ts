@@ -42,9 +42,9 @@ async function codeOf(call: Promise<unknown>): Promise<string> {
   );
 }
 
-describe("a client that says who it is", () => {
+describe("a client with credentials", () => {
   it.each([true, false])(
-    "is served what it may have, and nothing else (sessions: %s)",
+    "can access only permitted keys (operation stream: %s)",
     async (session) => {
       await change("enable");
       await using client = await connect([server.address], { ...alice, session });
@@ -54,13 +54,13 @@ describe("a client that says who it is", () => {
       expect(await codeOf(client.put("z", "v"))).toBe("PERMISSION_DENIED");
       expect(await codeOf(client.get("z"))).toBe("PERMISSION_DENIED");
       expect(await codeOf(client.scanPrefix(""))).toBe("PERMISSION_DENIED");
-      await using nobody = await connect([server.address], { session });
-      expect(await codeOf(nobody.put("k1", "w"))).toBe("UNAUTHENTICATED");
+      await using anonymous = await connect([server.address], { session });
+      expect(await codeOf(anonymous.put("k1", "w"))).toBe("UNAUTHENTICATED");
       expect(await client.getString("k1")).toBe("v");
     },
   );
 
-  it("is told of a wrong password by connect, and of nothing where nobody is asked for", async () => {
+  it("fails to connect with a wrong password only when auth is enabled", async () => {
     const wrong = { user: "alice", password: "guess" };
     const unknown = { user: "mallory", password };
     await using early = await connect([server.address], wrong);
@@ -71,7 +71,7 @@ describe("a client that says who it is", () => {
     expect(await codeOf(early.put("k", "v"))).toBe("UNAUTHENTICATED");
   });
 
-  it("does not lock a user out by calling again and again with a wrong password", async () => {
+  it("does not lock a user out by repeating calls with a wrong password", async () => {
     const attempts = new Attempts(() => 0);
     await server.server.close();
     const parts = { node: server.node, listen: server.address, attempts };
@@ -84,7 +84,7 @@ describe("a client that says who it is", () => {
     await other.put("k", "v");
   });
 
-  it("refuses halves of what it needs, without naming what is secret", async () => {
+  it("rejects incomplete or invalid credentials without revealing secrets", async () => {
     for (const bad of [
       { user: "a" },
       { password },
@@ -98,7 +98,7 @@ describe("a client that says who it is", () => {
   });
 
   it.each([true, false])(
-    "goes on when users begin to be asked for, and when its token ends (sessions: %s)",
+    "keeps working when auth is enabled and when its token is invalidated (operation stream: %s)",
     async (session) => {
       await using client = await connect([server.address], { ...alice, session });
       await client.put("k", "1");
@@ -113,7 +113,7 @@ describe("a client that says who it is", () => {
       await watch.ready();
       await change("enable");
       await client.put("k", "2");
-      // Whatever was authenticated before is nobody now.
+      // Changing the password invalidates all existing logins.
       await change("setPassword", { user: "alice", secret: await hashPassword(password) });
       await client.put("k", "3");
       expect(await client.getString("k")).toBe("3");
@@ -122,7 +122,7 @@ describe("a client that says who it is", () => {
     },
   );
 
-  it("loses a watch and its writes with the right to them", async () => {
+  it("loses its watch and write access when its role is revoked", async () => {
     await change("enable");
     await using client = await connect([server.address], alice);
     const watch = client.watch({ prefix: "k" });
@@ -134,7 +134,7 @@ describe("a client that says who it is", () => {
     expect(server.node.store.get(new TextEncoder().encode("k"))).toBeUndefined();
   });
 
-  it("takes a token from a function that fails at times, and never shows what it gave", async () => {
+  it("tolerates a token function that sometimes fails, and never reveals its output", async () => {
     const { token, hash } = newLastingToken("alice", "ci");
     await change("addToken", { user: "alice", token: "ci", secret: hash });
     await change("enable");
@@ -162,7 +162,7 @@ describe("a client that says who it is", () => {
     expect((await watch.next()).value?.events).toHaveLength(1);
   });
 
-  it("may be a program with a token that lasts until it is deleted", async () => {
+  it("authenticates with an API token until the token is deleted", async () => {
     const { token, hash } = newLastingToken("alice", "ci");
     await change("addToken", { user: "alice", token: "ci", secret: hash });
     await change("enable");

@@ -10,32 +10,32 @@ function failed(code: status, details: string): ServiceError {
 describe("failureOfStatus", () => {
   it.each([
     {
-      name: "a request that the node found too large",
+      name: "a request that is too large for the node",
       details: "Received message larger than max (5000 vs 4096)",
       kind: "refused",
     },
     {
-      name: "the same, of a node in Rust",
+      name: "a request that is too large for a Rust node",
       details: "Error, decoded message length too large: found 5000 bytes, the limit is: 4096",
       kind: "refused",
     },
     {
-      name: "an answer that this client found too large, after the deed",
+      name: "a response that is too large for the client",
       details: "Received message larger than max (9000 vs 4096)",
       kind: "lost",
     },
     {
-      name: "a connection that was broken off for taking too much",
+      name: "a connection reset for excessive load",
       details: "Bandwidth exhausted or memory limit exceeded",
       kind: "lost",
     },
     {
-      name: "an answer that a node in Rust found too large, after the deed",
+      name: "a response that is too large for a Rust node to send",
       details:
         "Error, encoded message length too large: found 5000 bytes, the limit is: 4096 bytes",
       kind: "lost",
     },
-  ])("without a code: $name", ({ details, kind }) => {
+  ])("classifies $name without an error code", ({ details, kind }) => {
     const code = details.startsWith("Error, ") ? status.OUT_OF_RANGE : status.RESOURCE_EXHAUSTED;
     const failure = failureOfStatus("n:1", failed(code, details), 5_000);
     expect(failure.kind).toBe(kind);
@@ -49,7 +49,7 @@ describe("failureOfStatus", () => {
 
   it.each([
     { http: 413, failure: { kind: "refused", code: "INVALID_REQUEST" }, cause: "too large" },
-    { http: 429, failure: { kind: "refused", code: "RATE_LIMITED" }, cause: "limits the rate" },
+    { http: 429, failure: { kind: "refused", code: "RATE_LIMITED" }, cause: "rate limiting" },
     { http: 502, failure: { kind: "lost" }, cause: "could not reach the node" },
     { http: 503, failure: { kind: "lost" }, cause: "no node available" },
     { http: 504, failure: { kind: "lost" }, cause: "timed out waiting for the node" },
@@ -63,10 +63,10 @@ describe("failureOfStatus", () => {
     expect(failureOfStatus("n:1", end).kind).toBe("lost");
   });
 
-  it("says what a server in Rust leaves unsaid of a call that it does not know", () => {
+  it("explains an empty UNIMPLEMENTED status from a Rust server", () => {
     expect(failureOfStatus("n:1", failed(status.UNIMPLEMENTED, "")).message).toBe(
-      "n:1: UNIMPLEMENTED: the server does not know this call; those in Rust have only the common " +
-        "contract of d-engine",
+      "n:1: UNIMPLEMENTED: the server does not implement this method; Rust servers support " +
+        "only the common contract of d-engine",
     );
     expect(failureOfStatus("n:1", failed(status.UNAVAILABLE, "")).message).toBe(
       "n:1: UNAVAILABLE: ",

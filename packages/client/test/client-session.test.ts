@@ -13,7 +13,10 @@ import type { ClientSession, RemoteClient } from "../src/index.js";
 import { connectLazilyOver } from "../src/remote/connect.js";
 import { type Fate, NodeTransport } from "./node-transport.js";
 
-/** Three nodes as they ship, but for clock, disk and network; sessions of a connected client. */
+/**
+ * Tests the sessions of a remote client against three real nodes with a fake clock, disk and
+ * network.
+ */
 
 const addresses = ["a:1", "b:2", "c:3"];
 
@@ -49,7 +52,7 @@ const storedAt = (key: string): string | undefined => {
 const markOf = (sent: WriteCommand): SessionMark | undefined => sent.mark;
 const marks = () => network.sent.map(markOf);
 const sequenceOf = (sent: WriteCommand): number => markOf(sent)?.sequence ?? 0;
-/** The first `count` writes of the session meet this, later ones are served. */
+/** Applies `fate` to the session's first `count` writes, and serves the rest normally. */
 const first = (count: number, fate: Fate): void => {
   let left = count;
   network.fateOf = (sent) => {
@@ -59,8 +62,8 @@ const first = (count: number, fate: Fate): void => {
   };
 };
 
-describe("a write whose answer is lost (scenario 62)", () => {
-  it("is of unknown outcome without a session", async () => {
+describe("a write whose response is lost", () => {
+  it("has an unknown outcome without a session", async () => {
     network.fateOf = () => "answer lost";
     await expect(done(client.compareAndSwap("k", undefined, "1"))).rejects.toMatchObject({
       code: "OUTCOME_UNKNOWN",
@@ -68,16 +71,19 @@ describe("a write whose answer is lost (scenario 62)", () => {
     expect(network.sent).toHaveLength(1);
   });
 
-  it.each([1, 5])("is applied once, and tells what it did, after %i lost answers", async (lost) => {
-    first(lost, "answer lost");
-    expect(await done(session.compareAndSwap("k", undefined, "1"))).toBe(true);
-    expect(network.sent.length).toBeGreaterThan(lost);
-    expect(new Set(network.sent.map(sequenceOf))).toEqual(new Set([1]));
-    expect(leader().store.revision).toBe(1);
-    expect(storedAt("k")).toBe("1");
-  });
+  it.each([1, 5])(
+    "is applied once and returns its result after %i lost responses",
+    async (lost) => {
+      first(lost, "answer lost");
+      expect(await done(session.compareAndSwap("k", undefined, "1"))).toBe(true);
+      expect(network.sent.length).toBeGreaterThan(lost);
+      expect(new Set(network.sent.map(sequenceOf))).toEqual(new Set([1]));
+      expect(leader().store.revision).toBe(1);
+      expect(storedAt("k")).toBe("1");
+    },
+  );
 
-  it("tells the first result also when others have changed the key since", async () => {
+  it("returns the original result even if the key has changed since", async () => {
     await done(client.put("k", "old"));
     first(1, "answer lost");
     const swapped = session.compareAndSwap("k", "old", "mine");
@@ -90,7 +96,7 @@ describe("a write whose answer is lost (scenario 62)", () => {
   it.each<{ name: string; write: () => Promise<unknown>; answer: unknown; revisions: number }>([
     { name: "put", write: () => session.put("k", "2"), answer: { revision: 2 }, revisions: 1 },
     {
-      name: "put with a time to live",
+      name: "put with a TTL",
       write: () => session.put("k", "2", { ttlMs: 5_000 }),
       answer: { revision: 2 },
       revisions: 1,
@@ -121,7 +127,7 @@ describe("a write whose answer is lost (scenario 62)", () => {
     expect(leader().store.revision).toBe(1 + revisions);
   });
 
-  it("grants one lease", async () => {
+  it("grants only one lease", async () => {
     first(2, "answer lost");
     const lease = await done(session.grantLease(60_000));
     expect(leader().store.leaseCount).toBe(2);
@@ -129,7 +135,7 @@ describe("a write whose answer is lost (scenario 62)", () => {
     expect(leader().store.leaseCount).toBe(1);
   });
 
-  it("tells a refusal of the store again, for certain", async () => {
+  it("returns the store's original error as a definite rejection", async () => {
     first(1, "answer lost");
     await expect(done(session.put("k", "v", { lease: 99 }))).rejects.toMatchObject({
       code: "LEASE_NOT_FOUND",
@@ -138,13 +144,13 @@ describe("a write whose answer is lost (scenario 62)", () => {
     expect(network.sent.length).toBeGreaterThan(1);
   });
 
-  it("is found at the next leader", async () => {
+  it("gets its result from the next leader", async () => {
     const old = leader();
     const oldId = old.node.status().nodeId;
     const swapped = session.compareAndSwap("k", undefined, "1");
     network.fateOf = () => "answer lost";
     await cluster.clock.advanceUntil(() => storedAt("k") === "1");
-    // The others know of it; who has answered is gone.
+    // Wait until the write is replicated, then cut off the old leader.
     await cluster.clock.advanceUntil(() =>
       cluster.nodes.every(({ store }) => store.revision === 1),
     );
@@ -157,8 +163,8 @@ describe("a write whose answer is lost (scenario 62)", () => {
   });
 });
 
-describe("writes that are under way together", () => {
-  it("may be applied in any order, and each tells its own result", async () => {
+describe("concurrent writes", () => {
+  it("may be applied in any order, and each returns its own result", async () => {
     let held = false;
     network.fateOf = (sent) => {
       if (sequenceOf(sent) !== 1 || held) return "served";
@@ -173,7 +179,7 @@ describe("writes that are under way together", () => {
     expect(storedAt("k")).toBe("two");
   });
 
-  it("tell how far the results are there, also behind one that is missing", async () => {
+  it("acknowledge results only up to the first missing one", async () => {
     await done(session.put("a", "1"));
     await done(session.put("b", "1"));
     network.fateOf = (sent) => (sequenceOf(sent) === 3 ? "held" : "served");
@@ -193,7 +199,7 @@ describe("writes that are under way together", () => {
     expect(marks().at(-1)).toMatchObject({ sequence: 6, acknowledged: 5 });
   });
 
-  it("are 1,024 at most: more wait, in their order, or are refused in time", async () => {
+  it("are limited to 1,024 in flight, and the rest queue in order or time out", async () => {
     let holding = true;
     network.fateOf = () => (holding ? "held" : "served");
     const writes: Promise<unknown>[] = [];
@@ -213,7 +219,7 @@ describe("writes that are under way together", () => {
     expect(Math.max(...network.sent.map(sequenceOf))).toBe(1_030);
   });
 
-  it("are refused at once when 10,000 wait already", async () => {
+  it("are rejected immediately when 10,000 are already queued", async () => {
     network.fateOf = () => "held";
     const bounds = { timeoutMs: 300 };
     const standing = Array.from({ length: 1_024 + 10_000 }, (_, at) =>
@@ -227,14 +233,14 @@ describe("writes that are under way together", () => {
     expect(counts.get("RATE_LIMITED rejected")).toBe(10_000);
   });
 
-  it("never fill the session when they come one after the other", async () => {
+  it("do not fill the window when awaited one at a time", async () => {
     for (let at = 0; at < 1_500; at += 1) await done(session.put("k", String(at)));
     expect(storedAt("k")).toBe("1499");
   });
 });
 
-describe("a write that is given up", () => {
-  it("is of unknown outcome, and takes no effect behind the next write", async () => {
+describe("an abandoned write", () => {
+  it("has an unknown outcome and cannot take effect after the next write", async () => {
     network.fateOf = (sent) => (sequenceOf(sent) === 1 ? "held" : "served");
     const given = done(session.compareAndSwap("k", undefined, "late", { timeoutMs: 4_000 }));
     await expect(given).rejects.toMatchObject({ code: "OUTCOME_UNKNOWN", outcome: "unknown" });
@@ -247,7 +253,7 @@ describe("a write that is given up", () => {
     expect(await done(session.compareAndSwap("k", undefined, "mine"))).toBe(true);
   });
 
-  it("rejects with its signal's reason when it is aborted, and does not hold up the others", async () => {
+  it("rejects with the abort reason and does not block later writes", async () => {
     network.fateOf = (sent) => (sequenceOf(sent) === 1 ? "held" : "served");
     const aborting = new AbortController();
     const given = session.put("k", "late", { signal: aborting.signal });
@@ -261,7 +267,7 @@ describe("a write that is given up", () => {
     expect(storedAt("k")).toBe("mine");
   });
 
-  it("is rejected, when no attempt can have had an effect", async () => {
+  it("has the outcome rejected if no attempt could have had an effect", async () => {
     await expect(done(session.put("", "v"))).rejects.toMatchObject({
       code: "INVALID_REQUEST",
       outcome: "rejected",
@@ -272,7 +278,7 @@ describe("a write that is given up", () => {
     await expect(refused).rejects.toMatchObject({ outcome: "rejected" });
   });
 
-  it("stays unknown, whatever a later attempt was refused with (C2)", async () => {
+  it("keeps its unknown outcome even if a later attempt is rejected", async () => {
     let sent = 0;
     network.fateOf = () => {
       sent += 1;
@@ -287,7 +293,7 @@ describe("a write that is given up", () => {
 });
 
 describe("a session", () => {
-  it("lives while nothing is written, and ends when it is closed", async () => {
+  it("stays alive while idle and ends when closed", async () => {
     await cluster.clock.advance(60_000);
     expect(await done(session.compareAndSwap("k", undefined, "1"))).toBe(true);
     await done(client.put("bound", "v", { lease: session.id }));
@@ -305,7 +311,7 @@ describe("a session", () => {
     expect(session.expired.aborted).toBe(false);
   });
 
-  it("that is over refuses a write for certain, unless an answer was lost before", async () => {
+  it("rejects writes after it expires, with an unknown outcome if a response was lost", async () => {
     first(1, "answer lost");
     const swapped = session.compareAndSwap("k", undefined, "1");
     const other = new EmbeddedClient(leader().node);
@@ -329,14 +335,14 @@ describe("a session", () => {
     });
   });
 
-  it("is told to be over while nothing is written, too", async () => {
+  it("detects its expiry even while idle", async () => {
     const other = new EmbeddedClient(leader().node);
     await done(other.execute({ kind: "leaseRevoke", id: session.id }));
     await cluster.clock.advance(4_000);
     expect(session.expired.aborted).toBe(true);
   });
 
-  it("is asked again when there is a leader again", async () => {
+  it("retries a write once a leader is available again", async () => {
     first(1, "answer lost");
     const put = session.put("k", "1", { timeoutMs: 60_000 });
     for (const { node } of cluster.nodes) cluster.network.cut(node.status().nodeId);
@@ -345,7 +351,7 @@ describe("a session", () => {
     expect(await done(put)).toEqual({ revision: 1 });
   });
 
-  it("is kept no longer by a client that was closed", async () => {
+  it("is no longer renewed after its client closes", async () => {
     const put = follow(session.put("k", "1"));
     const closed = client.close();
     await expect(session.put("k", "2")).rejects.toMatchObject({ code: "CLOSED" });
@@ -355,7 +361,7 @@ describe("a session", () => {
     expect(leader().store.leaseCount).toBe(0);
   });
 
-  it("is opened again when the answer of its grant is lost", async () => {
+  it("is opened again if the grant response is lost", async () => {
     let lost = 0;
     network.fateOf = ({ kind }) => {
       if (kind !== "leaseGrant" || lost > 0) return "served";
@@ -369,13 +375,13 @@ describe("a session", () => {
     expect(leader().store.leaseCount).toBe(2);
   });
 
-  it.each([0, -1, 1.5, Number.NaN])("needs a time to live, which %s is not", async (ttlMs) => {
+  it.each([0, -1, 1.5, Number.NaN])("rejects the invalid TTL %s", async (ttlMs) => {
     await expect(client.openSession({ ttlMs })).rejects.toMatchObject({ code: "INVALID_REQUEST" });
   });
 });
 
 describe("a session of an embedded client", () => {
-  it("asks the leader of the day until it is told, wherever its node stands", async () => {
+  it("retries at the new leader when its own node is partitioned", async () => {
     const old = leader();
     const others = transport();
     const embedded = new ForwardingClient({
@@ -386,7 +392,7 @@ describe("a session of an embedded client", () => {
       connectPeers: () => clientOver(others),
     });
     const own = await done(embedded.openSession());
-    // Taken into the log, and replicated, but its node never hears of it.
+    // The write is appended and replicated, but its node never receives the acknowledgments.
     const { nodeId } = old.node.status();
     let hasReached = false;
     const before = cluster.network.disturb;
@@ -402,7 +408,7 @@ describe("a session of an embedded client", () => {
     expect(others.sent.length).toBeGreaterThan(0);
   });
 
-  it("has every operation, and reads what its client reads", async () => {
+  it("supports every operation and reads the same data as its client", async () => {
     const embedded = new EmbeddedClient(leader().node);
     const own = await done(embedded.openSession());
     await done(own.put("k", "v"));

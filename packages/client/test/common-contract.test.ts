@@ -25,8 +25,8 @@ const caught = (promise: Promise<unknown>): Promise<unknown> =>
     (error: unknown) => error,
   );
 
-describe("a server that has only the common contract", () => {
-  it("reads and writes, and what it does not tell is undefined", async () => {
+describe("a server that implements only the common contract", () => {
+  it("serves reads and writes, with unreported fields undefined", async () => {
     expect(await client.delete("k")).toBeUndefined();
     expect(await client.put("k", "1")).toEqual({ revision: undefined });
     expect(await client.compareAndSwap("k", "1", "2")).toBe(true);
@@ -38,7 +38,7 @@ describe("a server that has only the common contract", () => {
     expect(await client.listMembers()).toMatchObject([{ id: 1, status: "active" }]);
   });
 
-  it("is asked for nothing that it does not know: the call ends as UNIMPLEMENTED", async () => {
+  it("is never sent unsupported operations, which fail with UNIMPLEMENTED", async () => {
     const condition = { key: "k", exists: false } as const;
     const calls: Record<string, () => Promise<unknown>> = {
       txn: () => client.txn().if(condition).then({ kind: "put", key: "k", value: "v" }).commit(),
@@ -56,14 +56,15 @@ describe("a server that has only the common contract", () => {
       const error = await caught(call());
       expect(error, name).toMatchObject({ code: "UNIMPLEMENTED", outcome: "rejected" });
       expect(String(error), name).toContain(
-        `${server.address} has only the common contract of d-engine, like the server in Rust, and ` +
-          "that has no transactions, ranges, leases, sessions or locks; nothing was done",
+        `${server.address} implements only the common contract of d-engine, like the Rust ` +
+          "server, and does not support transactions, ranges, leases, sessions or locks; the " +
+          "request had no effect",
       );
     }
     expect(server.calls).not.toContain("HandleClientWrite");
   });
 
-  it("has served a read of the consistency that is asked of a scan", async () => {
+  it("gets a read of the same consistency before a linearizable scan", async () => {
     await client.put("a/1", "v");
     server.calls.length = 0;
     await client.scanPrefix("a/");
@@ -76,8 +77,8 @@ describe("a server that has only the common contract", () => {
   });
 });
 
-describe("one of ours that is called without sessions", () => {
-  it("is known for what it is, also while nothing was written", async () => {
+describe("our own server without operation streams", () => {
+  it("is recognized as fully featured even before the first write", async () => {
     await using own = await connect([kv.address], { session: false });
     expect(await own.delete("k")).toBe(false);
     const lease = await own.grantLease(60_000);
@@ -86,13 +87,13 @@ describe("one of ours that is called without sessions", () => {
   });
 });
 
-describe("watches of a server that has only the common contract", () => {
-  it("report each change of a key from now on, with what the server tells of it", async () => {
+describe("watches on a server that implements only the common contract", () => {
+  it("report each new change to a key, with the fields that the server provides", async () => {
     await client.put("k", "0");
     server.calls.length = 0;
     const watch = client.watch("k", { previous: true });
     expect(await watch.ready()).toBe(1);
-    // Where it begins is asked of the leader that is one, when the server has the watch.
+    // Once the watch is registered, the client gets the start revision from a confirmed leader.
     expect(server.calls).toEqual(["Watch", "HandleClientRead", "HandleClientScan"]);
     await client.put("other", "v");
     await client.put("k", "1");
@@ -110,7 +111,7 @@ describe("watches of a server that has only the common contract", () => {
     await watch.return?.();
   });
 
-  it("select a prefix, all keys, and one kind of change", async () => {
+  it("filter by prefix, all keys, or event kind", async () => {
     const below = client.watch({ prefix: "/a/" });
     const all = client.watch({ prefix: "" }, { only: "delete" });
     await Promise.all([below.ready(), all.ready()]);
@@ -122,16 +123,18 @@ describe("watches of a server that has only the common contract", () => {
     expect(await take(all, 2)).toEqual(["delete /b/1", "delete /a/1"]);
   });
 
-  it("end as UNIMPLEMENTED when they begin earlier, or select a range", async () => {
+  it("fail with UNIMPLEMENTED for a past revision or a range", async () => {
     const earlier = await caught(client.watch("k", { fromRevision: 1 }).ready());
     expect(earlier).toMatchObject({ code: "UNIMPLEMENTED" });
-    expect(String(earlier)).toContain("has no watches of what was before (fromRevision)");
+    expect(String(earlier)).toContain(
+      "does not support watches from a past revision (fromRevision)",
+    );
     const range = await caught(client.watch({ start: "a", end: "c" }).ready());
     expect(range).toMatchObject({ code: "UNIMPLEMENTED" });
-    expect(String(range)).toContain("choose a key or a prefix");
+    expect(String(range)).toContain("use a key or a prefix");
   });
 
-  it("go on after a broken connection when nothing was written meanwhile", async () => {
+  it("resume after a disconnect if nothing was written meanwhile", async () => {
     const watch = client.watch("k");
     await watch.ready();
     await client.put("k", "1");
@@ -142,7 +145,7 @@ describe("watches of a server that has only the common contract", () => {
     expect(await take(watch, 1)).toEqual(["put k"]);
   });
 
-  it("end as COMPACTED when something was, as it may be missing", async () => {
+  it("fail with COMPACTED if something was written during a disconnect", async () => {
     const watch = client.watch("k");
     await watch.ready();
     server.stop();
@@ -151,11 +154,11 @@ describe("watches of a server that has only the common contract", () => {
     server = await startContractServer(kv.node, server.address);
     const error = await caught(watch.next());
     expect(isEngineError(error, "COMPACTED")).toBe(true);
-    expect(String(error)).toContain("what was written after revision 0 may be missing");
+    expect(String(error)).toContain("writes after revision 0 may have been missed");
   });
 });
 
-/** Which is carried out once however often it is sent, by a server that reads the mark. */
+/** Returns a write with a session mark, which only servers that read the mark can deduplicate. */
 function writeOfSession(): Uint8Array {
   const slab = new Slab();
   const mark = { id: 5, sequence: 1, acknowledged: 0 };
@@ -167,7 +170,7 @@ async function restart(): Promise<void> {
   server = await startContractServer(kv.node, server.address);
 }
 
-/** Until it is known where the watch goes on, which a scan tells. */
+/** Waits for the scan that determines where the watch resumes. */
 async function untilWatched(): Promise<void> {
   await expect.poll(() => server.calls, { timeout: 10_000 }).toContain("HandleClientScan");
 }

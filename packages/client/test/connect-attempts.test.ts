@@ -10,18 +10,18 @@ import { expect, it } from "vitest";
 import { ConnectAttempts } from "../src/legacy/connect-attempts.js";
 
 const optionsAt = (place: object): { signal: AbortSignal } => {
-  // As `net.connect` copies what it is given.
+  // Copy the options, as `net.connect` does.
   return { ...place } as { signal: AbortSignal };
 };
 
-it("has a signal for each attempt, so that none keeps what listened to the one before", () => {
+it("creates a new signal per attempt, so that listeners do not accumulate", () => {
   const place = new ConnectAttempts().abortable({ host: "127.0.0.1", port: 1 });
   const [first, second] = [optionsAt(place), optionsAt(place)];
   expect(first.signal).toBeInstanceOf(AbortSignal);
   expect(second.signal).not.toBe(first.signal);
 });
 
-it("leaves what has connected alone, however its address is written", () => {
+it("does not abort a connected socket, however its address is spelled", () => {
   const attempts = new ConnectAttempts();
   const [held, open] = ["0:0:0:0:0:0:0:1", "127.0.0.1"].map((host) =>
     optionsAt(attempts.abortable({ host, port: 1 })),
@@ -31,7 +31,7 @@ it("leaves what has connected alone, however its address is written", () => {
   expect([held?.signal.aborted, open?.signal.aborted]).toEqual([false, true]);
 });
 
-it("ends attempts that begin when it is over, once they have begun", async () => {
+it("aborts attempts that start after abandon", async () => {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   const attempts = new ConnectAttempts();
@@ -42,7 +42,7 @@ it("ends attempts that begin when it is over, once they have begun", async () =>
   server.on("connection", (socket) => callers.push(socket));
   const [error] = await once(connect(place as TcpNetConnectOpts), "error");
   expect(error).toHaveProperty("name", "AbortError");
-  // The next one to arrive would be behind it.
+  // If the aborted socket had connected, it would arrive before this one.
   const next = connect(port, "127.0.0.1");
   await expect.poll(() => callers.length).toBeGreaterThan(0);
   expect(callers[0]?.remotePort).toBe(next.localPort);

@@ -10,7 +10,7 @@ type Call = ServerWritableStream<Buffer, Buffer>;
 
 let node: Server;
 let client: ClusterAdmin;
-/** What the node does when it is asked for its snapshot. */
+/** The fake node's handler for a download request. */
 let answer: (call: Call) => void;
 
 beforeEach(async () => {
@@ -38,7 +38,7 @@ afterEach(async () => {
   node.forceShutdown();
 });
 
-/** More than is read ahead. */
+/** More chunks than the client reads ahead. */
 const pieces = Array.from({ length: 200 }, (_, at) => Buffer.alloc(1_000, at));
 const file = Buffer.concat(pieces);
 
@@ -52,8 +52,8 @@ function begin(call: Call): void {
   call.write(pieceOf({ snapshot: { lastIncluded, checksum, bytes: BigInt(file.length) } }));
 }
 
-describe("a download of a snapshot", () => {
-  it("brings the whole file and its seal, however slowly it is taken", async () => {
+describe("a snapshot download", () => {
+  it("yields the whole file and its seal to a slow consumer", async () => {
     answer = (call) => {
       begin(call);
       for (const data of pieces) call.write(pieceOf({ data }));
@@ -68,7 +68,7 @@ describe("a download of a snapshot", () => {
     expect(Buffer.concat(taken.slice(0, -1)).equals(file)).toBe(true);
   });
 
-  it("fails where the node breaks it off, and does not pass for a whole one", async () => {
+  it("fails instead of ending normally when the node aborts it", async () => {
     answer = (call) => {
       begin(call);
       call.write(pieceOf({ data: pieces[0] as Buffer }), () =>
@@ -80,7 +80,7 @@ describe("a download of a snapshot", () => {
     await expect(download.next()).rejects.toMatchObject({ code: "CLUSTER_UNAVAILABLE" });
   });
 
-  it("rejects with the reason of its signal, and lets the node know", async () => {
+  it("rejects with the abort reason and cancels the call on the node", async () => {
     const canceled = new Promise((resolve) => {
       answer = (call) => {
         call.on("cancelled", () => resolve("canceled"));

@@ -10,7 +10,7 @@ import { GrpcCalls } from "../src/legacy/grpc-calls.js";
 const session = "/d_engine.session.v1.SessionService/Session";
 const metadata = "/d_engine.server.cluster.ClusterManagementService/GetClusterMetadata";
 
-it("tells the end of a call behind what was received, however late that is read", async () => {
+it("reports the end of a paused call only after its messages", async () => {
   await using test = await startTestServer();
   const { address } = test.server;
   const calls = new GrpcCalls(address, channelSecurity(undefined, address), {});
@@ -24,7 +24,7 @@ it("tells the end of a call behind what was received, however late that is read"
   );
   call.pause();
   call.end();
-  // What is answered on the same connection later comes behind the end of the call.
+  // Later responses on the same connection prove that the end of the call has arrived.
   for (let asked = 0; asked < 3; asked += 1) {
     await new Promise((resolve) => calls.ask({ path: metadata }, new Uint8Array(0), resolve));
   }
@@ -34,7 +34,7 @@ it("tells the end of a call behind what was received, however late that is read"
   calls.close();
 });
 
-it("takes a call that ended well without an answer for one that was served", async () => {
+it("reports UNKNOWN, not UNIMPLEMENTED, for a successful call without a response", async () => {
   const server = createServer().on("stream", (stream) => {
     stream.respond(
       { ":status": 200, "content-type": "application/grpc" },

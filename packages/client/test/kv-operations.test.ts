@@ -39,7 +39,7 @@ const rangeOf = (keys: readonly string[], rest: Partial<KeyRange> = {}): KvQuery
   ...rest,
 });
 
-/** A network of nodes that answer queries and commands as a test says. */
+/** A fake transport with scripted responses to queries and commands. */
 class ScriptedCalls extends ScriptedStreams {
   readonly queries: KvQuery[] = [];
   readonly commands: WriteCommand[] = [];
@@ -66,7 +66,7 @@ class ScriptedCalls extends ScriptedStreams {
     }
     if (request.kind !== "write") throw new Error(`unexpected ${request.kind}`);
     const command = decodeWriteCommand(request.command);
-    if (command.kind === "none") throw new Error("a command of no kind");
+    if (command.kind === "none") throw new Error("the command is empty");
     this.commands.push(command);
     const detail = this.detail && encodeCommandResult(this.detail);
     return { succeeded: true, revision: 12, existed: false, detail };
@@ -89,12 +89,12 @@ describe("range", () => {
     { name: "a key", keys: "k", asks: { key: bytes("k"), rangeEnd: undefined } },
     { name: "a prefix", keys: { prefix: "a/" }, asks: { key: bytes("a/"), rangeEnd: bytes("a0") } },
     {
-      name: "a prefix that ends with the last byte",
+      name: "a prefix ending in 0xff",
       keys: { prefix: Uint8Array.of(1, 255, 255) },
       asks: { key: Uint8Array.of(1, 255, 255), rangeEnd: Uint8Array.of(2) },
     },
     {
-      name: "a prefix with nothing behind it",
+      name: "a prefix with no upper bound",
       keys: { prefix: Uint8Array.of(255) },
       asks: { key: Uint8Array.of(255), rangeEnd: new Uint8Array(0) },
     },
@@ -104,11 +104,11 @@ describe("range", () => {
       asks: { key: Uint8Array.of(0), rangeEnd: new Uint8Array(0) },
     },
     {
-      name: "from start to end",
+      name: "a range from start to end",
       keys: { start: "a", end: "b" },
       asks: { key: bytes("a"), rangeEnd: bytes("b") },
     },
-  ])("asks for $name", async ({ keys, asks }) => {
+  ])("requests $name", async ({ keys, asks }) => {
     network.results = [rangeOf(["k"])];
     const { entries, ...rest } = await client.range(keys);
     expect(network.queries).toEqual([{ kind: "range", ...asks, ...plain }]);
@@ -116,7 +116,7 @@ describe("range", () => {
     expect(rest).toEqual({ count: 1, more: false, revision: 9 });
   });
 
-  it("asks for a part, an order, keys or a count alone, of a revision, at a level", async () => {
+  it("sends limit, order, keysOnly, countOnly, revision and consistency", async () => {
     network.results = [rangeOf([])];
     const shape = { limit: 3, order: "descending", keysOnly: true, countOnly: true } as const;
     await client.range("k", { ...shape, revision: 4, consistency: "eventual" });
@@ -129,12 +129,12 @@ describe("range", () => {
     { name: "limit 0", options: { limit: 0 }, keys: "k" },
     { name: "revision 0.5", options: { revision: 0.5 }, keys: "k" },
     { name: "an empty range", options: {}, keys: { start: "b", end: "b" } },
-  ])("refuses $name before anything is sent", async ({ options, keys }) => {
+  ])("rejects $name without sending anything", async ({ options, keys }) => {
     await expect(client.range(keys, options)).rejects.toMatchObject({ code: "INVALID_REQUEST" });
     expect(network.asked).toEqual([]);
   });
 
-  it("is repeated at another node, as any read", async () => {
+  it("is retried on another node, like any read", async () => {
     network.failures = [{ kind: "lost", message: "cut" }];
     network.results = [rangeOf(["k"])];
     const reading = client.range("k", { consistency: "eventual" });
@@ -147,7 +147,7 @@ describe("range", () => {
     { order: "ascending", second: { key: bytes("k2\0"), rangeEnd: bytes("l") } },
     { order: "descending", second: { key: bytes("k"), rangeEnd: bytes("k2") } },
   ] as const)(
-    "pages go on behind the last key, on the revision of the first: $order",
+    "pages continue after the last key at the first page's revision: $order",
     async ({ order, second }) => {
       network.results = [rangeOf(["k1", "k2"], { more: true }), rangeOf(["k3"])];
       const seen: number[] = [];
@@ -162,7 +162,7 @@ describe("range", () => {
     },
   );
 
-  it("pages say COMPACTED when their revision is given up meanwhile", async () => {
+  it("pages fail with COMPACTED if their revision is compacted midway", async () => {
     network.results = [rangeOf(["k1"], { more: true })];
     const pages = client.pages({ prefix: "k" }, { limit: 1 });
     await pages.next();
@@ -172,7 +172,7 @@ describe("range", () => {
 });
 
 describe("txn", () => {
-  it("sends conditions and steps as one command, and gives back what each step did", async () => {
+  it("sends conditions and steps as one command and returns each step's result", async () => {
     network.detail = {
       kind: "txn",
       succeeded: true,
@@ -224,7 +224,7 @@ describe("txn", () => {
     ]);
   });
 
-  it("is a value: what is made of it does not change it, nor do arrays of the caller", async () => {
+  it("is immutable: deriving a new builder leaves the original unchanged", async () => {
     network.detail = { kind: "txn", succeeded: true, results: [] };
     const base = client.txn().if({ key: "a", exists: true });
     base.then({ kind: "delete", keys: "a" });
@@ -232,35 +232,43 @@ describe("txn", () => {
     expect(network.commands).toMatchObject([{ success: [], failure: [] }]);
   });
 
-  it("of unknown outcome is not sent twice (C2)", async () => {
+  it("is not resent when its outcome is unknown", async () => {
     network.failures = [{ kind: "lost", message: "cut" }];
     await expect(client.txn().commit()).rejects.toMatchObject({ code: "OUTCOME_UNKNOWN" });
     expect(network.asked).toHaveLength(1);
   });
 
-  it("says that it may have happened when its result is missing", async () => {
+  it("reports an unknown outcome if the response has no result", async () => {
     const expected = { code: "INVALID_RESPONSE", outcome: "unknown" };
     await expect(client.txn().commit()).rejects.toMatchObject(expected);
   });
 
   it.each<{ name: string; condition: object; says: RegExp }>([
-    { name: "no test", condition: { key: "k" }, says: /condition 1 must test exactly one/ },
+    { name: "no comparison", condition: { key: "k" }, says: /condition 1 must test exactly one/ },
     { name: "two", condition: { key: "k", version: 1, exists: true }, says: /exactly one/ },
-    { name: "an unknown one", condition: { key: "k", age: 1 }, says: /cannot test age/ },
-    { name: "a bad number", condition: { key: "k", lease: -1 }, says: /lease is compared/ },
-    { name: "a bad way", condition: { key: "k", version: { above: 1 } }, says: /got above/ },
-  ])("refuses a condition with $name where it is written", ({ condition, says }) => {
+    { name: "an unknown property", condition: { key: "k", age: 1 }, says: /cannot test age/ },
+    {
+      name: "a negative number",
+      condition: { key: "k", lease: -1 },
+      says: /must compare lease with/,
+    },
+    {
+      name: "an unknown operator",
+      condition: { key: "k", version: { above: 1 } },
+      says: /got above/,
+    },
+  ])("rejects a condition with $name as soon as it is added", ({ condition, says }) => {
     expect(() => client.txn().if(condition as never)).toThrow(says);
   });
 
-  it("says what is missing when a builder is awaited", async () => {
+  it("suggests commit() when a builder is awaited", async () => {
     const awaited = async () => await (client.txn() as unknown as Promise<void>);
-    await expect(awaited()).rejects.toThrow(/end with commit\(\)/);
+    await expect(awaited()).rejects.toThrow(/forget to call commit\(\)/);
   });
 });
 
 describe("other commands", () => {
-  it("delete a range and compact", async () => {
+  it("send deleteRange and compact", async () => {
     network.detail = { kind: "deleted", deleted: 4 };
     expect(await client.deleteRange({ prefix: "a" })).toBe(4);
     network.detail = undefined;

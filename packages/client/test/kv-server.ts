@@ -9,14 +9,14 @@ import {
 } from "../../server/src/wire/grpc-server.js";
 import { freePort } from "../../server/test/free-port.js";
 
-/** A node as it ships, but for the disk, served over gRPC on a port of this machine. */
+/** A real node with in-memory storage, served over gRPC on a local port. */
 export interface KvServer extends AsyncDisposable {
   readonly address: string;
   readonly node: KvNode;
   readonly server: GrpcServer;
 }
 
-/** `clusterId`: that of a node before, which this one succeeds. */
+/** Pass `clusterId` to start a replacement for a node of an existing cluster. */
 export async function startKvServer({
   clusterId,
   ...options
@@ -43,7 +43,7 @@ export async function startKvServer({
   };
 }
 
-/** Storage of a new node that belongs to a cluster which has been there before. */
+/** Returns empty storage whose identity belongs to an existing cluster. */
 function successor(clusterId: string): StorageEngine {
   return {
     open: (options) => {

@@ -7,11 +7,11 @@ import { AbstractKvClient } from "../src/api/kv/abstract-kv-client.js";
 import type { KvOutcome } from "../src/api/kv/kv-port.js";
 import type { Lease, Watch } from "../src/index.js";
 
-/** A client over a cluster that answers as a test says. */
+/** A client with scripted responses. */
 class ScriptedClient extends AbstractKvClient {
   readonly clock: VirtualClock;
   readonly commands: KvCommand[] = [];
-  /** What is done instead of answering at once. */
+  /** Runs before each response, to delay or fail it. */
   answer: (command: KvCommand) => Promise<void> = async () => undefined;
   result: KvQueryResult = { kind: "leases", ids: [] };
 
@@ -51,7 +51,7 @@ class ScriptedClient extends AbstractKvClient {
   watchMembership = () => this.#none();
 
   #none(): never {
-    throw new Error("not a part of this test");
+    throw new Error("not used in this test");
   }
 }
 
@@ -68,7 +68,7 @@ const pauseFor = (forMs: number) =>
   new Promise<void>((resolve) => void clock.setTimer(forMs, resolve));
 
 describe("a lease", () => {
-  it("is granted, renewed at a third of its time, and revoked with what it holds", async () => {
+  it("is renewed every third of its TTL until it is revoked", async () => {
     const lease = await client.grantLease(1_000);
     expect(lease).toMatchObject({ id: 7, ttlMs: 1_000, isHeld: true });
     await clock.advance(10_050);
@@ -78,13 +78,13 @@ describe("a lease", () => {
     expect([lease.isHeld, lease.lost.aborted, clock.pending]).toEqual([false, true, 0]);
   });
 
-  it("is lost before nine tenths of its time since the last renewal was sent (R18)", async () => {
+  it("is lost within 90% of its TTL after the last successful renewal was sent", async () => {
     const lease = await client.grantLease(1_000);
     await clock.advance(300);
-    // What is sent from now on takes its time, and is answered by nobody.
+    // From now on, every renewal fails after a delay.
     client.answer = async () => {
       await pauseFor(100);
-      throw new EngineError("CLUSTER_UNAVAILABLE", "nobody");
+      throw new EngineError("CLUSTER_UNAVAILABLE", "unreachable");
     };
     await clock.advance(570);
     expect([lease.isHeld, lease.lost.aborted]).toEqual([true, false]);
@@ -97,7 +97,7 @@ describe("a lease", () => {
     expect([lease.isHeld, clock.pending]).toEqual([false, 0]);
   });
 
-  it("counts from when the renewal was sent, not from when it was answered (R18)", async () => {
+  it("measures its TTL from the request, not the response", async () => {
     client.answer = () => pauseFor(200);
     const granting = client.grantLease(1_000, { keepAlive: false });
     await clock.advance(200);
@@ -108,7 +108,7 @@ describe("a lease", () => {
     expect(lease.lost.aborted).toBe(true);
   });
 
-  it("survives renewals that fail, as long as one succeeds in time", async () => {
+  it("survives failed renewals as long as one succeeds in time", async () => {
     const lease = await client.grantLease(1_000);
     let failures = 0;
     client.answer = async () => {
@@ -120,14 +120,14 @@ describe("a lease", () => {
     expect(failures).toBeGreaterThan(40);
   });
 
-  it("fails at once after a stall, before any timer has run, and stays lost (scenario 71)", async () => {
+  it("is lost right after a stall, before any timer fires, and stays lost", async () => {
     const lease = await client.grantLease(1_000);
     let answered: (() => void) | undefined;
     client.answer = () =>
       new Promise((resolve) => {
         answered = resolve;
       });
-    await clock.advance(400); // a renewal is under way
+    await clock.advance(400); // a renewal is in flight
     const commands = client.commands.length;
     clock.stall(2_000);
     expect(lease.isHeld).toBe(false);
@@ -141,14 +141,14 @@ describe("a lease", () => {
     expect(client.commands).toHaveLength(commands);
   });
 
-  it("does not believe in a renewal whose answer waited out a stall", async () => {
+  it("ignores a renewal whose response was delayed by a stall", async () => {
     const lease = await client.grantLease(1_000);
     client.answer = async () => clock.stall(950);
     await clock.advance(340);
     expect([lease.isHeld, lease.lost.aborted]).toEqual([false, true]);
   });
 
-  it("is lost when the cluster does not know it any more", async () => {
+  it("is lost when the cluster reports LEASE_NOT_FOUND", async () => {
     const lease = await client.grantLease(1_000);
     client.answer = async () => {
       throw new EngineError("LEASE_NOT_FOUND", "expired");
@@ -159,7 +159,7 @@ describe("a lease", () => {
     expect(clock.pending).toBe(0);
   });
 
-  it("is kept no longer than its client is open, and may be granted without keeping", async () => {
+  it("is renewed only with keepAlive and only while its client is open", async () => {
     const [kept, once] = [
       await client.grantLease(1_000),
       await client.grantLease(1_000, { keepAlive: false, id: 7 }),
@@ -171,7 +171,7 @@ describe("a lease", () => {
     expect(clock.pending).toBe(0);
   });
 
-  it("goes with a put, by itself or by its id", async () => {
+  it("can be passed to put as an object or an id", async () => {
     const lease = await client.grantLease(1_000);
     await client.put("k", "v", { lease });
     await client.put("k", "v", { lease: 9 });
@@ -182,7 +182,7 @@ describe("a lease", () => {
     await expect(client.put("k", "v", { lease })).rejects.toThrow(/revoked/);
   });
 
-  it("can be asked for, as can all of them", async () => {
+  it("can be looked up by id or listed", async () => {
     const key = Uint8Array.of(1);
     client.result = { kind: "lease", id: 7, ttlMs: 1_000, remainingMs: 300, keys: [key] };
     const status = { id: 7, ttlMs: 1_000, remainingMs: 300, keys: [key] };
@@ -193,7 +193,7 @@ describe("a lease", () => {
     expect(await client.leases()).toEqual([4, 7]);
   });
 
-  it("is refused with a time that is none", async () => {
+  it("rejects a TTL of 0", async () => {
     const refused = follow(client.grantLease(0));
     await clock.turn();
     expect(refused()).toMatchObject({ code: "INVALID_REQUEST" });

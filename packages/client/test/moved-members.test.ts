@@ -6,14 +6,14 @@ import type { RemoteClient } from "../src/index.js";
 import type { ClientTransport, TransportStreamOptions } from "../src/protocol/client-transport.js";
 import { connectOver } from "../src/remote/connect.js";
 
-/** Where the members are. The first one leads. */
+/** The current member addresses. The first is the leader. */
 let members: string[];
-/** Names that lead to members. */
+/** DNS aliases for member addresses. */
 let names: Map<string, string>;
 let called: string[];
-/** How often the client has asked who the members are. */
-let looks: number;
-/** Milliseconds that each node was given to answer a stream. */
+/** The number of metadata requests made by the client. */
+let metadataRequests: number;
+/** The timeout of each attempt to open a stream. */
 let waits: number[];
 let clock: VirtualClock;
 let client: RemoteClient;
@@ -21,10 +21,10 @@ let client: RemoteClient;
 const transport = {
   call: async (address: string, { kind }: { readonly kind: string }) => {
     called.push(address);
-    if (kind === "metadata") looks += 1;
+    if (kind === "metadata") metadataRequests += 1;
     const at = members.indexOf(names.get(address) ?? address);
     const failed = (failure: object) => ({ kind: "failed", failure });
-    if (at < 0) return failed({ kind: "unreachable", message: `${address}: nobody` });
+    if (at < 0) return failed({ kind: "unreachable", message: `${address}: unreachable` });
     if (kind === "metadata") {
       const nodes = members.map((where, index) => ({ id: nodeId(index + 1), address: where }));
       return { kind: "answered", result: { members: nodes, leaderId: nodeId(1), version: 1 } };
@@ -46,7 +46,7 @@ beforeEach(async () => {
   members = ["a:1", "b:1", "c:1"];
   names = new Map();
   called = [];
-  looks = 0;
+  metadataRequests = 0;
   waits = [];
   clock = new VirtualClock();
   const ports = { transport, clock, random: { next: () => 0.5 } };
@@ -59,12 +59,12 @@ async function put(): Promise<unknown> {
   return await written;
 }
 
-describe("a client of members that move", () => {
-  it("finds the others when all addresses that it knows are old but one", async () => {
+describe("a client whose members change address", () => {
+  it("rediscovers the members when only one known address is still valid", async () => {
     members = ["a:2", "b:2", "c:1"];
     expect(await put()).toBe("written");
     expect(await put()).toBe("written");
-    // By now it has asked where the others are.
+    // By now the client has refreshed the member addresses.
     members = ["a:3", "b:2", "c:3"];
     called = [];
     expect(await put()).toBe("written");
@@ -72,32 +72,32 @@ describe("a client of members that move", () => {
     expect(called.at(-1)).toBe("a:3");
   });
 
-  it("goes back to the endpoints that it was given when no member answers", async () => {
+  it("falls back to its original endpoints when no member responds", async () => {
     members = ["a:2", "b:2", "c:2"];
-    expect(await put()).toContain("nobody");
+    expect(await put()).toContain("unreachable");
     names.set("any:1", "b:2");
     expect(await put()).toBe("written");
   });
 
-  it("asks for nobody while all members are where it knows them", async () => {
-    const before = looks;
+  it("does not refresh the members while all are connected", async () => {
+    const before = metadataRequests;
     for (let calls = 0; calls < 10; calls += 1) expect(await put()).toBe("written");
-    expect(looks).toBe(before);
+    expect(metadataRequests).toBe(before);
   });
 
-  it("looks for them while all that it does is to watch", async () => {
+  it("refreshes the members even if it is only watching", async () => {
     const ending = new AbortController();
     client.watch("k", { signal: ending.signal });
-    const before = looks;
+    const before = metadataRequests;
     await clock.advance(5_000);
-    expect(looks).toBe(before);
+    expect(metadataRequests).toBe(before);
     members = ["a:1", "b:2", "c:1"];
     await clock.advance(5_000);
-    expect(looks).toBeGreaterThan(before);
+    expect(metadataRequests).toBeGreaterThan(before);
     ending.abort();
   });
 
-  it("does not lose members that go on moving, one after the other", async () => {
+  it("keeps track of members that move one after another", async () => {
     const ending = new AbortController();
     client.watch("k", { signal: ending.signal });
     for (let move = 0; move < 12; move += 1) {
@@ -109,7 +109,7 @@ describe("a client of members that move", () => {
   });
 });
 
-it("a watch that waits for long leaves nodes their time, however shortly others wait", async () => {
+it("watches with short timeouts do not shorten the attempts of a watch without one", async () => {
   const patient = client.watch("k");
   const failures: Promise<unknown>[] = [];
   for (let at = 0; at < 12; at++) {
@@ -119,7 +119,7 @@ it("a watch that waits for long leaves nodes their time, however shortly others 
   }
   expect(waits.length).toBeGreaterThan(3);
   expect(Math.min(...waits)).toBeGreaterThanOrEqual(1_000);
-  // Those that wait shortly are told in time, and it goes on.
+  // The short watches time out, while the other keeps waiting.
   expect(await Promise.all(failures.slice(0, 6))).toEqual(Array(6).fill("CLUSTER_UNAVAILABLE"));
   expect(patient.refusal?.code).toBe("CLUSTER_UNAVAILABLE");
   await client.close();

@@ -13,14 +13,14 @@ import type {
 
 type Answer = TransportAnswer<"write">;
 
-/** What happens to one write on its way to a node, or to the answer on its way back. */
+/** What the network does to a write or its response. */
 export type Fate = "served" | "answer lost" | "never arrives" | "held";
 
-/** Carries writes to nodes of this process, as they ship, over a network of which a test decides. */
+/** Delivers writes to real in-process nodes over a network that the test controls. */
 export class NodeTransport implements ClientTransport {
   readonly #clock: VirtualClock;
   readonly #nodes: ReadonlyMap<string, RunningKvNode>;
-  /** Of every write that was sent. */
+  /** Every write that was sent. */
   readonly sent: WriteCommand[] = [];
   readonly #held: (() => void)[] = [];
   fateOf: (command: WriteCommand) => Fate = () => "served";
@@ -30,7 +30,7 @@ export class NodeTransport implements ClientTransport {
     this.#nodes = nodes;
   }
 
-  /** Lets what was held arrive. */
+  /** Delivers all held writes. */
   release(): void {
     for (const arrive of this.#held.splice(0)) arrive();
   }
@@ -49,7 +49,7 @@ export class NodeTransport implements ClientTransport {
         resolve({ kind: "failed", failure: { kind, message: `${address}: ${kind}` } });
       this.#clock.setTimer(timeoutMs, () => fail("deadline"));
       signal?.addEventListener("abort", () => fail("aborted"), { once: true });
-      // A millisecond each way.
+      // One millisecond of latency each way.
       this.#clock.setTimer(1, () => void this.#serve(address, request, resolve));
     }) as Promise<TransportAnswer<Method>>;
   }
@@ -61,7 +61,7 @@ export class NodeTransport implements ClientTransport {
   ): Promise<void> {
     if (request.kind !== "write") throw new Error(`unexpected ${request.kind}`);
     const command = decodeWriteCommand(request.command);
-    if (command.kind === "none") throw new Error("a command of no kind");
+    if (command.kind === "none") throw new Error("the command is empty");
     this.sent.push(command);
     const fate = this.fateOf(command);
     if (fate === "never arrives") return;
@@ -88,7 +88,7 @@ export class NodeTransport implements ClientTransport {
   }
 
   open(): never {
-    throw new Error("no streams in this test");
+    throw new Error("streams are not used in this test");
   }
 
   retain = (): void => undefined;

@@ -25,7 +25,7 @@ afterEach(async () => {
   await cluster[Symbol.asyncDispose]();
 });
 
-describe("the operations", () => {
+describe("key-value operations", () => {
   it("put, get, delete and compare-and-swap as documented", async () => {
     expect(await client.put("k", "v")).toEqual({ revision: 1 });
     expect(await client.getString("k")).toBe("v");
@@ -36,7 +36,7 @@ describe("the operations", () => {
     expect(await client.get("k")).toBeUndefined();
   });
 
-  it("tell an empty value from an absent key, in every place", async () => {
+  it("distinguish an empty value from a missing key", async () => {
     await client.put("k", "");
     expect(await client.get("k")).toEqual(new Uint8Array(0));
     expect(await client.compareAndSwap("k", undefined, "x")).toBe(false);
@@ -45,7 +45,7 @@ describe("the operations", () => {
     expect(await client.compareAndSwap("new", undefined, "")).toBe(true);
   });
 
-  it("align getMulti with what was asked, repetitions and misses included", async () => {
+  it("return getMulti values in key order, including duplicates and missing keys", async () => {
     await client.put("a", "1");
     await client.put("b", "2");
     const values = await client.getMulti(["b", "x", "a", "b"]);
@@ -58,7 +58,7 @@ describe("the operations", () => {
     expect(await client.getMulti([])).toEqual([]);
   });
 
-  it("carry any bytes, and copy what they are given", async () => {
+  it("accept arbitrary bytes and copy their arguments", async () => {
     const key = Uint8Array.of(0, 255, 128);
     const value = Uint8Array.from({ length: 70_000 }, (_, at) => at % 251);
     const sent = value.slice();
@@ -68,7 +68,7 @@ describe("the operations", () => {
     expect(await client.get(key)).toEqual(value);
   });
 
-  it("read the keys that were asked for, whatever the caller does to its arrays afterwards", async () => {
+  it("read the requested key even if the caller modifies the array afterwards", async () => {
     await client.put("k", "v");
     const key = Buffer.from("k");
     const get = client.get(key);
@@ -76,14 +76,14 @@ describe("the operations", () => {
     expect(await get).toEqual(Uint8Array.of(0x76));
   });
 
-  it("scan a prefix in key order with the revision", async () => {
+  it("scan a prefix in key order and return the revision", async () => {
     for (const key of ["b/2", "a/1", "b/1"]) await client.put(key, key);
     const { entries, revision } = await client.scanPrefix("b/");
     expect(entries.map(({ key }) => Buffer.from(key).toString())).toEqual(["b/1", "b/2"]);
     expect(revision).toBe(3);
   });
 
-  it("list members with roles, and the leader", async () => {
+  it("list the members with their roles, and the leader", async () => {
     expect(await client.getLeaderId()).toBe(1);
     expect(await client.listMembers()).toEqual([
       { id: 1, address: cluster.addresses[0], status: "active", role: "leader" },
@@ -101,18 +101,18 @@ describe("the operations", () => {
       read: (of) => of.scanPrefix("", { consistency: "eventual" }),
       level: "eventual",
     },
-  ])("$name asks for its level", async ({ read, level }) => {
+  ])("$name requests its consistency level", async ({ read, level }) => {
     await read(client);
     const seen = cluster.nodes.flatMap((node) => node.seen);
     expect(seen.map(({ options }) => options.consistency)).toEqual([level]);
   });
 
-  it("leave the level to the server when none is asked for", async () => {
+  it("leave the consistency to the server if none is given", async () => {
     await client.get("k");
     expect(cluster.nodes[0]?.seen[0]?.options.consistency).toBeUndefined();
   });
 
-  it("refuse what cannot be sent before it is sent", async () => {
+  it("reject invalid options without sending anything", async () => {
     await expect(client.put("k", "v", { ttlMs: 0.5 })).rejects.toMatchObject({
       code: "INVALID_REQUEST",
     });
@@ -123,7 +123,7 @@ describe("the operations", () => {
 });
 
 describe("leadership", () => {
-  it("follows the hint of a node that does not lead any more", async () => {
+  it("follows the hint from a former leader", async () => {
     cluster.shared.leaderId = nodeId(3);
     await client.put("k", "v");
     expect(cluster.nodes[2]?.seen).toHaveLength(1);
@@ -131,7 +131,7 @@ describe("leadership", () => {
     expect(cluster.nodes[0]?.seen).toHaveLength(1);
   });
 
-  it("finds the new leader when the old one is gone, with nothing in flight", async () => {
+  it("finds the new leader after the old one stops while idle", async () => {
     await client.put("k", "v");
     await cluster.stop(0);
     cluster.shared.leaderId = nodeId(2);
@@ -139,7 +139,7 @@ describe("leadership", () => {
     expect(await client.getString("k")).toBe("w");
   });
 
-  it("waits within the deadline while nobody leads (scenario 63)", async () => {
+  it("retries within the deadline while there is no leader", async () => {
     cluster.shared.leaderId = undefined;
     const put = client.put("k", "v");
     await expect.poll(() => cluster.nodes[0]?.seen.length).toBeGreaterThan(1);
@@ -147,7 +147,7 @@ describe("leadership", () => {
     expect(await put).toEqual({ revision: 1 });
   });
 
-  it("ends with the last reason when the deadline passes", async () => {
+  it("fails with the last error when the deadline passes", async () => {
     cluster.shared.leaderId = undefined;
     await expect(client.put("k", "v", { timeoutMs: 300 })).rejects.toMatchObject({
       code: "NOT_LEADER",
@@ -156,7 +156,7 @@ describe("leadership", () => {
     });
   });
 
-  it("comes back to a node that was restarted", async () => {
+  it("reconnects to a restarted node", async () => {
     await Promise.all([cluster.stop(0), cluster.stop(1), cluster.stop(2)]);
     const put = client.put("k", "v", { timeoutMs: 10_000 });
     await cluster.restart(0);
@@ -165,14 +165,14 @@ describe("leadership", () => {
 });
 
 describe("failing reads and writes", () => {
-  it("reads elsewhere when a node leaves a read unanswered", async () => {
+  it("retries a read on another node if the first does not respond", async () => {
     await client.put("k", "v");
     for (const node of cluster.nodes) node.hangs = node === cluster.nodes[0];
     cluster.shared.leaderId = nodeId(2);
     expect(await client.getString("k", { timeoutMs: 1_000 })).toBe("v");
   });
 
-  it("says that the outcome of an unanswered write is unknown, and sends it once (C2)", async () => {
+  it("reports an unknown outcome for a timed-out write and does not resend it", async () => {
     const leader = cluster.nodes[0] as MapNode;
     leader.hangs = true;
     await expect(client.put("k", "v", { timeoutMs: 200 })).rejects.toMatchObject({
@@ -182,7 +182,7 @@ describe("failing reads and writes", () => {
     expect(cluster.nodes.flatMap((node) => node.seen)).toHaveLength(1);
   });
 
-  it("says that the outcome of a write is unknown when the connection breaks under it", async () => {
+  it("reports an unknown outcome if the connection breaks during a write", async () => {
     const leader = cluster.nodes[0] as MapNode;
     leader.hangs = true;
     const put = client.put("k", "v");
@@ -192,14 +192,14 @@ describe("failing reads and writes", () => {
     expect(cluster.nodes.flatMap((node) => node.seen)).toHaveLength(1);
   });
 
-  it("passes an unknown outcome on that the server declared", async () => {
+  it("passes through OUTCOME_UNKNOWN from the server", async () => {
     (cluster.nodes[0] as MapNode).refusal = new EngineError("OUTCOME_UNKNOWN", "deposed");
     await expect(client.put("k", "v")).rejects.toMatchObject({ code: "OUTCOME_UNKNOWN" });
     expect(cluster.nodes.flatMap((node) => node.seen)).toHaveLength(1);
   });
 
   it.each(["INVALID_REQUEST", "DISK_FULL", "DATA_CORRUPTION"] as const)(
-    "passes %s on with message and outcome, from write, read and scan",
+    "passes through %s with its message and outcome for writes, reads and scans",
     async (code) => {
       (cluster.nodes[0] as MapNode).refusal = new EngineError(code, `because of ${code}`);
       const expected = {
@@ -213,7 +213,7 @@ describe("failing reads and writes", () => {
     },
   );
 
-  it("waits out an overload", async () => {
+  it("retries after RATE_LIMITED", async () => {
     const leader = cluster.nodes[0] as MapNode;
     leader.refusal = new EngineError("RATE_LIMITED", "full", { retryAfterMs: 30 });
     const put = client.put("k", "v");
@@ -222,7 +222,7 @@ describe("failing reads and writes", () => {
     expect(await put).toEqual({ revision: 1 });
   });
 
-  it("refuses a message that is too large as INVALID_REQUEST, with certainty", async () => {
+  it("rejects an oversized message with INVALID_REQUEST and a definite outcome", async () => {
     await expect(client.put("k", new Uint8Array(5 * 1024 * 1024))).rejects.toMatchObject({
       code: "INVALID_REQUEST",
       outcome: "rejected",
@@ -231,7 +231,7 @@ describe("failing reads and writes", () => {
 });
 
 describe("abort", () => {
-  it("rejects with the signal's reason and cancels the call at the node", async () => {
+  it("rejects with the signal's reason and cancels the call on the node", async () => {
     const leader = cluster.nodes[0] as MapNode;
     leader.hangs = true;
     const reason = new Error("changed my mind");
@@ -243,7 +243,7 @@ describe("abort", () => {
     await expect.poll(() => leader.seen[0]?.options.signal?.aborted).toBe(true);
   });
 
-  it("ends a pause between attempts, and refuses a call that is aborted before it begins", async () => {
+  it("interrupts a backoff, and rejects a call whose signal is already aborted", async () => {
     cluster.shared.leaderId = undefined;
     const abort = new AbortController();
     const put = client.put("k", "v", { signal: abort.signal });
@@ -257,14 +257,14 @@ describe("abort", () => {
 });
 
 describe("connect", () => {
-  it("needs one endpoint that works, and finds the other nodes by itself", async () => {
+  it("needs only one working endpoint and discovers the other nodes", async () => {
     const dead = `127.0.0.1:${await freePort()}`;
     await using found = await connect([dead, `http://${cluster.addresses[2]}`]);
     await found.put("k", "v");
     expect(cluster.nodes[0]?.seen).toHaveLength(1);
   });
 
-  it("waits for a leader that can serve", async () => {
+  it("waits for a ready leader", async () => {
     (cluster.nodes[0] as MapNode).ready = false;
     const connecting = connect([cluster.addresses[0] as string]);
     (cluster.nodes[0] as MapNode).ready = true;
@@ -272,7 +272,7 @@ describe("connect", () => {
     expect(await late.getLeaderId()).toBe(1);
   });
 
-  it("says what each endpoint answered when none has a usable leader", async () => {
+  it("lists each endpoint's failure when no leader is found", async () => {
     const dead = `127.0.0.1:${await freePort()}`;
     cluster.shared.leaderId = undefined;
     await expect(
@@ -280,17 +280,17 @@ describe("connect", () => {
     ).rejects.toMatchObject({
       code: "CLUSTER_UNAVAILABLE",
       message: expect.stringMatching(
-        `${dead}: no connection.*${cluster.addresses[1]}: answers, but`,
+        `${dead}: no connection.*${cluster.addresses[1]}: reachable, but`,
       ),
     });
   });
 
-  it("does not take a node's word for a leader that cannot be reached", async () => {
+  it("fails if the reported leader is unreachable", async () => {
     await cluster.stop(0);
     await expect(
       connect([cluster.addresses[1] as string], { readyTimeoutMs: 2_000 }),
     ).rejects.toMatchObject({
-      message: expect.stringMatching(/names a leader, but .*no connection/),
+      message: expect.stringMatching(/reports a leader, but .*no connection/),
     });
   });
 
@@ -302,7 +302,7 @@ describe("connect", () => {
       options: { timeoutMs: -1, callsInFlightMax: 0 },
       code: "INVALID_REQUEST",
     },
-  ])("refuses $endpoints with $options", async ({ endpoints, options, code }) => {
+  ])("rejects $endpoints with $options", async ({ endpoints, options, code }) => {
     await expect(connect(endpoints, options)).rejects.toMatchObject({ code });
   });
 
@@ -313,7 +313,7 @@ describe("connect", () => {
 });
 
 describe("probeEndpoints", () => {
-  it("says what each node knows, also without a leader", async () => {
+  it("returns each node's view even without a leader", async () => {
     const dead = `127.0.0.1:${await freePort()}`;
     cluster.shared.leaderId = undefined;
     const [first, second] = await probeEndpoints([cluster.addresses[1] as string, dead]);
@@ -321,20 +321,20 @@ describe("probeEndpoints", () => {
     expect(second).toEqual({
       kind: "failed",
       endpoint: dead,
-      reason: `${dead}: no connection: the connection was refused, so nothing listens there`,
+      reason: `${dead}: no connection: connection refused; nothing is listening there`,
     });
   });
 
-  it("gives a slow connection all the time that the caller has", async () => {
+  it("allows the full timeout for a slow connection", async () => {
     await using slow = await TcpProxy.start(cluster.addresses[0] as string);
-    slow.acceptDelayMs = 700; // more than a client waits that can turn to others
+    slow.acceptDelayMs = 700; // longer than the default connect timeout
     const [only] = await probeEndpoints([slow.address], { timeoutMs: 30_000 });
     expect(only).toMatchObject({ kind: "answered" });
   });
 });
 
 describe("close", () => {
-  it("lets calls in flight finish and refuses new ones", async () => {
+  it("lets in-flight calls finish and rejects new ones", async () => {
     const put = client.put("k", "v");
     const closing = client.close();
     await expect(client.get("k")).rejects.toMatchObject({ code: "CLOSED" });
@@ -344,7 +344,7 @@ describe("close", () => {
     await expect(client.refresh()).rejects.toMatchObject({ code: "CLOSED" });
   });
 
-  it("happens at the end of a scope", async () => {
+  it("runs at the end of an await using scope", async () => {
     let escaped: EngineClient;
     {
       await using scoped = await connect(cluster.addresses);
@@ -354,7 +354,7 @@ describe("close", () => {
   });
 });
 
-it("refuses more calls in flight than its bound, naming it", async () => {
+it("rejects calls beyond callsInFlightMax and names the option", async () => {
   await using small = await connect(cluster.addresses, { callsInFlightMax: 1 });
   const first = small.put("k", "v");
   await expect(small.put("k", "w")).rejects.toMatchObject({

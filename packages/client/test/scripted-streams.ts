@@ -11,22 +11,22 @@ import type {
   TransportStreamRequestOf,
 } from "../src/protocol/client-transport.js";
 
-/** A stream as the far side sees it. */
+/** The server's view of a stream. */
 export interface OpenedStream<Kind extends TransportStreamKind = TransportStreamKind> {
   readonly address: string;
   readonly request: TransportStreamRequestOf<Kind>;
   readonly stream: InboundStream<TransportStreamMessages[Kind], TransportStreamInputs[Kind]>;
   readonly canceled: () => boolean;
-  /** What the client has sent in it. */
+  /** The messages that the client has sent. */
   readonly sent: TransportStreamInputs["watch"][];
 }
 
-/** A network of which a test says what each stream brings. Calls are refused by all nodes. */
+/** A fake transport whose streams are scripted by the test. All unary calls are rejected. */
 export class ScriptedStreams implements ClientTransport {
   readonly opened: OpenedStream[] = [];
   /** Called with each stream that is opened. */
   onOpen: (stream: OpenedStream) => void = () => undefined;
-  /** Called with what the client sends. */
+  /** Called with each message that the client sends. */
   onSend: (stream: OpenedStream, input: TransportStreamInputs["watch"]) => void = () => undefined;
   readonly clock: VirtualClock;
 
@@ -34,7 +34,7 @@ export class ScriptedStreams implements ClientTransport {
     this.clock = clock;
   }
 
-  /** The newest stream. */
+  /** The most recently opened stream. */
   get last(): OpenedStream {
     const last = this.opened.at(-1);
     if (last === undefined) throw new Error("no stream was opened");

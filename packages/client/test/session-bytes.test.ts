@@ -1,20 +1,20 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { type RunningKvNode, startLeader } from "../../node/src/driver/testing/start-kv-node.js";
-import { SessionLink } from "../src/connections/operations/session-link.js";
+import { OperationLink } from "../src/connections/operations/session-link.js";
 import { PROXY_LIMITS } from "../src/connections/request-limits.js";
 import type { TransportAnswer } from "../src/protocol/client-transport.js";
-import { SessionWire } from "./session-wire.js";
+import { OperationStreamWire } from "./session-wire.js";
 
 const key = new Uint8Array(Buffer.from("k"));
 const silenceTimeoutMs = 2_000;
 
 let running: RunningKvNode;
-let wire: SessionWire;
-let link: SessionLink;
+let wire: OperationStreamWire;
+let link: OperationLink;
 let bytesReceived: number;
 let ends: string[];
 
-/** A read of which the node says nothing yet. */
+/** Starts a read and records its outcome in `ends`. */
 function read(options: { readonly timeoutMs: number; readonly arrivalTimeoutMs?: number }): void {
   const request = { kind: "read", keys: [key], consistency: undefined } as const;
   void link.call(request, options).then((answer) => {
@@ -22,7 +22,7 @@ function read(options: { readonly timeoutMs: number; readonly arrivalTimeoutMs?:
   });
 }
 
-/** Lets so many bytes come in each tenth of a second. */
+/** Simulates `bytes` arriving every 100 ms for `forMs`. */
 async function arrive(bytes: number, forMs: number): Promise<void> {
   for (let ms = 0; ms < forMs; ms += 100) {
     bytesReceived += bytes;
@@ -32,10 +32,10 @@ async function arrive(bytes: number, forMs: number): Promise<void> {
 
 beforeEach(async () => {
   running = await startLeader();
-  wire = new SessionWire(running.clock, running.node);
+  wire = new OperationStreamWire(running.clock, running.node);
   bytesReceived = 0;
   ends = [];
-  link = new SessionLink({
+  link = new OperationLink({
     address: "node",
     open: wire.open,
     bytesReceived: () => bytesReceived,
@@ -48,13 +48,13 @@ beforeEach(async () => {
       answerBytesMax: 1e6,
       requestLimits: PROXY_LIMITS,
     },
-    elsewhere: async (): Promise<TransportAnswer> => expect.fail("elsewhere"),
+    callUnary: async (): Promise<TransportAnswer> => expect.fail("elsewhere"),
     onSilent: () => void ends.push("silent"),
   });
 });
 
-describe("a message that takes long", () => {
-  it("is no silence, and the end of its bytes is found as fast as ever", async () => {
+describe("a slowly arriving message", () => {
+  it("does not count as silence until its bytes stop arriving", async () => {
     read({ timeoutMs: 60_000 });
     await running.clock.turn();
     wire.mute = true;
@@ -67,7 +67,7 @@ describe("a message that takes long", () => {
     expect(ends).toEqual(["answered", "silent", "lost"]);
   });
 
-  it("is not begun anew elsewhere in the middle, but ends with the caller's time", async () => {
+  it("extends the call's deadline up to arrivalTimeoutMs", async () => {
     read({ timeoutMs: 60_000 });
     await running.clock.turn();
     wire.mute = true;
@@ -78,7 +78,7 @@ describe("a message that takes long", () => {
     expect(ends).toEqual(["answered", "deadline"]);
   });
 
-  it("is not what answers to pings look like: another node is asked in time", async () => {
+  it("is not confused with ping responses, which do not extend the deadline", async () => {
     read({ timeoutMs: 60_000 });
     await running.clock.turn();
     wire.mute = true;
@@ -87,7 +87,7 @@ describe("a message that takes long", () => {
     expect(ends).toEqual(["answered", "deadline"]);
   });
 
-  it("may be ahead of the node's hello", async () => {
+  it("extends the wait for the node's hello, up to a limit", async () => {
     wire.mute = true;
     read({ timeoutMs: 60_000 });
     await arrive(3_000, 2_000);

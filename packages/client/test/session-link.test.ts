@@ -2,10 +2,10 @@ import { decodeSessionRequest, encodePut, encodeSessionResponse, Slab } from "@d
 import { beforeEach, describe, expect, it } from "vitest";
 import { type RunningKvNode, startLeader } from "../../node/src/driver/testing/start-kv-node.js";
 import type { GrpcLimits } from "../../server/src/wire/limits.js";
-import { SessionLink } from "../src/connections/operations/session-link.js";
+import { OperationLink } from "../src/connections/operations/session-link.js";
 import { PROXY_LIMITS } from "../src/connections/request-limits.js";
 import type { TransportAnswer, TransportRequest } from "../src/protocol/client-transport.js";
-import { endedBy, SessionWire } from "./session-wire.js";
+import { endedBy, OperationStreamWire } from "./session-wire.js";
 
 type Carried = Exclude<TransportRequest, { readonly kind: "metadata" }>;
 
@@ -13,8 +13,8 @@ const slab = new Slab();
 const bytes = (text: string): Uint8Array => Buffer.from(text);
 
 let running: RunningKvNode;
-let wire: SessionWire;
-let link: SessionLink;
+let wire: OperationStreamWire;
+let link: OperationLink;
 let silences: number;
 let answers: string[];
 
@@ -25,8 +25,8 @@ beforeEach(async () => {
   begin();
 });
 
-describe("calls of one turn", () => {
-  it("leave as one message", async () => {
+describe("calls made in one event-loop iteration", () => {
+  it("are sent as one message", async () => {
     call("a", put("a"));
     await settle();
     for (let at = 0; at < 20; at += 1) call(`${at}`, put(`${at}`));
@@ -38,7 +38,7 @@ describe("calls of one turn", () => {
     expect(answers.every((answer) => answer.endsWith(" answered"))).toBe(true);
   });
 
-  it("that are more than the window wait, in order, and leave as answers come", async () => {
+  it("queue in order when they exceed the operation window", async () => {
     begin({ sessionOperationsMax: 4 });
     running.storage.automatic = false;
     for (let at = 0; at < 10; at += 1) call(`${at}`, put(`${at}`));
@@ -52,7 +52,7 @@ describe("calls of one turn", () => {
     expect(running.store.revision).toBe(10);
   });
 
-  it("that are more bytes than the window or a message allows are spread", async () => {
+  it("are split across messages when they exceed the byte limits", async () => {
     begin({ sessionBytesMax: 5_000, requestBytesMax: 3_000 });
     for (let at = 0; at < 10; at += 1) call(`${at}`, put(`${at}`, "v".repeat(1_000)));
     await settle();
@@ -60,7 +60,7 @@ describe("calls of one turn", () => {
     expect(wire.newest.sent.every((message) => message.length <= 3_000)).toBe(true);
   });
 
-  it("that are more bytes than the window wait", async () => {
+  it("queue when they exceed the byte window", async () => {
     begin({ sessionBytesMax: 5_000 });
     running.storage.automatic = false;
     for (let at = 0; at < 10; at += 1) call(`${at}`, put(`${at}`, "v".repeat(1_000)));
@@ -73,7 +73,7 @@ describe("calls of one turn", () => {
     expect(answers).toHaveLength(10);
   });
 
-  it("go elsewhere when one is larger than a message may be", async () => {
+  it("fall back to a unary call if one exceeds the message size", async () => {
     begin({ requestBytesMax: 3_000 });
     call("large", put("k", "v".repeat(3_000)));
     call("small", put("k", "v"));
@@ -82,8 +82,8 @@ describe("calls of one turn", () => {
   });
 });
 
-describe("who gives up", () => {
-  it("by deadline after sending learns that the outcome is open; the answer comes to nobody", async () => {
+describe("an abandoned call", () => {
+  it("fails with deadline if it was sent and with unreachable if it was queued", async () => {
     begin({ sessionOperationsMax: 1 });
     running.storage.automatic = false;
     call("sent", put("a"), { timeoutMs: 50 });
@@ -94,12 +94,12 @@ describe("who gives up", () => {
     running.storage.automatic = true;
     running.storage.sync();
     await settle();
-    // What was queued was never sent, so it never happens.
+    // The queued write was never sent, so it is never applied.
     expect(answers.at(-1)).toBe("patient answered");
     expect(keys()).toEqual(["a", "c"]);
   });
 
-  it("by signal is told at once, and the node is told too", async () => {
+  it("fails immediately on abort and is canceled on the node", async () => {
     running.storage.automatic = false;
     const abort = new AbortController();
     call("sent", put("a"), { signal: abort.signal });
@@ -113,7 +113,7 @@ describe("who gives up", () => {
     expect(link.isIdle).toBe(true);
   });
 
-  it("in a loop leaves nothing behind", async () => {
+  it("leaves nothing in the queue, even after 1,000 aborts", async () => {
     begin({ sessionOperationsMax: 1 });
     running.storage.automatic = false;
     call("first", put("k"));
@@ -134,7 +134,7 @@ describe("who gives up", () => {
 });
 
 describe("a stream that breaks", () => {
-  it("loses what was sent and nothing else; the next call opens another", async () => {
+  it("loses only the calls already sent, and the next call opens a new stream", async () => {
     begin({ sessionOperationsMax: 2 });
     running.storage.automatic = false;
     for (const name of ["a", "b", "c"]) call(name, put(name));
@@ -150,7 +150,7 @@ describe("a stream that breaks", () => {
     expect(wire.streams).toHaveLength(2);
   });
 
-  it("again and again is opened after growing pauses, and not before", async () => {
+  it("is reopened with exponential backoff if it keeps failing", async () => {
     wire.refusal = endedBy("UNAVAILABLE");
     const openedAt: number[] = [];
     for (let ms = 0; ms < 3_000; ms += 5) {
@@ -174,14 +174,14 @@ describe("a stream that breaks", () => {
   });
 
   it.each([
-    { name: "what is no message", message: Uint8Array.of(0xff, 0xff) },
+    { name: "a malformed message", message: Uint8Array.of(0xff, 0xff) },
     {
-      name: "an answer that nobody awaits",
+      name: "a result with an unknown id",
       message: encodeSessionResponse({
         results: [{ kind: "write", id: 99, succeeded: true, revision: 1, existed: false }],
       }),
     },
-  ])("is broken by us when the node sends $name", async ({ message }) => {
+  ])("is canceled by the client when the node sends $name", async ({ message }) => {
     running.storage.automatic = false;
     call("a", put("a"));
     await settle();
@@ -191,7 +191,7 @@ describe("a stream that breaks", () => {
     expect(wire.newest.state).toBe("canceled");
   });
 
-  it("answers a write with what is no answer to it: invalid, and nothing can be concluded", async () => {
+  it("fails a write with INVALID_RESPONSE if the result has the wrong type", async () => {
     running.storage.automatic = false;
     call("a", put("a"));
     await settle();
@@ -203,7 +203,7 @@ describe("a stream that breaks", () => {
   });
 });
 
-it("a read that is answered for fewer keys than it has is not answered", async () => {
+it("fails a read whose response has fewer values than keys", async () => {
   wire.deaf = true;
   call("a", { kind: "read", keys: [bytes("a"), bytes("b")], consistency: undefined });
   await settle();
@@ -221,7 +221,7 @@ it("a read that is answered for fewer keys than it has is not answered", async (
 });
 
 describe("silence", () => {
-  it("of a node that owes an answer is questioned, then ends what was sent as lost", async () => {
+  it("triggers pings, then fails the in-flight calls as lost", async () => {
     running.storage.automatic = false;
     call("a", put("a"), { timeoutMs: 60_000 });
     await settle();
@@ -234,7 +234,7 @@ describe("silence", () => {
     expect(pings.filter((ping) => ping !== undefined)).toEqual([1, 2]);
   });
 
-  it("is no silence while the node answers pings", async () => {
+  it("is not reported while the node responds to pings", async () => {
     running.storage.automatic = false;
     call("a", put("a"), { timeoutMs: 60_000 });
     await running.clock.advance(20_000);
@@ -245,7 +245,7 @@ describe("silence", () => {
     expect(answers).toEqual(["a answered"]);
   });
 
-  it("after a stall of this process is not counted: what came meanwhile is read first", async () => {
+  it("is not reported after a local stall, because pending input is read first", async () => {
     running.storage.automatic = false;
     call("a", put("a"), { timeoutMs: 60_000 });
     await settle();
@@ -254,7 +254,7 @@ describe("silence", () => {
     expect(answers).toEqual([]);
   });
 
-  it("before the hello ends the attempt without effect", async () => {
+  it("before the hello fails the call as unreachable", async () => {
     wire.mute = true;
     call("a", put("a"));
     await running.clock.advance(510);
@@ -264,8 +264,8 @@ describe("silence", () => {
   });
 });
 
-describe("a session that nobody needs", () => {
-  it("is closed, and opened again by the next call", async () => {
+describe("an idle operation stream", () => {
+  it("is closed, then reopened by the next call", async () => {
     call("a", put("a"));
     await running.clock.advance(1_000);
     expect(wire.newest.state).toBe("open");
@@ -277,7 +277,7 @@ describe("a session that nobody needs", () => {
     expect(wire.streams).toHaveLength(2);
   });
 
-  it("leaves no timer behind when it is over", async () => {
+  it("leaves no timers after it closes", async () => {
     const before = running.clock.pending;
     call("a", put("a"));
     await running.clock.advance(10_000);
@@ -287,7 +287,7 @@ describe("a session that nobody needs", () => {
 });
 
 describe("a node that", () => {
-  it("is about to stop answers what it has; what was not sent goes to another", async () => {
+  it("is shutting down completes in-flight calls, and queued calls fail as unreachable", async () => {
     begin({ sessionOperationsMax: 1 });
     running.storage.automatic = false;
     call("sent", put("a"));
@@ -295,7 +295,7 @@ describe("a node that", () => {
     call("queued", put("b"));
     wire.newest.drain();
     await settle();
-    // Long enough for pings, which the stream must still carry.
+    // Wait long enough for pings, which the stream must still carry.
     await running.clock.advance(4_000);
     expect(answers).toEqual(["queued unreachable"]);
     running.storage.automatic = true;
@@ -305,7 +305,7 @@ describe("a node that", () => {
     expect(wire.newest.state).toBe("over");
   });
 
-  it("does not know sessions is asked again after a minute, and called without until then", async () => {
+  it("lacks operation streams gets unary calls and is probed again after a minute", async () => {
     wire.refusal = endedBy("UNIMPLEMENTED");
     call("a", put("a"));
     await settle();
@@ -322,7 +322,7 @@ describe("a node that", () => {
     expect(answers.at(-1)).toBe("d answered");
   });
 
-  it("wants no more sessions is called without for a while", async () => {
+  it("refuses another operation stream gets unary calls for a while", async () => {
     wire.refusal = endedBy("RESOURCE_EXHAUSTED");
     call("a", put("a"));
     await settle();
@@ -337,7 +337,7 @@ describe("a node that", () => {
   });
 });
 
-it("closing breaks what is open", async () => {
+it("close cancels open streams and fails their calls", async () => {
   running.storage.automatic = false;
   call("a", put("a"));
   await settle();
@@ -347,12 +347,12 @@ it("closing breaks what is open", async () => {
   expect(wire.newest.state).toBe("canceled");
 });
 
-/** Of the calls, by what they ask. */
+/** The name of each call, by request. */
 const names = new Map<unknown, string>();
 
 function begin(limits: Partial<GrpcLimits> = {}): void {
-  wire = new SessionWire(running.clock, running.node, limits);
-  link = new SessionLink({
+  wire = new OperationStreamWire(running.clock, running.node, limits);
+  link = new OperationLink({
     address: "node",
     open: wire.open,
     clock: running.clock,
@@ -364,7 +364,7 @@ function begin(limits: Partial<GrpcLimits> = {}): void {
       answerBytesMax: 1_000_000,
       requestLimits: PROXY_LIMITS,
     },
-    elsewhere: async (request): Promise<TransportAnswer> => {
+    callUnary: async (request): Promise<TransportAnswer> => {
       answers.push(`${names.get(request)} elsewhere`);
       return { kind: "failed", failure: { kind: "aborted", message: "elsewhere" } };
     },
@@ -378,7 +378,7 @@ function put(key: string, value = "v"): Carried {
   return { kind: "write", command: encodePut(slab, bytes(key), bytes(value)) };
 }
 
-/** Makes a call; how it ends is noted in `answers`. */
+/** Makes a call and records its outcome in `answers`. */
 function call(
   name: string,
   request: Carried,
@@ -393,7 +393,7 @@ function call(
   });
 }
 
-/** Lets everything happen that needs no time. */
+/** Runs all pending work without advancing the clock. */
 async function settle(): Promise<void> {
   for (let round = 0; round < 4; round += 1) {
     await running.clock.turn();
@@ -409,7 +409,7 @@ function keys(): string[] {
   return running.store.scanPrefix(bytes("")).entries.map(({ key }) => Buffer.from(key).toString());
 }
 
-/** What was never sent is told before what was. */
+/** Sorts unsent calls first, because they are failed before sent ones. */
 function byOutcome(a: string, b: string): number {
   return Number(b.endsWith("unreachable")) - Number(a.endsWith("unreachable"));
 }

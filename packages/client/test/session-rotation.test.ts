@@ -1,23 +1,23 @@
 import { encodePut, Slab } from "@d-engine/codec";
 import { beforeEach, describe, expect, it } from "vitest";
 import { type RunningKvNode, startLeader } from "../../node/src/driver/testing/start-kv-node.js";
-import type { SessionRequest } from "../src/connections/operations/session-call.js";
-import { SessionLink } from "../src/connections/operations/session-link.js";
+import type { OperationRequest } from "../src/connections/operations/session-call.js";
+import { OperationLink } from "../src/connections/operations/session-link.js";
 import { NO_LIMITS, PROXY_LIMITS, type RequestLimits } from "../src/connections/request-limits.js";
 import type { TransportAnswer, TransportCallOptions } from "../src/protocol/client-transport.js";
-import { endedBy, SessionWire, type WireStream } from "./session-wire.js";
+import { endedBy, OperationStreamWire, type WireStream } from "./session-wire.js";
 
 const MIB = 2 ** 20;
 const slab = new Slab();
 
 let running: RunningKvNode;
-let wire: SessionWire;
-let link: SessionLink;
-/** How each call ended, in the order of their ends. */
+let wire: OperationStreamWire;
+let link: OperationLink;
+/** The outcome of each call, in completion order. */
 let outcomes: string[];
 /** The revision of each acknowledged write, by key. */
 let revisions: Map<string, number>;
-/** Completes the calls that were made outside the session. */
+/** Callbacks that complete the unary fallback calls. */
 let unaryCalls: (() => void)[];
 
 beforeEach(async () => {
@@ -49,7 +49,7 @@ describe("rotation by size", () => {
     expect(wire.streams).toHaveLength(1);
   });
 
-  it("holds writes, but not reads, until the writes on the old stream are answered", async () => {
+  it("holds writes, but not reads, until the writes on the old stream complete", async () => {
     const resume = await stalledAfterFirstWrite();
     put("b", 600_000);
     put("c", 600_000);
@@ -74,7 +74,7 @@ describe("rotation by size", () => {
     expect(running.store.revision).toBe(2);
   });
 
-  it("sends a write that fits no request by itself, between its neighbors", async () => {
+  it("sends an oversized write as a unary call, in order with its neighbors", async () => {
     const resume = await stalledAfterFirstWrite();
     put("b");
     put("large", MIB);
@@ -107,7 +107,7 @@ describe("rotation by size", () => {
 });
 
 describe("rotation by age", () => {
-  it("replaces a stream in use every ten seconds, even if no proxy is seen", async () => {
+  it("replaces an active stream every ten seconds, even without a proxy", async () => {
     wire.headers = {};
     await writeEverySecond(35);
     expect(revisions.size).toBe(35);
@@ -134,7 +134,7 @@ describe("a successor that fails", () => {
     expect(wire.streams[0]?.state).toBe("over");
   });
 
-  it("fails the calls that do not fit only after the writes in flight are answered", async () => {
+  it("fails the calls that do not fit only after in-flight writes complete", async () => {
     const resume = await stalledAfterFirstWrite();
     wire.refusal = endedBy("UNAVAILABLE", "Received HTTP status code 502");
     put("b", 600_000);
@@ -147,7 +147,7 @@ describe("a successor that fails", () => {
     expect(link.takesCalls).toBe(false);
   });
 
-  it("is reset if the node never says hello", async () => {
+  it("is reset if the node never sends its hello", async () => {
     await writeEverySecond(1);
     wire.isGreeting = false;
     await writeEverySecond(10);
@@ -182,9 +182,9 @@ function begin(requestLimits: RequestLimits): void {
   outcomes = [];
   revisions = new Map();
   unaryCalls = [];
-  wire = new SessionWire(running.clock, running.node);
+  wire = new OperationStreamWire(running.clock, running.node);
   wire.headers = { server: "nginx" };
-  link = new SessionLink({
+  link = new OperationLink({
     address: "node",
     open: wire.open,
     clock: running.clock,
@@ -196,7 +196,7 @@ function begin(requestLimits: RequestLimits): void {
       answerBytesMax: MIB,
       requestLimits,
     },
-    elsewhere: () =>
+    callUnary: () =>
       new Promise<TransportAnswer>((resolve) => {
         const failure = { kind: "refused", code: "INVALID_REQUEST", message: "413" } as const;
         unaryCalls.push(() => resolve({ kind: "failed", failure }));
@@ -205,7 +205,7 @@ function begin(requestLimits: RequestLimits): void {
   });
 }
 
-/** Opens the session with a write of `a`. The result resumes its first stream. */
+/** Writes `a`, then stalls the first stream. Returns a function that resumes it. */
 async function stalledAfterFirstWrite(): Promise<() => void> {
   put("a");
   await settle();
@@ -229,7 +229,11 @@ function get(key: string): void {
   call(key, { kind: "read", keys: [Buffer.from(key)], consistency: "eventual" });
 }
 
-function call(key: string, request: SessionRequest, options?: Partial<TransportCallOptions>): void {
+function call(
+  key: string,
+  request: OperationRequest,
+  options?: Partial<TransportCallOptions>,
+): void {
   void link.call(request, { timeoutMs: 30_000, ...options }).then((answer) => {
     outcomes.push(`${key} ${answer.kind === "answered" ? answer.kind : answer.failure.kind}`);
     if (answer.kind === "answered" && "existed" in answer.result) {

@@ -11,29 +11,29 @@ import type { LocalNode } from "../../node/src/kv-node/local-node.js";
 import { serveOperations } from "../../node/src/streams/operations/operation-stream.js";
 import type { ServedStream } from "../../node/src/streams/served-call.js";
 import { GRPC_LIMITS, type GrpcLimits } from "../../server/src/wire/limits.js";
-import type { OpenSessionCall } from "../src/connections/operations/request-stream.js";
+import type { OpenRequest } from "../src/connections/operations/request-stream.js";
 
-/** The end of a call with this status. */
+/** Builds a `CallEnd` with the given status. */
 export function endedBy(status: CallStatus, details = ""): CallEnd {
   return { code: CALL_STATUS[status], details, metadata: { get: () => [] } };
 }
 
 /**
- * The wire between a client's sessions and a node's, in memory and in virtual time: every message
- * takes a turn of the clock. What happens to it is the test's to say.
+ * An in-memory connection for operation streams, in virtual time. Each message takes one clock
+ * tick, and the test controls its fate.
  */
-export class SessionWire {
-  /** What became of each stream that was opened, oldest first. */
+export class OperationStreamWire {
+  /** Every stream that was opened, oldest first. */
   readonly streams: WireStream[] = [];
-  /** How the next streams end at once instead of being greeted. */
+  /** If set, new streams end immediately with this status. */
   refusal: CallEnd | undefined;
-  /** Whether the node's messages are lost. */
+  /** Whether to drop the node's messages. */
   mute = false;
-  /** Whether the client's messages are lost. */
+  /** Whether to drop the client's messages. */
   deaf = false;
-  /** Whether the next streams reach the node at all. */
+  /** Whether new streams reach the node. */
   isGreeting = true;
-  /** Response headers of the next streams. */
+  /** Response headers for new streams. */
   headers: Readonly<Record<string, string>> = {};
   readonly #clock: VirtualClock;
   readonly #node: LocalNode;
@@ -45,7 +45,7 @@ export class SessionWire {
     this.#limits = { ...GRPC_LIMITS, ...limits };
   }
 
-  readonly open: OpenSessionCall = (listener, onHeaders) => {
+  readonly open: OpenRequest = (listener, onHeaders) => {
     const stream = new WireStream(this, this.#clock, listener);
     this.streams.push(stream);
     const { refusal, headers } = this;
@@ -61,17 +61,17 @@ export class SessionWire {
 }
 
 export class WireStream implements OpenCall {
-  /** Messages of the client, in order. */
+  /** The client's messages, in order. */
   readonly sent: Uint8Array[] = [];
   state: "open" | "ended by the client" | "canceled" | "over" = "open";
-  readonly #wire: SessionWire;
+  readonly #wire: OperationStreamWire;
   readonly #clock: VirtualClock;
   readonly #listener: CallListener;
   #session: ServedStream | undefined;
-  /** The client's messages that `stall` keeps from the node. */
+  /** The client's messages withheld by `stall`. */
   #stalled: Uint8Array[] | undefined;
 
-  constructor(wire: SessionWire, clock: VirtualClock, listener: CallListener) {
+  constructor(wire: OperationStreamWire, clock: VirtualClock, listener: CallListener) {
     this.#wire = wire;
     this.#clock = clock;
     this.#listener = listener;
@@ -99,14 +99,14 @@ export class WireStream implements OpenCall {
     });
   }
 
-  /** The node says something. */
+  /** Delivers a message from the node. */
   receive(bytes: Uint8Array): void {
     this.#later(() => {
       if (!this.#wire.mute) this.#listener.received(bytes);
     });
   }
 
-  /** The stream ends under the client. */
+  /** Simulates a lost connection. */
   break(message: string): void {
     this.#later(() => {
       this.state = "over";
@@ -115,7 +115,7 @@ export class WireStream implements OpenCall {
     });
   }
 
-  /** Keeps the client's messages on this stream from the node, until the returned function is called. */
+  /** Withholds the client's messages from the node until the returned function is called. */
   stall(): () => void {
     const stalled: Uint8Array[] = [];
     this.#stalled = stalled;
@@ -125,7 +125,7 @@ export class WireStream implements OpenCall {
     };
   }
 
-  /** The node is about to stop. */
+  /** Simulates the node starting to shut down. */
   drain(): void {
     this.#session?.drain?.();
   }
@@ -150,11 +150,11 @@ export class WireStream implements OpenCall {
   }
 
   pause(): void {
-    throw new Error("a session is always read");
+    throw new Error("operation streams are never paused");
   }
 
   resume(): void {
-    throw new Error("a session is always read");
+    throw new Error("operation streams are never paused");
   }
 
   #later(work: () => void): void {

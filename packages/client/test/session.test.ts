@@ -22,7 +22,7 @@ import type { TransportRequest } from "../src/protocol/client-transport.js";
 import { type KvServer, startKvServer } from "./kv-server.js";
 import { TcpProxy } from "./tcp-proxy.js";
 
-describe("a call by session and the same call by itself", () => {
+describe("operation stream calls and unary calls", () => {
   const servers: KvServer[] = [];
   const clients: RemoteClient[] = [];
 
@@ -39,7 +39,7 @@ describe("a call by session and the same call by itself", () => {
     for (const server of servers) await server[Symbol.asyncDispose]();
   });
 
-  it("have the same result, whatever is called", async () => {
+  it("return the same results for any sequence of operations", async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(anyCall, { minLength: 1, maxLength: 15 }), async (calls) => {
         const [bySession, byItself] = clients as [RemoteClient, RemoteClient];
@@ -56,7 +56,7 @@ describe("a call by session and the same call by itself", () => {
   });
 });
 
-describe("a refusal by session and the same refusal of a call by itself", () => {
+describe("errors on operation streams and unary calls", () => {
   let test: TestServer;
   const transports: NodeConnections[] = [];
 
@@ -73,11 +73,12 @@ describe("a refusal by session and the same refusal of a call by itself", () => 
     await test[Symbol.asyncDispose]();
   });
 
-  // The first ends a start, the others are of the recipes, which run in clients: none is ever sent.
+  // Nodes never send these: the first is a startup error, and the others come from client-side
+  // recipes.
   const unsent = ["DATA_DIR_LOCKED", "LOCK_LOST", "WAIT_TIMEOUT"];
   const codes = Object.keys(ENGINE_ERRORS).filter((code) => !unsent.includes(code));
 
-  it.each(codes as EngineErrorCode[])("say the same: %s", async (code) => {
+  it.each(codes as EngineErrorCode[])("are identical for %s", async (code) => {
     const leader = { leaderId: 1, address: test.server.address } as never;
     for (const outcome of ["rejected", "unknown"] as const) {
       test.node.refusal = new EngineError(code, "because", { outcome, leader, retryAfterMs: 7 });
@@ -86,14 +87,14 @@ describe("a refusal by session and the same refusal of a call by itself", () => 
     }
   });
 
-  it("say the same of what is no error of ours", async () => {
+  it("have the same outcome for an unexpected exception", async () => {
     test.node.refusal = new Error("a bug") as EngineError;
     const [ours, theirs] = await Promise.all(transports.map(refusalsOf));
     expect(ours?.map(outcomeOf)).toEqual(theirs?.map(outcomeOf));
     expect(test.bugs.splice(0)).toHaveLength(6);
   });
 
-  /** How a write, a read and a scan are refused. */
+  /** Returns the failures of a write, a read and a scan. */
   async function refusalsOf(transport: NodeConnections): Promise<readonly Refusal[]> {
     const requests: readonly TransportRequest[] = [
       { kind: "write", command: Uint8Array.of(0x12, 0x03, 0x0a, 0x01, 0x6b) },
@@ -112,14 +113,14 @@ describe("a refusal by session and the same refusal of a call by itself", () => 
 
   type Refusal = { readonly request: string; readonly kind: string };
 
-  /** Whether the call may be taken to have had no effect. */
+  /** Returns the outcome that the caller can assume for a failure. */
   function outcomeOf({ request, kind }: Refusal): string {
     return request === "write" && kind !== "unreachable" ? "unknown" : "rejected";
   }
 });
 
-describe("one session", () => {
-  it("takes one caller's writes in the order in which they are made", async () => {
+describe("an operation stream", () => {
+  it("applies writes in call order", async () => {
     await using server = await startKvServer();
     await using client = await connect([server.address]);
     const puts = Array.from({ length: 500 }, (_, at) => client.put("k", String(at)));
@@ -128,7 +129,7 @@ describe("one session", () => {
     expect(await client.getString("k")).toBe("499");
   });
 
-  it("makes one proposal of what is written within a turn", async () => {
+  it("batches the writes of one event-loop iteration into few log writes", async () => {
     await using server = await startKvServer();
     await using client = await connect([server.address]);
     await client.put("first", "");
@@ -136,18 +137,18 @@ describe("one session", () => {
     const { batchesWritten } = server.node.driver.metrics();
     await Promise.all(Array.from({ length: 1_000 }, (_, at) => client.put(`k${at}`, "v")));
     expect(server.node.status().lastLogIndex - before).toBe(1_000);
-    // One, but for what the network cuts apart.
+    // Ideally one batch, but the network may split the message.
     expect(server.node.driver.metrics().batchesWritten - batchesWritten).toBeLessThan(20);
   });
 
-  it("waits for the window of the node and loses nothing", async () => {
+  it("respects the node's window without losing calls", async () => {
     await using server = await startKvServer({ limits: { sessionOperationsMax: 3 } });
     await using client = await connect([server.address]);
     await Promise.all(Array.from({ length: 300 }, (_, at) => client.put(`k${at}`, "v")));
     expect((await client.scanPrefix("k")).entries).toHaveLength(300);
   });
 
-  it("reads long lists in parts, up to the client's bound", async () => {
+  it("receives large results in parts, up to answerBytesMax", async () => {
     await using server = await startKvServer();
     await using client = await connect([server.address], { answerBytesMax: 8_000_000 });
     const value = new Uint8Array(500_000).fill(7);
@@ -165,9 +166,9 @@ describe("one session", () => {
   });
 });
 
-describe("a connection that breaks under 1,000 writes", () => {
+describe("a connection that breaks during 1,000 writes", () => {
   it.each([{ after: 20_000 }, { after: 60_000 }, { after: 150_000 }])(
-    "after $after bytes leaves each done once, of unknown outcome, or without effect",
+    "applies each write at most once and reports it correctly when cut after $after bytes",
     async ({ after }) => {
       const listen = `127.0.0.1:${await freePort()}`;
       await using proxy = await TcpProxy.start(listen);
@@ -179,7 +180,7 @@ describe("a connection that breaks under 1,000 writes", () => {
         proxy.cut();
       };
       const names = Array.from({ length: 1_000 }, (_, at) => `k${String(at).padStart(4, "0")}`);
-      // Fifty callers, one write at a time each, so that some are done when it happens.
+      // Use 50 sequential callers, so that some writes have completed when the connection breaks.
       const ends: End[] = [];
       const caller = async (first: number): Promise<void> => {
         for (let at = first; at < names.length; at += 50) {
@@ -189,7 +190,7 @@ describe("a connection that breaks under 1,000 writes", () => {
       await Promise.all(Array.from({ length: 50 }, (_, first) => caller(first)));
       expect(proxy.onForward).toBeUndefined();
       const { entries, revision } = await client.scanPrefix("k");
-      // Each put took one revision: none was executed twice.
+      // One revision per key proves that no put was applied twice.
       expect(revision).toBe(entries.length);
       const there = new Set(entries.map(({ key }) => Buffer.from(key).toString()));
       let unknown = 0;
@@ -205,8 +206,8 @@ describe("a connection that breaks under 1,000 writes", () => {
   );
 });
 
-describe("a connection that carries nothing any more", () => {
-  it("is noticed, what was sent is of unknown outcome, and another is opened", async () => {
+describe("a connection that silently drops all traffic", () => {
+  it("is detected and replaced, and in-flight writes get an unknown outcome", async () => {
     const listen = `127.0.0.1:${await freePort()}`;
     await using proxy = await TcpProxy.start(listen);
     await using _ = await startKvServer({ listen, advertise: proxy.address });
@@ -220,18 +221,18 @@ describe("a connection that carries nothing any more", () => {
     const since = performance.now();
     expect(await put).toEqual({ code: "OUTCOME_UNKNOWN", outcome: "unknown" });
     expect(performance.now() - since).toBeLessThan(5_000);
-    // A read is made again, over another connection: the old one never says anything more.
+    // The read is retried on a new connection, since the old one stays silent.
     expect(await get).toEqual({ value: "0" });
     await client.put("k", "2");
     expect(await client.getString("k")).toBe("2");
   });
 });
 
-/** What the contract has. */
+/** The services in the common contract. */
 const known = new Set<unknown>([client.RaftClientService, cluster.ClusterManagementService]);
 
-describe("without sessions", () => {
-  it("a node that has no such service is called as before", async () => {
+describe("unary fallback", () => {
+  it("is used with a node that lacks the operation stream service", async () => {
     await using server = await startKvServer();
     const metrics = newPortMetrics();
     const onBug = (): void => undefined;
@@ -254,7 +255,7 @@ describe("without sessions", () => {
     old.stop();
   });
 
-  it("a node that wants no more of them is called all the same", async () => {
+  it("is used with a node that has reached its stream limit", async () => {
     await using server = await startKvServer({ limits: { sessionsMax: 1 } });
     await using first = await connect([server.address]);
     await first.put("k", "v");
@@ -262,7 +263,7 @@ describe("without sessions", () => {
     expect(await second.getString("k")).toBe("v");
   });
 
-  it("is what session: false asks for", async () => {
+  it("is forced by session: false", async () => {
     await using server = await startKvServer({ limits: { sessionOperationsMax: 0 } });
     await using client = await connect([server.address], { session: false });
     await client.put("k", "v");
@@ -273,7 +274,7 @@ describe("without sessions", () => {
   });
 });
 
-it("a node that stops finishes what it has taken in, and clients need at most another try", async () => {
+it("a stopping node completes accepted writes, and the rest succeed on retry", async () => {
   const first = await startKvServer();
   await using client = await connect([first.address], { timeoutMs: 15_000 });
   await client.put("k", "v");
@@ -284,7 +285,7 @@ it("a node that stops finishes what it has taken in, and clients need at most an
   await first.node.driver.close();
   const second = await startKvServer({ listen: first.address, clusterId });
   const ends = await Promise.all(puts);
-  // Done at the first node, or refused there without effect and done at its successor.
+  // Each put was applied by the first node, or rejected there and applied by its replacement.
   expect(ends.filter((end) => "value" in end)).toHaveLength(300);
   expect(stored - 1 + second.node.status().revision).toBe(300);
   await client.close();
@@ -293,7 +294,7 @@ it("a node that stops finishes what it has taken in, and clients need at most an
 
 type End = { readonly value: unknown } | { readonly code: string; readonly outcome: string };
 
-/** How a call ended, comparable between two clients. */
+/** Returns a call's result or error in a form that can be compared between clients. */
 async function ended(call: Promise<unknown>): Promise<End> {
   try {
     return { value: await call };
@@ -304,7 +305,7 @@ async function ended(call: Promise<unknown>): Promise<End> {
 }
 
 interface AnyCall {
-  /** For the report of a failure. */
+  /** Describes the call in failure reports. */
   readonly what: unknown;
   run(client: EngineClient): Promise<unknown>;
 }
@@ -330,7 +331,7 @@ const anyCall: fc.Arbitrary<AnyCall> = fc.oneof(
     run: (client: EngineClient) => client.put(k, v),
   })),
   fc.tuple(key, fc.integer({ min: 60_000, max: 65_000 })).map(([k, ttlMs]) => ({
-    what: ["put with a time to live", k.slice(0, 9), ttlMs],
+    what: ["put with a TTL", k.slice(0, 9), ttlMs],
     run: (client: EngineClient) => client.put(k, "v", { ttlMs }),
   })),
   key.map((k) => ({

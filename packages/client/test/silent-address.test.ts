@@ -18,7 +18,9 @@ const note = (message: unknown): void => {
   begun.push((message as { readonly socket: Socket }).socket);
 };
 
-/** A port whose process takes no connection, until the system lets no more of them wait for it. */
+/**
+ * Sets up a port that never completes a connect: its process is stopped and its backlog is full.
+ */
 beforeEach(async () => {
   stopped = spawn(process.execPath, ["-e", listen], { stdio: ["ignore", "pipe", "inherit"] });
   const [told] = (await once(stopped.stdout!, "data")) as [Buffer];

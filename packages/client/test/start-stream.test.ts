@@ -11,7 +11,7 @@ type Call = ServerDuplexStream<Buffer, Buffer>;
 let node: Server;
 let address: string;
 let transport: NodeConnections;
-/** What the node does with the first message of a stream. */
+/** The fake node's handler for the first message of a stream. */
 let answer: (call: Call) => void;
 
 beforeEach(async () => {
@@ -43,15 +43,15 @@ afterEach(async () => {
   node.forceShutdown();
 });
 
-describe("a stream in which both sides send", () => {
+describe("a bidirectional stream", () => {
   it.each([
     {
-      name: "the node ends it with a status",
+      name: "the node ends it with an error status",
       end: (call: Call) => call.emit("error", { code: status.UNAVAILABLE, details: "closing" }),
     },
-    { name: "the node ends it without one", end: (call: Call) => call.end() },
+    { name: "the node ends it normally", end: (call: Call) => call.end() },
     { name: "its connection is lost", end: () => node.forceShutdown() },
-  ])("is known to be over when $name, behind what it brought", async ({ end }) => {
+  ])("delivers its messages and then fails when $name", async ({ end }) => {
     answer = (call) => {
       call.write(created(7), () => end(call));
     };

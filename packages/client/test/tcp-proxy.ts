@@ -1,12 +1,12 @@
 import { createServer, connect as dial, type Server, type Socket } from "node:net";
 import { freePort } from "../../server/test/free-port.js";
 
-/** Stands between a client and a node, and can do to their connections what networks do. */
+/** A TCP proxy that injects network faults between a client and a node. */
 export class TcpProxy implements AsyncDisposable {
   readonly address: string;
-  /** Called with the bytes that went towards the node so far. */
+  /** Called with the total number of bytes forwarded to the node. */
   onForward: ((bytes: number) => void) | undefined;
-  /** Milliseconds that a connection waits before the node is asked. */
+  /** Delay before connecting to the node. */
   acceptDelayMs = 0;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
@@ -34,12 +34,12 @@ export class TcpProxy implements AsyncDisposable {
     return proxy;
   }
 
-  /** From now on the present connections lose all that is sent, and neither side hears of it. */
+  /** Silently drops all further traffic on the current connections. */
   silence(): void {
     for (const socket of this.#sockets) this.#silent.add(socket);
   }
 
-  /** Breaks every connection at once. */
+  /** Resets all connections. */
   cut(): void {
     for (const socket of this.#sockets) socket.resetAndDestroy();
   }
@@ -62,7 +62,7 @@ export class TcpProxy implements AsyncDisposable {
         this.#forwarded += bytes.length;
         this.onForward?.(this.#forwarded);
       });
-      // A reset is what a cut looks like from here.
+      // `cut` causes reset errors, which are expected.
       from.on("error", () => undefined);
       from.on("close", () => {
         this.#sockets.delete(from);

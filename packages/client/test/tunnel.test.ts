@@ -41,7 +41,7 @@ afterEach(async () => {
   await Promise.all(servers.map((server) => server.close()));
 });
 
-/** Of a client for whom nothing listens where the leader is. */
+/** Connects a client that cannot reach the leader's address. */
 async function connected(session: boolean): Promise<RemoteClient> {
   const nowhere = `127.0.0.1:${await freePort()}`;
   const ports: ConnectionPorts = {
@@ -56,9 +56,9 @@ async function connected(session: boolean): Promise<RemoteClient> {
 }
 
 describe.each([true, false])(
-  "a client that reaches one follower alone (sessions: %s)",
+  "a client that can reach only one follower (operation stream: %s)",
   (session) => {
-    it("writes to the leader, and reads from it, through that follower", async () => {
+    it("writes to and reads from the leader through that follower", async () => {
       await using client = await connected(session);
       await client.put("k", "v");
       expect(await client.getString("k")).toBe("v");
@@ -68,25 +68,25 @@ describe.each([true, false])(
       expect(leader.seen.map(({ kind }) => kind)).toEqual(["write", "read", "write", "read"]);
     });
 
-    it("is told by the leader why a write was refused", async () => {
+    it("receives the leader's error for a rejected write", async () => {
       await using client = await connected(session);
-      const refusal = new EngineError("DISK_FULL", "no room for this");
+      const refusal = new EngineError("DISK_FULL", "the disk is full");
       leader.refusal = refusal;
       await expect(client.put("k", "v")).rejects.toMatchObject({
         code: "DISK_FULL",
         outcome: "rejected",
-        message: expect.stringContaining("no room for this"),
+        message: expect.stringContaining("the disk is full"),
       });
     });
 
-    it("knows that nothing was done when the follower does not reach the leader either", async () => {
+    it("gets a definite rejection if the follower cannot reach the leader either", async () => {
       await using client = await connected(session);
       await servers[0]?.close();
       await expect(client.put("k", "v")).rejects.toMatchObject({ outcome: "rejected" });
       expect(leader.seen).toEqual([]);
     });
 
-    it("does not know what came of a write whose answer was lost on the way", async () => {
+    it("gets an unknown outcome if a relayed response is lost", async () => {
       await using client = await connected(session);
       leader.hangs = true;
       const put = client.put("k", "v");
@@ -97,7 +97,7 @@ describe.each([true, false])(
   },
 );
 
-it("goes on where it reached a member that names an address which only members can reach", async () => {
+it("keeps using a member's old address if the new one is unreachable from the client", async () => {
   const options = { timeoutMs: 2_000, session: false };
   await using client = await connect([leaderAddress], options);
   const [one, two] = shared.members as [Member, Member];

@@ -31,7 +31,7 @@ const failing = { kind: "unreachable", message: "down" } as const;
 
 type Watch = AsyncIterator<MembershipSnapshot, undefined>;
 
-/** What the next one is, in as much time as it needs. */
+/** Advances the clock until the next snapshot arrives. */
 async function next(watch: Watch): Promise<IteratorResult<MembershipSnapshot, undefined>> {
   const given = watch.next();
   const standing = follow(given);
@@ -48,7 +48,7 @@ async function begin(index: number): Promise<Watch> {
 }
 
 describe("RemoteClient.watchMembership", () => {
-  it("tells the members now, then each change, and a slow reader the newest alone", async () => {
+  it("yields the current members and each change, skipping ahead for a slow consumer", async () => {
     const watch = await begin(3);
     const waiting = watch.next();
     tell(4);
@@ -59,7 +59,7 @@ describe("RemoteClient.watchMembership", () => {
     expect(network.opened).toHaveLength(1);
   });
 
-  it("asks the next node when a stream breaks, and repeats nothing", async () => {
+  it("switches nodes when a stream breaks, without duplicates", async () => {
     const watch = await begin(3);
     network.onOpen = ({ address, stream }) => {
       if (address === endpoints[1]) return stream.ended(failing);
@@ -70,7 +70,7 @@ describe("RemoteClient.watchMembership", () => {
     expect(network.opened.map(({ address }) => address)).toEqual(endpoints);
   });
 
-  it("never goes back: what a stale node tells is passed over until it has caught up", async () => {
+  it("skips outdated snapshots until a stale node catches up", async () => {
     const watch = await begin(9);
     const waiting = follow(watch.next());
     lose();
@@ -84,7 +84,7 @@ describe("RemoteClient.watchMembership", () => {
     expect(waiting()).toMatchObject({ value: { value: snapshot(10) } });
   });
 
-  it("leaves a node that stays behind", async () => {
+  it("switches away from a node that keeps lagging", async () => {
     const watch = await begin(9);
     const waiting = follow(watch.next());
     network.onOpen = ({ address, stream }) =>
@@ -97,12 +97,12 @@ describe("RemoteClient.watchMembership", () => {
     expect(network.opened[1]?.canceled()).toBe(true);
   });
 
-  it("says so when nobody answers for its time, and with growing pauses until then", async () => {
+  it("retries with backoff, then fails if no node responds within the timeout", async () => {
     const watch = await begin(3);
     const waiting = watch.next();
     const standing = follow(waiting);
     network.onOpen = ({ stream }) => stream.ended(failing);
-    await clock.advance(60_000); // a steady stream: its time begins when it breaks
+    await clock.advance(60_000); // the timeout starts only when the stream breaks
     lose();
     await clock.advance(timeoutMs - 100);
     expect(standing().kind).toBe("pending");
@@ -110,13 +110,13 @@ describe("RemoteClient.watchMembership", () => {
     await clock.advance(200);
     await expect(waiting).rejects.toMatchObject({
       code: "CLUSTER_UNAVAILABLE",
-      message: expect.stringMatching(/4000 ms; at last down/),
+      message: expect.stringMatching(/4000 ms; last error: down/),
     });
     expect(await watch.next()).toEqual({ done: true, value: undefined });
     expect(clock.pending).toBe(0);
   });
 
-  it("gives a node that hangs half of the time, so that another can answer", async () => {
+  it("gives a hanging node half the timeout, leaving time for another", async () => {
     const watch = client.watchMembership({ timeoutMs: 1_000 });
     network.onOpen = ({ address, stream }) => {
       if (address !== endpoints[0]) stream.received(snapshot(1), 8);
@@ -128,23 +128,26 @@ describe("RemoteClient.watchMembership", () => {
   it.each([
     { name: "signal", end: (abort: AbortController) => abort.abort(new Error("enough")) },
     { name: "close", end: () => void client.close() },
-  ])("ends by $name, and breaks its stream whether or not anybody waits", async ({ name, end }) => {
-    const abort = new AbortController();
-    const watch = client.watchMembership({ signal: abort.signal });
-    const first = watch.next();
-    tell(1);
-    await first;
-    const waiting = watch.next();
-    end(abort);
-    if (name === "signal") await expect(waiting).rejects.toThrow("enough");
-    else expect(await waiting).toEqual({ done: true, value: undefined });
-    expect(network.last.canceled()).toBe(true);
-    expect(await watch.next()).toEqual({ done: true, value: undefined });
-    expect(clock.pending).toBe(0);
-    if (name === "close") expect(() => client.watchMembership()).toThrow(/closed/);
-  });
+  ])(
+    "ends on $name and cancels its stream, with or without a pending read",
+    async ({ name, end }) => {
+      const abort = new AbortController();
+      const watch = client.watchMembership({ signal: abort.signal });
+      const first = watch.next();
+      tell(1);
+      await first;
+      const waiting = watch.next();
+      end(abort);
+      if (name === "signal") await expect(waiting).rejects.toThrow("enough");
+      else expect(await waiting).toEqual({ done: true, value: undefined });
+      expect(network.last.canceled()).toBe(true);
+      expect(await watch.next()).toEqual({ done: true, value: undefined });
+      expect(clock.pending).toBe(0);
+      if (name === "close") expect(() => client.watchMembership()).toThrow(/closed/);
+    },
+  );
 
-  it("is released by a break, and opens nothing before it is read", async () => {
+  it("opens its stream lazily and releases it on break", async () => {
     const watch = client.watchMembership();
     expect(network.opened).toEqual([]);
     network.onOpen = ({ stream }) => stream.received(snapshot(1), 8);

@@ -9,12 +9,12 @@ import { type OpenedStream, ScriptedStreams } from "./scripted-streams.js";
 const timeoutMs = 4_000;
 const nodes = ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"];
 
-/** Nodes with room for so many watches each; the last id that each stream was asked for is free again. */
-class Rooms {
+/** Fake nodes with a limit on watches. Canceling a watch frees its slot. */
+class LimitedNodes {
   readonly clock = new VirtualClock();
   readonly network = new ScriptedStreams(this.clock);
   readonly room = new Map<string, number>(nodes.map((address) => [address, 0]));
-  /** When each watch was asked for, and where. */
+  /** The time and node of each create request. */
   readonly asked: { readonly key: string; readonly address: string; readonly atMs: number }[] = [];
   readonly #taken = new Map<string, Set<number>>();
   readonly #startMs = this.clock.nowMs();
@@ -46,14 +46,14 @@ class Rooms {
   }
 }
 
-describe("a watch that a node has no room for", () => {
-  let rooms: Rooms;
+describe("a watch rejected for lack of capacity", () => {
+  let rooms: LimitedNodes;
 
   beforeEach(() => {
-    rooms = new Rooms();
+    rooms = new LimitedNodes();
   });
 
-  it("goes on at a node that has room, and the others stay where they are", async () => {
+  it("moves to a node with capacity, while other watches stay put", async () => {
     rooms.room.set("127.0.0.1:1", 2).set("127.0.0.1:3", 1);
     const client = rooms.client(nodes);
     await Promise.all([client.watch("a").ready(), client.watch("b").ready()]);
@@ -71,7 +71,7 @@ describe("a watch that a node has no room for", () => {
     expect(rooms.network.opened[0]?.canceled()).toBe(false);
   });
 
-  it("is tried again in the same stream with growing pauses, where there is one node", async () => {
+  it("is retried with backoff on the same stream if there is only one node", async () => {
     rooms.room.set("127.0.0.1:1", 2);
     const client = rooms.client(["127.0.0.1:1"]);
     const first = client.watch("a");
@@ -86,7 +86,7 @@ describe("a watch that a node has no room for", () => {
     expect(rooms.network.opened).toHaveLength(1);
   });
 
-  it("says so in the client's time, by ready and by next, and leaves nothing behind", async () => {
+  it("rejects ready and next after the client's timeout, and leaves no timers", async () => {
     rooms.room.set("127.0.0.1:2", 1);
     const client = rooms.client(nodes.slice(0, 2));
     const first = client.watch("a");
@@ -95,7 +95,7 @@ describe("a watch that a node has no room for", () => {
     const ends = [follow(second.ready()), follow(second.next())];
     await rooms.clock.advance(timeoutMs + 10);
     for (const end of ends) expect(end()).toMatchObject({ code: "RATE_LIMITED" });
-    await expect(second.ready()).rejects.toThrow(/had room .* 2 watches are open/);
+    await expect(second.ready()).rejects.toThrow(/had capacity .* 2 watches are open/);
     expect(await first.ready()).toBe(7);
     const { length } = rooms.asked;
     await client.close();
@@ -103,11 +103,11 @@ describe("a watch that a node has no room for", () => {
     expect([rooms.asked.length, rooms.clock.pending]).toEqual([length, 0]);
   });
 
-  it("waits longer for the place that it had before the connection broke", async () => {
+  it("retries for longer if it was running before the connection broke", async () => {
     rooms.room.set("127.0.0.1:1", 1);
     const watch = rooms.client(["127.0.0.1:1"]).watch("a");
     await watch.ready();
-    // The node still counts the watch of a connection that is gone.
+    // The node still counts the watch from the dead connection.
     rooms.network.last.stream.ended({ kind: "lost", message: "cut" });
     await rooms.clock.advance(40_000);
     expect(watch.refusal).toMatchObject({ code: "RATE_LIMITED" });
@@ -122,7 +122,7 @@ describe("a watch that a node has no room for", () => {
     expect(end()).toMatchObject({ code: "RATE_LIMITED" });
   });
 
-  it("leaves no timer when it is given up while it rests", async () => {
+  it("leaves no timer if it is closed during backoff", async () => {
     const watch = rooms.client(["127.0.0.1:1"]).watch("a");
     await rooms.clock.advance(300);
     await watch.return?.();

@@ -52,7 +52,7 @@ const creations = () =>
 const revisionsOf = ({ value }: IteratorResult<WatchBatch, undefined>) =>
   value?.events.map(({ revision }) => revision);
 
-/** The next batch, in as much time as it needs. */
+/** Advances the clock until the next batch arrives. */
 async function next(watch: Watch): Promise<readonly number[] | undefined> {
   const given = watch.next();
   const standing = follow(given);
@@ -60,7 +60,7 @@ async function next(watch: Watch): Promise<readonly number[] | undefined> {
   return revisionsOf(await given);
 }
 
-/** Lets nodes answer as they should: each watch begins where it was asked to. */
+/** Makes the fake nodes confirm each watch at its requested revision. */
 function serveFrom(revision: number): void {
   network.onSend = (stream, input) => {
     if (input.kind !== "create") return;
@@ -70,7 +70,7 @@ function serveFrom(revision: number): void {
 }
 
 describe("RemoteClient.watch", () => {
-  it("asks for the selected keys, and says where it begins", async () => {
+  it("requests the selected keys and reports the start revision", async () => {
     serveFrom(7);
     const one = client.watch("k", { previous: true, only: "delete" });
     const many = client.watch({ prefix: "a/" });
@@ -86,7 +86,7 @@ describe("RemoteClient.watch", () => {
     expect([one.revision, range.revision]).toEqual([7, 2]);
   });
 
-  it("hands out batches as they come, each to its watch, and bookmarks behind them (W1, W6)", async () => {
+  it("delivers batches to the right watch, and applies progress only after them", async () => {
     serveFrom(0);
     const [first, second] = [client.watch("k"), client.watch("l")];
     await clock.turn();
@@ -103,7 +103,7 @@ describe("RemoteClient.watch", () => {
     expect(second.revision).toBe(12);
   });
 
-  it("goes on at another node behind what it has received, without gap or repeat (W2, W3, W5)", async () => {
+  it("resumes on another node without gaps or duplicates", async () => {
     serveFrom(4);
     const watch = client.watch("k");
     await watch.ready();
@@ -114,13 +114,13 @@ describe("RemoteClient.watch", () => {
     await clock.advance(100);
     expect(network.opened.map(({ address }) => address)).toEqual(endpoints.slice(0, 2));
     expect(creations()).toMatchObject([{ id: 2, startRevision: 7 }]);
-    say(events(2, 5, 6, 7)); // a node that begins too early
-    say(events(1, 99)); // of a watch that is no more
+    say(events(2, 5, 6, 7)); // a node that resends old events
+    say(events(1, 99)); // for an obsolete watch id
     expect([await next(watch), await next(watch), await next(watch)]).toEqual([[5], [6], [7]]);
     expect(watch.revision).toBe(7);
   });
 
-  it("goes on behind a bookmark, where nothing was to be handed out", async () => {
+  it("resumes after the last progress revision", async () => {
     serveFrom(4);
     const watch = client.watch("k");
     await watch.ready();
@@ -132,7 +132,7 @@ describe("RemoteClient.watch", () => {
     expect(watch.revision).toBe(40);
   });
 
-  it("says so instead of leaving something out, when a node begins too late (W9)", async () => {
+  it("fails instead of skipping events if a node starts too late", async () => {
     const watch = client.watch("k", { fromRevision: 5 });
     await clock.turn();
     say({ kind: "created", id: 1, revision: 9 });
@@ -140,7 +140,7 @@ describe("RemoteClient.watch", () => {
     await expect(watch.ready()).rejects.toMatchObject({ code: "INVALID_RESPONSE" });
   });
 
-  it("ends with COMPACTED behind what it has received, and alone (W9)", async () => {
+  it("delivers buffered events before COMPACTED, without affecting other watches", async () => {
     serveFrom(0);
     const [watch, other] = [client.watch("k"), client.watch("k")];
     await clock.turn();
@@ -159,7 +159,7 @@ describe("RemoteClient.watch", () => {
     expect(network.opened).toHaveLength(1);
   });
 
-  it("comes back by itself when the node's buffer was full", async () => {
+  it("resumes automatically after the node's buffer overflows", async () => {
     serveFrom(0);
     const watch = client.watch("k");
     await clock.turn();
@@ -171,7 +171,7 @@ describe("RemoteClient.watch", () => {
     expect([await next(watch), await next(watch)]).toEqual([[1], [2]]);
   });
 
-  it("leaves a node that is shutting down, with all watches", async () => {
+  it("moves all watches off a node that is shutting down", async () => {
     serveFrom(0);
     const watches = [client.watch("k"), client.watch("l")];
     await Promise.all(watches.map((watch) => watch.ready()));
@@ -181,7 +181,7 @@ describe("RemoteClient.watch", () => {
     expect(creations()).toMatchObject([{ startRevision: 1 }, { startRevision: 1 }]);
   });
 
-  it("gives a slow reader what it missed from the history, and the others no delay", async () => {
+  it("lets a slow consumer catch up from the history without delaying others", async () => {
     serveFrom(0);
     const [slow, fast] = [client.watch("k"), client.watch("k")];
     await clock.turn();
@@ -203,7 +203,7 @@ describe("RemoteClient.watch", () => {
     expect(await next(slow)).toEqual([1_001]);
   });
 
-  it("waits with the next stream while all readers are behind", async () => {
+  it("does not reconnect while all watches are parked", async () => {
     serveFrom(0);
     const slow = client.watch("k");
     await clock.turn();
@@ -217,7 +217,7 @@ describe("RemoteClient.watch", () => {
     expect(creations()).toMatchObject([{ startRevision: 1_001 }]);
   });
 
-  it("asks a silent node for progress, and leaves it when that stays away", async () => {
+  it("requests progress from a silent node and switches if none arrives", async () => {
     serveFrom(3);
     const watch = client.watch("k");
     await watch.ready();
@@ -231,19 +231,19 @@ describe("RemoteClient.watch", () => {
     expect(network.opened.length).toBeGreaterThan(1);
   });
 
-  it("waits for a node as long as it takes, says so, and goes on where it was", async () => {
+  it("waits indefinitely for a node, reports why, and then resumes", async () => {
     serveFrom(3);
     const watch = client.watch("k");
     await watch.ready();
     network.onOpen = ({ stream }) => stream.ended({ kind: "unreachable", message: "down" });
     lose();
-    const later = client.watch("l"); // nobody has asked whether it is there
+    const later = client.watch("l"); // `ready` is never called, so no timeout applies
     const ends = [watch, later].map((each) => follow(each.next()));
     await clock.advance(3_600_000);
     for (const end of ends) expect(end().kind).toBe("pending");
     expect(watch.refusal).toMatchObject({ code: "CLUSTER_UNAVAILABLE" });
     expect(watch.refusal?.message).toMatch(
-      /^no node has served this watch for 3[56]\d{5} ms; at last down$/,
+      /^no node has served this watch for 3[56]\d{5} ms; last error: down$/,
     );
     network.onOpen = () => undefined;
     await clock.advance(2_000);
@@ -254,7 +254,7 @@ describe("RemoteClient.watch", () => {
     client.close();
   });
 
-  it("ends after its own time without a node, the others do not", async () => {
+  it("fails after its own timeoutMs without affecting other watches", async () => {
     serveFrom(3);
     const patient = client.watch("k");
     const watch = client.watch("l", { timeoutMs: 500 });
@@ -270,7 +270,7 @@ describe("RemoteClient.watch", () => {
     client.close();
   });
 
-  it("refuses a time that is none", () => {
+  it("rejects an invalid timeoutMs", () => {
     for (const wrong of [0, -1, Number.NaN]) {
       expect(() => client.watch("k", { timeoutMs: wrong })).toThrow(
         "timeoutMs must be greater than 0",
@@ -278,7 +278,7 @@ describe("RemoteClient.watch", () => {
     }
   });
 
-  it("is over when it is asked whether it is there, and no node has answered for the client's time", async () => {
+  it("fails after the client's timeout if ready is awaited and no node responds", async () => {
     network.onOpen = ({ stream }) => stream.ended({ kind: "unreachable", message: "down" });
     const watches = [client.watch("k"), client.watch("l", { fromRevision: 2 })];
     const ends = watches.flatMap((watch) => [follow(watch.ready()), follow(watch.next())]);
@@ -315,9 +315,9 @@ describe("RemoteClient.watch", () => {
 
   it.each([
     { name: "an empty range", selection: { start: "b", end: "a" } },
-    { name: "no selection", selection: 7 as unknown as string },
+    { name: "an invalid selection", selection: 7 as unknown as string },
     { name: "revision 0", selection: "k", fromRevision: 0 },
-  ])("refuses $name at once", ({ selection, ...options }) => {
+  ])("rejects $name synchronously", ({ selection, ...options }) => {
     let error: unknown;
     try {
       client.watch(selection, options);

@@ -6,7 +6,7 @@ import type { EngineClient } from "../src/index.js";
 import type { ClientTransport } from "../src/protocol/client-transport.js";
 import { connectLazilyOver } from "../src/remote/connect.js";
 
-/** Every call of a client that takes options. */
+/** Every client method that takes options. */
 const calls: Readonly<Record<string, (client: EngineClient, options: object) => unknown>> = {
   put: (client, options) => client.put("k", "v", options),
   putWithTtl: (client, options) => client.putWithTtl("k", "v", 60, options),
@@ -34,7 +34,7 @@ const calls: Readonly<Record<string, (client: EngineClient, options: object) => 
   getLeaderId: (client, options) => client.getLeaderId(options),
 };
 
-/** Calls of clients without options, those that are not for users, and those of one kind of client. */
+/** Methods that take no options, are internal, or exist on only one kind of client. */
 const others = new Set([
   ...["constructor", "close", "endLeases", "putWithLease", "execute", "carry", "write", "query"],
   ...[
@@ -72,7 +72,7 @@ const kinds: Readonly<Record<string, () => EngineClient>> = {
   },
 };
 
-/** All methods of an object, from wherever they are inherited. */
+/** Lists an object's methods, including inherited ones. */
 function methodsOf(object: object): string[] {
   const names = new Set<string>();
   for (let at = Object.getPrototypeOf(object); at !== Object.prototype; ) {
@@ -84,7 +84,7 @@ function methodsOf(object: object): string[] {
   return [...names];
 }
 
-it.each(Object.keys(kinds))("a client that is %s has no call that is not tried here", (kind) => {
+it.each(Object.keys(kinds))("covers every method of the %s client", (kind) => {
   const untried = methodsOf(kinds[kind]!()).filter((name) => !(name in calls || others.has(name)));
   expect(untried).toEqual([]);
 });
@@ -92,7 +92,7 @@ it.each(Object.keys(kinds))("a client that is %s has no call that is not tried h
 const all = Object.keys(kinds).flatMap((kind) => Object.keys(calls).map((name) => [kind, name]));
 
 it.each(all)(
-  "a client that is %s refuses wrong options of %s before it sends anything",
+  "the %s client rejects invalid options to %s without sending anything",
   async (kind, name) => {
     const call = async () =>
       await calls[name!]!(kinds[kind!]!(), { signal: new AbortController() });

@@ -6,19 +6,19 @@ const encoder = new TextEncoder();
 const loneSurrogate = /\p{Surrogate}/u;
 
 /**
- * Turns arguments into bytes without an array for each: a string is encoded into memory that the
- * next call overwrites, which costs a tenth of an array of its own.
+ * Converts arguments to bytes without allocating. Strings are encoded into a reusable buffer, which
+ * is about ten times cheaper than a new array.
  * @internal
  */
 export class ArgumentBytes {
   readonly #scratch = new Uint8Array(scratchBytes);
 
   /**
-   * The bytes of `value`, valid until the next call. Throws `INVALID_REQUEST`, naming `name`, for
-   * what is neither a string nor a byte array, and for a string with a lone surrogate.
+   * Returns the bytes of `value`, valid until the next call. Throws `INVALID_REQUEST` if `value` is
+   * not a string or byte array, or contains a lone surrogate.
    */
   of(value: Bytes, name: string): Uint8Array {
-    // UTF-8 has at most three bytes for each UTF-16 unit.
+    // UTF-8 needs at most three bytes per UTF-16 code unit.
     if (typeof value !== "string" || value.length * 3 > scratchBytes) return toBytes(value, name);
     const { written } = encoder.encodeInto(value, this.#scratch);
     if (written !== value.length && loneSurrogate.test(value)) {
@@ -34,8 +34,8 @@ export class ArgumentBytes {
 const scratchBytes = 16 * 1024;
 
 /**
- * One for each argument of an operation, for all clients: none of them holds on to it beyond the
- * call in which it asked.
+ * One buffer per argument, shared by all clients. Callers must not keep the bytes after their call
+ * returns.
  * @internal
  */
 export const keyArgument = new ArgumentBytes();

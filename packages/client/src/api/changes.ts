@@ -1,47 +1,48 @@
 import { EngineError } from "@d-engine/core";
 
 /**
- * What the stream reads from.
+ * The observable value behind a `Changes` stream.
  * @internal
  */
 export interface ChangeSource<Value> {
   readonly current: Value;
-  /** There is no value yet. */
+  /** True until the first value is available. */
   readonly pending?: boolean;
-  /** There will be no further change. */
+  /** True once there will be no more changes. */
   readonly ended: boolean;
-  /** Why it ended, when that is for the consumer to know. */
+  /** The error to throw to the consumer, if the source failed. */
   readonly failure?: unknown;
-  /** Calls back after each change, and at the end. */
+  /** Calls `listener` after each change and when the source ends. */
   subscribe(listener: () => void): () => void;
 }
 
 /**
- * What ends a stream of changes from outside, and what keeps its process.
+ * Cancellation and keep-alive options for a `Changes` stream.
  * @internal
  */
 export interface ChangesOptions {
-  /** Rejects what is awaited with its reason. */
+  /** Rejects the pending `next()` with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Ends the stream as its source would. */
+  /** Ends the stream normally when aborted. */
   readonly closing?: AbortSignal | undefined;
-  /** Keeps the process while a change is awaited. */
+  /** Keeps the process alive while the consumer waits for a change. */
   readonly keepAlive?: { during<T>(promise: Promise<T>): Promise<T> } | undefined;
 }
 
 type Result<Value> = IteratorResult<Value, undefined>;
 
 /**
- * A value now, and then each change of it, as one consumer takes them. A consumer that is slower than
- * the changes gets the newest and not those between, so nothing queues up. Ends when the source
- * does; `break`, a throw in the loop and `return()` release it. One `for await` per stream.
- * Nothing is held before the first value is asked for.
+ * Yields the current value and then each change to a single consumer. A slow consumer skips to the
+ * latest value, so nothing queues up.
+ *
+ * The stream subscribes on the first `next()` and ends with its source. `break`, a throw in the
+ * loop and `return()` all unsubscribe.
  * @internal
  */
 export class Changes<Value> implements AsyncIterableIterator<Value, undefined> {
   readonly #source: ChangeSource<Value>;
   readonly #options: ChangesOptions;
-  /** The newest value was not handed out yet. */
+  /** True if the latest value has not been yielded yet. */
   #fresh = true;
   #released = false;
   #iterated = false;
@@ -87,7 +88,7 @@ export class Changes<Value> implements AsyncIterableIterator<Value, undefined> {
       this.#fresh = true;
       wake();
     });
-    // At once, whether or not anybody waits: the source is not held for a reader who never returns.
+    // Unsubscribe immediately, even with no pending read, since the consumer may never read again.
     const end = (): void => {
       signal?.removeEventListener("abort", end);
       closing?.removeEventListener("abort", end);
@@ -99,7 +100,7 @@ export class Changes<Value> implements AsyncIterableIterator<Value, undefined> {
     this.#unsubscribe = end;
   }
 
-  /** Throws what ended the stream, once; later it is just over. */
+  /** Throws the error that ended the stream on the first call. Later calls return `done`. */
   #end(): Result<Value> {
     const first = !this.#released;
     this.#release();
@@ -128,6 +129,6 @@ export class Changes<Value> implements AsyncIterableIterator<Value, undefined> {
 function secondConsumer(): EngineError {
   return new EngineError(
     "INVALID_REQUEST",
-    "a stream of changes has one consumer; open another stream",
+    "a change stream supports only one consumer; open another stream",
   );
 }

@@ -5,29 +5,32 @@ import { type FieldChecks, isNumber, isOneOf, isSignal } from "./arguments/check
 export type Bytes = string | Uint8Array;
 
 /**
- * How fresh a read must be.
+ * The consistency level of a read.
  * - `linearizable`: sees every write that was acknowledged before the read began.
- * - `lease`: promises the same without asking other nodes. It relies on clocks that run equally
- *   fast.
- * - `eventual`: returns what this node has applied, which may be old. It never goes back on the
- *   same node.
+ * - `lease`: gives the same guarantee without contacting other nodes, provided that clocks run at
+ *   the same rate.
+ * - `eventual`: returns the node's applied state, which may be stale. Reads from the same node are
+ *   monotonic.
  */
 export type Consistency = "linearizable" | "lease" | "eventual";
 
-/** Options that every call has. */
+/** Options accepted by every call. */
 export interface CallOptions {
-  /** Cancels the call, which rejects with `signal.reason`. A write that was sent may still happen. */
+  /**
+   * Cancels the call, which rejects with `signal.reason`. A write already sent may still be
+   * applied.
+   */
   readonly signal?: AbortSignal;
-  /** How many milliseconds the call may take. A write in progress rejects with `OUTCOME_UNKNOWN`. */
+  /** Timeout in milliseconds. A write that times out in flight rejects with `OUTCOME_UNKNOWN`. */
   readonly timeoutMs?: number;
 }
 
 /** @internal */
 export const CALL_CHECKS: FieldChecks<CallOptions> = { signal: isSignal, timeoutMs: isNumber };
 
-/** Options of the reads. */
+/** Options for reads. */
 export interface ReadOptions extends CallOptions {
-  /** @defaultValue the default of the node */
+  /** @defaultValue the node's default consistency */
   readonly consistency?: Consistency;
 }
 
@@ -39,11 +42,13 @@ export const READ_CHECKS: FieldChecks<ReadOptions> = {
 
 /** The result of `put`. */
 export interface PutResult {
-  /** The store revision that this write made. A server in Rust does not tell it: `undefined`. */
+  /**
+   * The store revision created by this write, or `undefined` if the server is the Rust d-engine.
+   */
   readonly revision: number;
 }
 
-/** A key with its value. */
+/** A key-value pair. */
 export interface KeyValue {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -51,9 +56,9 @@ export interface KeyValue {
 
 /** The result of `scanPrefix`. */
 export interface ScanResult {
-  /** The entries, sorted by the bytes of their keys, all as of one revision. */
+  /** The entries at a single revision, sorted by key in byte order. */
   readonly entries: readonly KeyValue[];
-  /** The store revision that the scan saw. */
+  /** The store revision at which the scan ran. */
   readonly revision: number;
 }
 
@@ -68,42 +73,42 @@ export interface MemberInfo {
   readonly id: NodeId;
   readonly address: string;
   readonly status: NodeStatus;
-  /** As the answering node knows it: its own role, and who leads. */
+  /** The member's role, if known. The responding node knows only its own role and the leader's. */
   readonly role: RoleKind | undefined;
   /** The `zone` that the member was started with, if any. */
   readonly zone?: string;
 }
 
-/** The members after a committed change. */
+/** The cluster membership after a committed change. */
 export interface MembershipSnapshot {
   /** The ids of the voters, in ascending order. */
   readonly members: readonly NodeId[];
-  /** The ids of members that do not vote, in ascending order. */
+  /** The ids of the non-voting members, in ascending order. */
   readonly learners: readonly NodeId[];
   /** The index of the log entry with this change, or 0 for the initial members. */
   readonly committedIndex: number;
 }
 
-/** Options of `watchMembership`. */
+/** Options for `watchMembership`. */
 export interface WatchMembershipOptions {
   /** Ends the stream, which rejects with `signal.reason`. */
   readonly signal?: AbortSignal;
   /**
-   * Milliseconds in a row without any node that answers, after which it rejects with
-   * `CLUSTER_UNAVAILABLE`. Means nothing to an engine in this process, which always answers.
-   * @defaultValue as for calls
+   * How long all nodes may be unreachable, in milliseconds, before the stream rejects with
+   * `CLUSTER_UNAVAILABLE`. Has no effect on an embedded engine.
+   * @defaultValue the client's request timeout
    */
   readonly timeoutMs?: number;
 }
 
 /**
- * The members and the leader, as one node reports them.
+ * The members and the leader, as reported by one node.
  * @internal
  */
 export interface ClusterView {
-  /** Index of the configuration entry that made this membership. */
+  /** The log index of this configuration. */
   readonly version: number;
   readonly members: readonly MemberInfo[];
-  /** Absent until the leader can serve; then one of `members`. */
+  /** The id of one of `members`, or `undefined` until a leader is ready to serve requests. */
   readonly leaderId: NodeId | undefined;
 }

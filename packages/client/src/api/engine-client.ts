@@ -12,52 +12,54 @@ import type {
 import type { KvOperations } from "./kv/kv-operations.js";
 import type { Lease } from "./kv/lease.js";
 
-/** Options of `put`. */
+/** Options for `put`. */
 export interface PutOptions extends CallOptions {
   /**
-   * Milliseconds until the key is deleted, unless it is written before: never earlier, by the time
-   * of the cluster, and also while no client is there. Not together with `lease`. A server in Rust has to
-   * be set up for it first, or it stops: see docs/migrating.md.
-   * @defaultValue for ever
+   * Deletes the key after this many milliseconds of cluster time, unless it is overwritten first.
+   * The key never expires early, and it expires even if no client is connected. Cannot be combined
+   * with `lease`.
+   *
+   * A Rust d-engine server must be configured for TTLs first, or it stops. See docs/migrating.md.
+   * @defaultValue no expiry
    */
   readonly ttlMs?: number;
   /**
-   * The lease that the key ends with, or its id. A `Lease` that may not be held any more refuses the
-   * put before it is sent.
+   * The lease, or lease id, to attach the key to. If a `Lease` may have expired, the put is
+   * rejected before it is sent.
    * @defaultValue none
    */
   readonly lease?: Lease | number;
   /**
-   * Changes the value alone: the key keeps the lease, or what is left of the time to live, that it has.
-   * `KEY_NOT_FOUND` when there is no such key, as there is nothing to keep. Not together with `lease`
-   * or `ttlMs`. Refused with `VERSION_MISMATCH` while a member of the cluster does not know it.
+   * Updates only the value and keeps the key's current lease or remaining TTL. Cannot be combined
+   * with `lease` or `ttlMs`. Rejects with `KEY_NOT_FOUND` if the key does not exist, and with
+   * `VERSION_MISMATCH` if any cluster member is too old to support this option.
    * @defaultValue false
    */
   readonly keepLease?: boolean;
 }
 
 /**
- * The operations of the store. They are the same for an engine inside this process and for a
- * cluster on the network. Every method rejects with `EngineError`, whose `outcome` tells you
- * whether a failed write may still take effect. Byte arrays that you pass are copied at once, and
- * those that you get are yours.
+ * The key-value API, which is the same for an embedded engine and a remote cluster.
+ *
+ * Methods reject with `EngineError`, whose `outcome` says whether a failed write may still take
+ * effect. Byte arrays that you pass in are copied immediately, and you own the arrays returned.
  */
 export interface EngineClient extends KvOperations, AsyncDisposable {
   /**
-   * Sets a key, and ends what bound it to a lease or a time to live before, unless told to keep that
-   * (`keepLease`). Resolves once the write is durable on a majority and applied. `LEASE_NOT_FOUND`
-   * when the lease given has ended.
+   * Sets a key and clears its previous lease or TTL, unless `keepLease` is set. Resolves once the
+   * write is durable on a majority and applied. Rejects with `LEASE_NOT_FOUND` if the given lease
+   * has ended.
    */
   put(key: Bytes, value: Bytes, options?: PutOptions): Promise<PutResult>;
   /**
-   * Deletes a key. Resolves to whether it existed, or to `undefined` if the server does not tell, as one
-   * in Rust.
+   * Deletes a key. Resolves to whether it existed, or to `undefined` if the server is the Rust
+   * d-engine, which does not report that.
    */
   delete(key: Bytes, options?: CallOptions): Promise<boolean>;
   /**
-   * Sets `key` to `value` if its present value equals `expected`. With `expected` undefined, the
-   * key must not exist, which is different from an empty value. Resolves to whether the value was
-   * set.
+   * Sets `key` to `value` if its current value equals `expected`. Pass `undefined` as `expected` to
+   * require that the key does not exist, which is different from an empty value. Resolves to
+   * whether the value was set.
    */
   compareAndSwap(
     key: Bytes,
@@ -65,35 +67,36 @@ export interface EngineClient extends KvOperations, AsyncDisposable {
     value: Bytes,
     options?: CallOptions,
   ): Promise<boolean>;
-  /** Reads the value of a key, which is `undefined` if the key does not exist. */
+  /** Returns the value of a key, or `undefined` if the key does not exist. */
   get(key: Bytes, options?: ReadOptions): Promise<Uint8Array | undefined>;
   /** Reads the value of a key as UTF-8 text. */
   getString(key: Bytes, options?: ReadOptions): Promise<string | undefined>;
-  /** Reads several keys at the same moment. The values are in the order of the keys. */
+  /** Reads several keys atomically. The values are in the same order as the keys. */
   getMulti(keys: readonly Bytes[], options?: ReadOptions): Promise<(Uint8Array | undefined)[]>;
   /** Reads all keys that begin with `prefix`, in byte order. An empty prefix selects all keys. */
   scanPrefix(prefix: Bytes, options?: ReadOptions): Promise<ScanResult>;
-  /** `put` with `ttlMs`, in seconds, rounded to milliseconds. */
+  /** Shorthand for `put` with a TTL in seconds, rounded to the nearest millisecond. */
   putWithTtl(key: Bytes, value: Bytes, ttlSecs: number, options?: CallOptions): Promise<PutResult>;
-  /** `get` with consistency `linearizable`. */
+  /** Shorthand for `get` with `linearizable` consistency. */
   getLinearizable(key: Bytes, options?: CallOptions): Promise<Uint8Array | undefined>;
-  /** `get` with consistency `lease`. */
+  /** Shorthand for `get` with `lease` consistency. */
   getLease(key: Bytes, options?: CallOptions): Promise<Uint8Array | undefined>;
-  /** `get` with consistency `eventual`. */
+  /** Shorthand for `get` with `eventual` consistency. */
   getEventual(key: Bytes, options?: CallOptions): Promise<Uint8Array | undefined>;
-  /** Lists the members of the cluster, as the node that answers knows them. */
+  /** Lists the cluster members, as seen by the responding node. */
   listMembers(options?: CallOptions): Promise<readonly MemberInfo[]>;
-  /** Returns the id of the leader, or `undefined` while there is none. */
+  /** Returns the leader's id, or `undefined` if there is no leader. */
   getLeaderId(options?: CallOptions): Promise<NodeId | undefined>;
   /**
-   * Reports the members now and after each change. `committedIndex` never goes back. If you are
-   * slow, you get the newest state and not those in between. A connected client follows one node
-   * and moves to another if that one is lost or outdated; an embedded client reports what its own
-   * node has applied. A node that is cut off from the others has no news. Ends with the client. Use
-   * one `for await` per stream.
+   * Yields the current membership and then each change. `committedIndex` never decreases, and a
+   * slow consumer skips to the latest state. Use one `for await` per stream. The stream ends when
+   * the client closes.
    *
-   * @throws EngineError `CLOSED` at once if the client is closed; from the loop
-   *   `CLUSTER_UNAVAILABLE` if no node has answered for `timeoutMs`
+   * A remote client watches one node and switches if that node becomes unreachable or stale. An
+   * embedded client reports what its own node has applied. A partitioned node reports no changes.
+   *
+   * @throws EngineError `CLOSED` immediately if the client is closed. The iteration throws
+   *   `CLUSTER_UNAVAILABLE` if no node responds for `timeoutMs`.
    * @example
    * for await (const { members, learners } of client.watchMembership()) {
    *   console.log(`voters ${members}, learners ${learners}`);
@@ -102,6 +105,6 @@ export interface EngineClient extends KvOperations, AsyncDisposable {
   watchMembership(
     options?: WatchMembershipOptions,
   ): AsyncIterableIterator<MembershipSnapshot, undefined>;
-  /** Waits for the calls in progress and closes the client. You can call it again. */
+  /** Waits for in-flight calls and closes the client. Idempotent. */
   close(): Promise<void>;
 }

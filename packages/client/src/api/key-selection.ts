@@ -6,40 +6,39 @@ import type { Bytes } from "./client-types.js";
 import { toBytes } from "./to-bytes.js";
 
 /**
- * Selects a single key, all keys with a prefix (an empty one selects all keys), or all keys from
- * `start` up to but not including `end`, in byte order. Without `end`, the range reaches to the
- * last key.
+ * Selects a single key, all keys with a prefix, or all keys from `start` (inclusive) to `end`
+ * (exclusive) in byte order. An empty prefix selects all keys. Omit `end` for no upper bound.
  */
 export type KeySelection =
   | Bytes
   | { readonly prefix: Bytes }
   | { readonly start: Bytes; readonly end?: Bytes | undefined };
 
-/** Only whether it can be meant; `spanOf` looks at its bytes. */
+/** Checks only the type of a key selection. `spanOf` validates its contents. */
 export const isKeys = checkOf("a key, { prefix } or { start, end }", (value) => {
   return typeof value === "string" || (typeof value === "object" && value !== null);
 });
 
 /**
- * The half-open span of a selection, of bytes that belong to nobody else.
+ * Converts a selection to a half-open key range, copying the bytes.
  *
- * @throws EngineError `INVALID_REQUEST` for what is no selection, and for an end that is not above
- *   the start
+ * @throws EngineError `INVALID_REQUEST` if the selection is malformed or `end` is not greater than
+ *   `start`
  * @internal
  */
 export function spanOf(selection: KeySelection): KeySpan {
   if (typeof selection === "string" || selection instanceof Uint8Array) {
     return { key: copyOf(selection, "key"), rangeEnd: undefined };
   }
-  if (typeof selection !== "object" || selection === null) throw noSelection(selection);
+  if (typeof selection !== "object" || selection === null) throw invalidSelection(selection);
   if ("prefix" in selection) {
     const prefix = copyOf(selection.prefix, "prefix");
     if (prefix.length === 0) return { key: Uint8Array.of(0), rangeEnd: new Uint8Array(0) };
     return { key: prefix, rangeEnd: afterPrefix(prefix) };
   }
-  if (!("start" in selection)) throw noSelection(selection);
+  if (!("start" in selection)) throw invalidSelection(selection);
   const given = copyOf(selection.start, "start");
-  // No key is empty, so the smallest there can be means the same.
+  // Keys are never empty, so an empty start is equivalent to the smallest possible key.
   const key = given.length === 0 ? Uint8Array.of(0) : given;
   if (selection.end === undefined) return { key, rangeEnd: new Uint8Array(0) };
   const rangeEnd = copyOf(selection.end, "end");
@@ -47,7 +46,7 @@ export function spanOf(selection: KeySelection): KeySpan {
   throw new EngineError("INVALID_REQUEST", "the end of a range must be greater than its start");
 }
 
-/** The first key behind all that begin with `prefix`; empty when there is none. */
+/** Returns the first key after all keys with `prefix`, or an empty array if there is none. */
 export function afterPrefix(prefix: Uint8Array): Uint8Array {
   let length = prefix.length;
   while (length > 0 && prefix[length - 1] === 0xff) length -= 1;
@@ -69,9 +68,9 @@ function copyOf(bytes: Bytes, what: string): Uint8Array {
   return new Uint8Array(toBytes(bytes, what));
 }
 
-function noSelection(given: unknown): EngineError {
+function invalidSelection(given: unknown): EngineError {
   return new EngineError(
     "INVALID_REQUEST",
-    `select keys by a key, { prefix } or { start, end }, got ${shownArgument(given)}`,
+    `key selection must be a key, { prefix } or { start, end }, got ${shownArgument(given)}`,
   );
 }

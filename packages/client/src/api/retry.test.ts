@@ -27,13 +27,13 @@ describe("decideRetry", () => {
     { code: "VERSION_MISMATCH", read: false, write: false },
     { code: "CLOSED", read: false, write: false },
     { code: "UNIMPLEMENTED", read: false, write: false },
-  ])("after $code tries a read again: $read, a write: $write", ({ code, read, write }) => {
+  ])("after $code, retries reads: $read, writes: $write", ({ code, read, write }) => {
     const error = new EngineError(code, "x");
     expect(decideRetry(failed({ operation: "read", error })).kind === "retry").toBe(read);
     expect(decideRetry(failed({ operation: "write", error })).kind === "retry").toBe(write);
   });
 
-  it("never repeats a write of unknown outcome, whatever its code (C2, scenario 62)", () => {
+  it("never retries a write with an unknown outcome, regardless of its error code", () => {
     const codes = Object.keys(ENGINE_ERRORS) as EngineErrorCode[];
     fc.assert(
       fc.property(fc.constantFrom(...codes), fc.nat(100), (code, attempt) => {
@@ -43,18 +43,18 @@ describe("decideRetry", () => {
     );
   });
 
-  it("follows the first leader hint at once, and pauses before every later one", () => {
+  it("follows the first leader hint immediately and backs off before later ones", () => {
     const error = new EngineError("NOT_LEADER", "x", { leader });
     expect(decideRetry(failed({ error, attempt: 1 }))).toEqual({ kind: "retry", delayMs: 0 });
     expect(decideRetry(failed({ error, attempt: 2 }))).toEqual({ kind: "retry", delayMs: 20 });
   });
 
-  it("waits at least as long as the node asked for", () => {
+  it("waits at least the retry delay requested by the node", () => {
     const error = new EngineError("RATE_LIMITED", "x", { retryAfterMs: 700 });
     expect(decideRetry(failed({ error }))).toEqual({ kind: "retry", delayMs: 700 });
   });
 
-  it("spreads who was turned away together over half as long again", () => {
+  it("adds up to 50% jitter to the requested retry delay", () => {
     const error = new EngineError("RATE_LIMITED", "x", { retryAfterMs: 700 });
     const delays = [0, 0.5, 0.999].map((random) => decideRetry(failed({ error, random })));
     expect(delays).toMatchObject([
@@ -64,7 +64,7 @@ describe("decideRetry", () => {
     ]);
   });
 
-  it("keeps every pause within its bounds, and none beyond the deadline", () => {
+  it("keeps every backoff within its limits and the deadline", () => {
     const error = new EngineError("CLUSTER_UNAVAILABLE", "x");
     fc.assert(
       fc.property(

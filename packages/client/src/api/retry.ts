@@ -1,6 +1,9 @@
 import { backoffMs, type EngineError, type EngineErrorCode } from "@d-engine/core";
 
-/** A read may be repeated whenever; a write only when the last attempt surely had no effect. */
+/**
+ * Reads can always be retried. Writes can be retried only if the last attempt definitely had no
+ * effect.
+ */
 export type OperationKind = "read" | "write";
 
 export interface FailedAttempt {
@@ -18,11 +21,11 @@ export type RetryDecision =
   | { readonly kind: "giveUp" }
   | { readonly kind: "retry"; readonly delayMs: number };
 
-/** Pauses double from the first to the last; each is drawn from its upper half. */
+/** The backoff doubles from the first value to the maximum, with jitter in its upper half. */
 export const RETRY_PAUSE_FIRST_MS = 20;
 export const RETRY_PAUSE_MAX_MS = 500;
 
-/** After which errors another attempt may go better, and whether to pause before it. */
+/** The retry policy for each error code. */
 const RETRYABLE: Readonly<Record<EngineErrorCode, "redirect" | "pause" | "readsOnly" | "never">> = {
   NOT_LEADER: "redirect",
   LEADER_CHANGED: "pause",
@@ -33,7 +36,7 @@ const RETRYABLE: Readonly<Record<EngineErrorCode, "redirect" | "pause" | "readsO
   STORAGE_IO_ERROR: "readsOnly",
   OUTCOME_UNKNOWN: "readsOnly",
   INVALID_REQUEST: "never",
-  // Heals only when somebody makes room, which takes longer than a caller waits.
+  // Needs an operator to free disk space, which takes longer than a caller waits.
   DISK_FULL: "never",
   DATA_CORRUPTION: "never",
   STORAGE_PERMISSION_DENIED: "never",
@@ -54,26 +57,25 @@ const RETRYABLE: Readonly<Record<EngineErrorCode, "redirect" | "pause" | "readsO
   LEASE_NOT_FOUND: "never",
   LEASE_EXISTS: "never",
   SESSION_EXPIRED: "never",
-  // The transport has authenticated anew and tried again before this gets here.
+  // The transport has already reauthenticated and retried.
   UNAUTHENTICATED: "never",
   PERMISSION_DENIED: "never",
-  // Ends a watch, which resumes by itself; no call is answered with it.
+  // Only watches get this error, and they resume automatically.
   WATCH_BUFFER_OVERFLOW: "never",
-  // Of the recipes: no node answers with them.
+  // Raised by the coordination recipes, never by a node.
   LOCK_LOST: "never",
   WAIT_TIMEOUT: "never",
   UNIMPLEMENTED: "never",
 };
 
-/** Whether another attempt, of what may be repeated, may go better after this error. */
+/** Whether an idempotent request is worth retrying after this error. */
 export function retriesAfter(code: EngineErrorCode): boolean {
   return (RETRYABLE[code] ?? "never") !== "never";
 }
 
 /**
- * Whether to try once more, and after how long. A write whose outcome is unknown is never tried
- * again: it might be executed twice (C2). No attempt starts that could not end before the
- * deadline.
+ * Decides whether to retry and after what delay. Never retries a write with an unknown outcome,
+ * because it could be applied twice. Gives up if the delay would reach the deadline.
  */
 export function decideRetry(failed: FailedAttempt): RetryDecision {
   const { error, operation } = failed;
@@ -89,13 +91,13 @@ export function decideRetry(failed: FailedAttempt): RetryDecision {
 const giveUp: RetryDecision = Object.freeze({ kind: "giveUp" });
 
 function pauseMs({ error, attempt, random }: FailedAttempt, redirect: boolean): number {
-  // The first hint is followed at once. Later ones wait: two nodes that each take the other for
-  // the leader would otherwise be asked in turn as fast as the network allows.
+  // Follow the first hint immediately, but back off before later ones. Otherwise two nodes that
+  // each name the other as leader would cause a tight redirect loop.
   if (redirect && attempt === 1 && error.leader !== undefined && error.leader.address !== "") {
     return 0;
   }
   const policy = { firstMs: RETRY_PAUSE_FIRST_MS, maxMs: RETRY_PAUSE_MAX_MS };
-  // Spread too: callers that were refused together must not all come back together.
+  // Add jitter, so that callers rejected together do not all retry together.
   const askedMs = (error.retryAfterMs ?? 0) * (1 + random / 2);
   return Math.max(askedMs, backoffMs(policy, attempt - 1, random));
 }

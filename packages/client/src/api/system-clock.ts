@@ -1,7 +1,7 @@
 import { type Clock, type Random, startLongTimer, type Timer } from "@d-engine/core";
 
 /**
- * The time of this process. Its timers wait for any time, and keep the process alive.
+ * The real clock. Its timers support arbitrarily long delays and keep the process alive.
  * @internal
  */
 export const systemClock: Clock = {

@@ -5,7 +5,7 @@ import type { Bytes } from "./client-types.js";
 import { toBytes, toText } from "./to-bytes.js";
 
 describe("toBytes", () => {
-  it("encodes a string as UTF-8, and toText reads it back", () => {
+  it("encodes a string as UTF-8 that toText decodes", () => {
     fc.assert(
       fc.property(fc.string({ unit: "grapheme" }), (text) => {
         expect(Buffer.from(toBytes(text, "key")).equals(Buffer.from(text, "utf8"))).toBe(true);
@@ -14,7 +14,7 @@ describe("toBytes", () => {
     );
   });
 
-  it("passes a byte array on as it is", () => {
+  it("returns a byte array without copying it", () => {
     const bytes = Uint8Array.of(0, 255);
     expect(toBytes(bytes, "key")).toBe(bytes);
   });
@@ -25,7 +25,7 @@ describe("toBytes", () => {
     { name: "a number", value: 7 },
     { name: "null", value: null },
     { name: "undefined", value: undefined },
-  ])("refuses $name by name", ({ value }) => {
+  ])("rejects $name and names the argument", ({ value }) => {
     const attempt = () => toBytes(value as Bytes, "key");
     expect(attempt).toThrow(/^key /);
     expect(attempt).toThrow(expect.objectContaining({ code: "INVALID_REQUEST" }));
@@ -37,7 +37,7 @@ describe("toText", () => {
     expect(toText(Uint8Array.of(0xef, 0xbb, 0xbf, 0x61), "value")).toBe("\ufeffa");
   });
 
-  it("refuses bytes that are not UTF-8 instead of replacing them", () => {
+  it("rejects invalid UTF-8 instead of substituting characters", () => {
     try {
       toText(Uint8Array.of(0x61, 0xff), "the value");
       expect.unreachable();

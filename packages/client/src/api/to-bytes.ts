@@ -2,17 +2,17 @@ import { EngineError } from "@d-engine/core";
 import type { Bytes } from "./client-types.js";
 
 const encoder = new TextEncoder();
-// Fatal, so that a value that is not text is never handed out with bytes replaced; the byte order
-// mark stays, so that what was put is what is got.
+// Throw on invalid UTF-8 instead of substituting characters, and keep the byte order mark so that
+// values round-trip exactly.
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const loneSurrogate = /\p{Surrogate}/u;
 
 /**
- * The bytes that `value` stands for: a string as UTF-8, a byte array as it is, not copied.
- * `name` says in messages what was given ("key", "value").
+ * Encodes a string as UTF-8, or returns a byte array without copying it. `name` identifies the
+ * argument in error messages.
  *
- * Throws `INVALID_REQUEST` for anything else, and for a string with a lone surrogate: UTF-8 has
- * no form for it, and two different keys would silently become one.
+ * Throws `INVALID_REQUEST` for any other type, and for a string with a lone surrogate. UTF-8 cannot
+ * encode those, so two different keys would silently collide.
  * @internal
  */
 export function toBytes(value: Bytes, name: string): Uint8Array {
@@ -24,7 +24,7 @@ export function toBytes(value: Bytes, name: string): Uint8Array {
     );
   }
   const bytes = encoder.encode(value);
-  // Plain ASCII has as many bytes as characters and needs no second look.
+  // Equal lengths mean plain ASCII, which cannot contain surrogates.
   if (bytes.length !== value.length && loneSurrogate.test(value)) {
     throw new EngineError(
       "INVALID_REQUEST",

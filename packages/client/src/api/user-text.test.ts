@@ -12,37 +12,41 @@ describe("userText", () => {
   it.each([
     { name: "UTF-8", bytes: Buffer.from(text) },
     { name: "UTF-8 with a byte order mark", bytes: Buffer.from(`\ufeff${text}`) },
-    { name: "UTF-16LE, as PowerShell 5 writes it", bytes: utf16(text.replaceAll("\n", "\r\n")) },
+    { name: "UTF-16LE from PowerShell 5", bytes: utf16(text.replaceAll("\n", "\r\n")) },
     { name: "UTF-16BE", bytes: utf16(text, true) },
     { name: "CRLF", bytes: Buffer.from(text.replaceAll("\n", "\r\n")) },
     { name: "CR", bytes: Buffer.from(text.replaceAll("\n", "\r")) },
-  ])("reads $name as the same text", ({ bytes }) => {
+  ])("decodes $name to the same text", ({ bytes }) => {
     expect(userText(bytes)).toBe(text);
   });
 
   it.each([
     {
-      name: "another code page",
+      name: "Latin-1 text",
       bytes: Buffer.from("ab\nc ä\n", "latin1"),
       told: "line 2, column 3",
     },
-    { name: "its first byte", bytes: Buffer.from([0xff, 0x41]), told: "line 1, column 1" },
-    { name: "a character that is cut off", bytes: Buffer.from([0x41, 0xe2, 0x82]), told: "line 1" },
-    { name: "UTF-16 without a mark", bytes: Buffer.from("ab", "utf16le"), told: "UTF-16" },
-    { name: "half of UTF-16", bytes: utf16("ab").subarray(0, 5), told: "UTF-16" },
-  ])("says where it is no text: $name", ({ bytes, told }) => {
+    { name: "an invalid first byte", bytes: Buffer.from([0xff, 0x41]), told: "line 1, column 1" },
+    { name: "a truncated character", bytes: Buffer.from([0x41, 0xe2, 0x82]), told: "line 1" },
+    {
+      name: "UTF-16 without a byte order mark",
+      bytes: Buffer.from("ab", "utf16le"),
+      told: "UTF-16",
+    },
+    { name: "truncated UTF-16", bytes: utf16("ab").subarray(0, 5), told: "UTF-16" },
+  ])("reports why decoding failed for $name", ({ bytes, told }) => {
     expect(() => userText(bytes)).toThrow(told);
   });
 });
 
-it("userSecret is the first line, whatever ends it", () => {
+it("userSecret returns the first line with any line ending", () => {
   for (const end of ["", "\n", "\r\n", "\r", "\n\n"]) {
     expect(userSecret(Buffer.from(`pass word ${end}`))).toBe("pass word ");
     expect(userSecret(utf16(`pass word ${end}`))).toBe("pass word ");
   }
 });
 
-it("userPem leaves everything but UTF-16 as it is", () => {
+it("userPem converts UTF-16 and leaves other input unchanged", () => {
   const der = Uint8Array.of(0x30, 0x82, 0xff);
   expect(userPem(der)).toBe(der);
   expect(Buffer.from(userPem(utf16("-----BEGIN"))).toString()).toBe("-----BEGIN");
@@ -60,7 +64,7 @@ describe("strangeCharacter", () => {
     expect(strangeCharacter(content)).toBe(told);
   });
 
-  it("has nothing to say of ordinary text", () => {
+  it("returns undefined for ordinary text", () => {
     expect(strangeCharacter('a = "ü"\t# 1\n')).toBeUndefined();
   });
 });

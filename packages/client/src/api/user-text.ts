@@ -1,11 +1,10 @@
 import { EngineError } from "@d-engine/core";
 
 /**
- * The text of a file that somebody wrote: with an editor, a shell or a spreadsheet, on any system. That is
- * UTF-8, or UTF-16 with the byte order mark that Windows PowerShell 5 and Notepad write. Whatever ends its
- * lines, they end in `\n` here; a byte order mark is no part of it.
+ * Decodes a user-written text file: UTF-8, or UTF-16 with a byte order mark as written by Windows
+ * PowerShell 5 and Notepad. Normalizes line endings to `\n` and strips the byte order mark.
  *
- * @throws EngineError `INVALID_REQUEST` that says of bytes that are no text what and where they are
+ * @throws EngineError `INVALID_REQUEST` with the kind and position of any invalid bytes
  * @example
  * const script = userText(await readFile("move.txt"));
  * @internal
@@ -15,12 +14,12 @@ export function userText(bytes: Uint8Array): string {
   const at = text.indexOf("\0");
   if (at === -1) return text;
   throw notText(
-    `a zero byte (${placeIn(text, at)}); if this is UTF-16, its byte order mark is missing`,
+    `a zero byte (${positionOf(text, at)}); if this is UTF-16, its byte order mark is missing`,
   );
 }
 
 /**
- * The first line of such a text: a password or token, with whatever ends the file left out.
+ * Returns the first line of a password or token file, without the line ending.
  * @internal
  */
 export function userSecret(bytes: Uint8Array): string {
@@ -28,8 +27,8 @@ export function userSecret(bytes: Uint8Array): string {
 }
 
 /**
- * PEM as its readers take it: a file in UTF-16 as UTF-8, and every other byte for byte, as it may be
- * anything that they know.
+ * Converts a UTF-16 PEM file to UTF-8. Other input is returned unchanged, since it may be in any
+ * format that the TLS library accepts.
  * @internal
  */
 export function userPem<T extends Uint8Array>(bytes: T): T | Uint8Array {
@@ -37,8 +36,8 @@ export function userPem<T extends Uint8Array>(bytes: T): T | Uint8Array {
 }
 
 /**
- * The first character of `text` that looks like a space or a quote, or like nothing, and is another one,
- * with its place; `undefined` without any. For saying why a text that looks right cannot be read.
+ * Describes the first invisible character or lookalike space or quote in `text`, with its position,
+ * or returns `undefined`. Helps explain why text that looks correct fails to parse.
  * @internal
  */
 export function strangeCharacter(text: string): string | undefined {
@@ -46,7 +45,7 @@ export function strangeCharacter(text: string): string | undefined {
   if (match === null) return undefined;
   const [char] = match;
   const code = (char.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, "0");
-  return `${nameOf(char)} (U+${code}) in ${placeIn(text, match.index)}`;
+  return `${nameOf(char)} (U+${code}) in ${positionOf(text, match.index)}`;
 }
 
 const strange = /(?![\n\t ])[\p{Cc}\p{Cf}\p{Z}\u2018-\u201f\u00ab\u00bb\u2800\u3164]/u;
@@ -77,10 +76,10 @@ function decoded(bytes: Uint8Array): string {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
     if (encoding !== "utf-8")
-      throw notText("as UTF-16 it has an odd number of bytes or half a character");
-    // What is no text becomes this mark where it is not refused.
+      throw notText("invalid UTF-16 (odd byte count or unpaired surrogate)");
+    // Lenient decoding turns invalid bytes into U+FFFD, which gives us their position.
     const text = new TextDecoder().decode(bytes).replace(/\r\n?/g, "\n");
-    throw notText(`its bytes are not UTF-8 (${placeIn(text, text.indexOf("\ufffd"))})`);
+    throw notText(`invalid UTF-8 (${positionOf(text, text.indexOf("\ufffd"))})`);
   }
 }
 
@@ -89,8 +88,8 @@ function utf16Of([first, second]: Uint8Array): "utf-16le" | "utf-16be" | undefin
   return first === 0xfe && second === 0xff ? "utf-16be" : undefined;
 }
 
-/** Lines and columns count from 1; a column is a character, as editors show it. */
-function placeIn(text: string, at: number): string {
+/** Formats a 1-based line and column. Columns count code points, as editors do. */
+function positionOf(text: string, at: number): string {
   const lines = text.slice(0, at).split("\n");
   return `line ${lines.length}, column ${[...(lines.at(-1) ?? "")].length + 1}`;
 }

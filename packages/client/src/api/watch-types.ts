@@ -3,31 +3,34 @@ import { type FieldChecks, isBoolean, isNumber, isOneOf } from "./arguments/chec
 import { CALL_CHECKS, type CallOptions } from "./client-types.js";
 
 /**
- * A key with everything that the store knows about it. The bytes are yours. Watches of a server in Rust
- * leave `createRevision` and `version` undefined, and of `previous` also `modRevision`.
+ * A key with its value and metadata. You own the byte arrays. In watch events from a Rust d-engine
+ * server, `createRevision`, `version` and `previous.modRevision` are undefined.
  */
 export interface KeyRecord {
   readonly key: Uint8Array;
-  /** The value, which is empty if you asked only for keys. */
+  /** The value, or an empty array if you requested only keys. */
   readonly value: Uint8Array;
-  /** The revision that created the key. A key that was deleted and created again has a new one. */
+  /** The revision at which the key was created. Deleting and recreating the key resets it. */
   readonly createRevision: number;
   /** The revision of the last write. */
   readonly modRevision: number;
   /** The number of writes since the key was created, starting at 1. */
   readonly version: number;
-  /** The id of the lease that the key belongs to, or 0. */
+  /** The id of the lease that the key is attached to, or 0. */
   readonly lease: number;
 }
 
-/** A change of a key. */
+/** A change to a key. */
 export type WatchEvent =
   | {
       readonly kind: "put";
       /** The revision of the change. */
       readonly revision: number;
       readonly record: KeyRecord;
-      /** The key before the change. Only with the option `previous`, and if the key existed. */
+      /**
+       * The record before the change. Set only with the `previous` option, and only if the key
+       * existed.
+       */
       readonly previous: KeyRecord | undefined;
     }
   | {
@@ -37,23 +40,23 @@ export type WatchEvent =
       readonly previous: KeyRecord | undefined;
     };
 
-/** All selected changes of one or several complete revisions, in order. */
+/** All matching changes from one or more complete revisions, in order. */
 export interface WatchBatch {
-  /** The last of these revisions. */
+  /** The last revision in this batch. */
   readonly revision: number;
   readonly events: readonly WatchEvent[];
 }
 
-/** Options of `watch`. */
+/** Options for `watch`. */
 export interface WatchOptions extends Pick<CallOptions, "signal"> {
   /**
-   * The first revision to report. It may lie in the future. A server in Rust has no history, so that the
-   * watch ends with `UNIMPLEMENTED`.
+   * The first revision to report, which may be in the future. A Rust d-engine server keeps no
+   * history, so the watch fails there with `UNIMPLEMENTED`.
    * @defaultValue the next revision
    */
   readonly fromRevision?: number;
   /**
-   * Whether events include the key as it was before.
+   * Whether events include the previous record.
    * @defaultValue false
    */
   readonly previous?: boolean;
@@ -63,7 +66,7 @@ export interface WatchOptions extends Pick<CallOptions, "signal"> {
    */
   readonly only?: WatchEvent["kind"];
   /**
-   * How many milliseconds in a row the watch waits for a node that serves it. Then it ends with
+   * How long the watch may go without a serving node, in milliseconds, before it fails with
    * `CLUSTER_UNAVAILABLE`.
    * @defaultValue Infinity
    */
@@ -79,37 +82,37 @@ export const WATCH_CHECKS: FieldChecks<WatchOptions> = {
 };
 
 /**
- * Reports every change of the selected keys exactly once and in order, even if connections break or
- * the leader changes (checks W1-W9). If you read too slowly, you get what you missed from the
- * history. Use one `for await` per watch; `break` ends it, and so does closing the client.
+ * Delivers every change to the selected keys exactly once and in order, across reconnects and
+ * leader changes. A slow consumer catches up from the history. Use one `for await` per watch.
+ * `break` ends the watch, and so does closing the client.
  *
- * If the watch cannot go on, `next` rejects, and `revision` says how far it got:
- * - `COMPACTED`: the history no longer reaches back to where the watch was. Read the keys again,
- *   and watch from that revision on. A server in Rust has no history: there it follows every break of the
- *   connection during which something was written.
- * - `RATE_LIMITED`: no node had room for the watch for the client's `timeoutMs`, or for a minute if
- *   it was served before.
- * - `CLUSTER_UNAVAILABLE`: no node has served it for the `timeoutMs` of the watch. By default it
- *   waits, and `refusal` says why.
- * - the reason of `signal`, or whatever a node refuses.
+ * If the watch cannot continue, `revision` says how far it got, and `next` rejects with:
+ * - `COMPACTED`: the revisions that the watch needs have been compacted. Read the keys again and
+ *   watch from that revision. A Rust d-engine server keeps no history, so it causes this error
+ *   whenever something was written during a disconnect.
+ * - `RATE_LIMITED`: no node had capacity for the watch within the client's `timeoutMs`, or within a
+ *   minute if the watch was already running.
+ * - `CLUSTER_UNAVAILABLE`: no node served the watch within its own `timeoutMs`. By default the
+ *   watch waits indefinitely, and `refusal` says why.
+ * - The reason of `signal`, or any other error returned by a node.
  */
 export interface Watch extends AsyncIterableIterator<WatchBatch, undefined> {
   /**
-   * Everything up to this revision has been reported. The number grows even while nothing changes.
-   * To continue later, open a watch from `revision + 1`. Before `ready` it is the revision before
-   * `fromRevision`, or 0.
+   * All changes up to this revision have been delivered. It advances even if the watched keys do
+   * not change. To resume later, watch from `revision + 1`. Until `ready` resolves, it is
+   * `fromRevision - 1`, or 0.
    */
   readonly revision: number;
   /**
-   * Why no node serves the watch at the moment: `CLUSTER_UNAVAILABLE` if none answers,
-   * `RATE_LIMITED` if they have no room for it. The client keeps trying, with growing pauses.
-   * `undefined` if nothing is wrong, or if the client cannot tell.
+   * Why no node is currently serving the watch: `CLUSTER_UNAVAILABLE` if none responds, or
+   * `RATE_LIMITED` if they are at capacity. The client keeps retrying with backoff. `undefined` if
+   * the watch is healthy or the cause is unknown.
    */
   readonly refusal?: EngineError | undefined;
   /**
-   * Resolves when the watch is open, to the revision after which it starts: every later write will
-   * be reported. Rejects like `next`, and if no node has served the watch within the client's
-   * `timeoutMs`; the watch is closed then.
+   * Resolves once the watch is established, to the revision after which every write is reported.
+   * Rejects like `next`, and also if no node serves the watch within the client's `timeoutMs`,
+   * which closes the watch.
    */
   ready(): Promise<number>;
 }

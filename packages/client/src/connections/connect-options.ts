@@ -10,59 +10,59 @@ import {
   credentialsOf,
 } from "./credentials.js";
 
-/** Options of `connect`: credentials, encryption and limits. */
+/** Options for `connect`: credentials, encryption and limits. */
 export interface ConnectOptions extends CredentialOptions {
   /**
-   * How many milliseconds a call may take if it does not set `timeoutMs` itself.
+   * The default timeout in milliseconds for calls that do not set their own `timeoutMs`.
    * @defaultValue 5000
    */
   readonly timeoutMs?: number;
   /**
-   * How many milliseconds `connect` and `refresh` wait for a leader.
+   * How long `connect` and `refresh` wait for a leader, in milliseconds.
    * @defaultValue 5000
    */
   readonly readyTimeoutMs?: number;
   /**
-   * How many milliseconds it may take to open a connection.
+   * The timeout for opening a connection, in milliseconds.
    * @defaultValue 500
    */
   readonly connectTimeoutMs?: number;
   /**
-   * How many calls can be in progress at the same time. More are refused with `RATE_LIMITED`.
+   * The maximum number of concurrent calls. Further calls are rejected with `RATE_LIMITED`.
    * @defaultValue 10000
    */
   readonly callsInFlightMax?: number;
   /**
-   * The largest answer that the client accepts, in bytes. Large scans may need more.
+   * The maximum response size in bytes. Raise it for large scans.
    * @defaultValue 67108864
    */
   readonly answerBytesMax?: number;
   /**
-   * Whether calls to a node share one stream, if the node supports that. The results are the same
-   * either way.
+   * Whether calls to a node share one operation stream, if the node supports it. Results are the
+   * same either way. This option is unrelated to `openSession`.
    * @defaultValue true
    */
   readonly session?: boolean;
   /**
-   * How many milliseconds a node that owes answers may send nothing before they are given up as
-   * lost. A large answer may take as long as it needs. Choose more than the longest pause of a node
-   * that you want to survive.
+   * How long a node with pending calls may send nothing, in milliseconds, before the calls are
+   * considered lost. A large response that keeps arriving does not count as silence. Set this above
+   * the longest node pause that you want to tolerate.
    * @defaultValue 2000
    */
   readonly silenceTimeoutMs?: number;
   /**
-   * Whether connections use TLS, and which CA to trust. `true` trusts the CAs of Node.js. A
-   * function is called for each connection, so it can return a renewed certificate. The client
-   * cannot reach nodes without TLS then.
+   * Enables TLS and selects the CAs to trust. `true` uses the Node.js defaults. A function is
+   * called for each new connection, so it can return renewed certificates. With TLS enabled, the
+   * client cannot connect to plaintext nodes.
    * @defaultValue false
    */
   readonly tls?: boolean | ClientTls | (() => ClientTls) | undefined;
   /** Cancels `connect`. It has no effect on the client afterwards. */
   readonly signal?: AbortSignal;
   /**
-   * The id of the cluster that the client belongs to, 32 hexadecimal digits, as in
-   * `engine.identity`. Nodes of other clusters accept nothing from it.
-   * @defaultValue the cluster of the first node that answers
+   * The id of the expected cluster: 32 hexadecimal digits, as in `engine.identity`. Nodes of other
+   * clusters reject all requests from this client.
+   * @defaultValue the cluster of the first node that responds
    */
   readonly clusterId?: string | undefined;
   /** @deprecated Has no effect. `"library"` emits one deprecation warning per process. */
@@ -70,7 +70,7 @@ export interface ConnectOptions extends CredentialOptions {
 }
 
 /**
- * `ConnectOptions` with nothing left out, checked.
+ * Validated `ConnectOptions` with defaults applied.
  * @internal
  */
 export interface ResolvedConnectOptions {
@@ -82,16 +82,16 @@ export interface ResolvedConnectOptions {
   readonly answerBytesMax: number;
   readonly session: boolean;
   readonly silenceTimeoutMs: number;
-  /** `undefined`: that of the first node that answers. */
+  /** If `undefined`, the client adopts the cluster id of the first node that responds. */
   readonly clusterId?: string | undefined;
-  /** `undefined`: nobody. */
+  /** `undefined` for an anonymous client. */
   readonly credentials: Credentials | undefined;
-  /** `undefined`: plaintext. */
+  /** `undefined` for plaintext connections. */
   readonly tls: TlsSource | undefined;
   readonly grpcFraming?: "own" | "library" | undefined;
 }
 
-/** What holds where `ConnectOptions` says nothing. */
+/** Default values for `ConnectOptions`. */
 export const CONNECT_DEFAULTS = Object.freeze({
   timeoutMs: 5_000,
   readyTimeoutMs: 5_000,
@@ -106,7 +106,7 @@ export const CONNECT_DEFAULTS = Object.freeze({
 const answerBytesBound = 2 ** 31 - 1;
 
 const checkEndpoints = declareCall("connect", { endpoints: isArray });
-/** Numbers are looked at together, below. */
+/** `resolveConnectOptions` validates the numeric options together. */
 const checkConnect = declareOptions<ConnectOptions>("connect", {
   ...CREDENTIAL_CHECKS,
   timeoutMs: isAnything,
@@ -123,8 +123,8 @@ const checkConnect = declareOptions<ConnectOptions>("connect", {
 });
 
 /**
- * Fills in what is not given. Throws `INVALID_ADDRESS` for an endpoint that cannot be read, and
- * one `INVALID_REQUEST` that names every other bad field.
+ * Validates the options and applies defaults. Throws `INVALID_ADDRESS` for a malformed endpoint,
+ * and a single `INVALID_REQUEST` that lists all other invalid fields.
  * @internal
  */
 export function resolveConnectOptions(

@@ -3,11 +3,11 @@ import type { NodeChannel } from "@d-engine/rpc";
 import type { RequestLimits } from "./request-limits.js";
 
 /**
- * The surroundings of whatever connects to nodes; replaced as a whole in simulation.
+ * The network, clock and randomness used by connections. The simulator replaces them all.
  * @internal
  */
 export interface ConnectionPorts {
-  /** A way to the node at `address`, `host:port`. It connects when it is first needed. */
+  /** Creates a channel to the node at `address` (`host:port`). The channel connects lazily. */
   readonly openChannel: (address: string) => NodeChannel;
   readonly clock: Clock;
   readonly random: Random;

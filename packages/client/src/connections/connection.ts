@@ -12,54 +12,54 @@ import type {
   TransportStreamOptions,
 } from "../protocol/client-transport.js";
 import type { ConnectionPorts } from "./connection-ports.js";
-import type { NodeWay } from "./contract/own-services.js";
+import type { CallTarget } from "./contract/own-services.js";
 import { startWatches, type WatchInbound } from "./contract/start-watches.js";
 import { UnaryCalls } from "./contract/unary-calls.js";
 import { type Credentials, headersOf, lacksToken } from "./credentials.js";
 import type { InboundStream } from "./inbound-stream.js";
-import { SessionLink } from "./operations/session-link.js";
+import { OperationLink } from "./operations/session-link.js";
 import { PROXY_LIMITS } from "./request-limits.js";
 import { StaleConnectionDetector } from "./stale-connection-detector.js";
 import { startStream } from "./start-stream.js";
 
 /**
- * Bounds of the connections to nodes, and who makes them.
+ * Limits and credentials for connections to nodes.
  * @internal
  */
 export interface ConnectionOptions {
-  /** Milliseconds that a connection may take to come about, and a session to be greeted. */
+  /** Timeout for connecting, and for the handshake of an operation stream. */
   readonly connectTimeoutMs: number;
-  /** Bytes of the largest answer that is read. */
+  /** Maximum response size. */
   readonly answerBytesMax: number;
-  /** Whether sessions are used where the node has them. */
+  /** Whether to use operation streams with nodes that support them. */
   readonly session: boolean;
-  /** Milliseconds without a byte from a node that owes answers in a session, after which it is broken. */
+  /** How long a node with pending calls may send nothing before its operation stream is reset. */
   readonly silenceTimeoutMs: number;
-  /** Who the client is, where it says so. */
+  /** The client's credentials, if it authenticates. */
   readonly credentials?: Credentials | undefined;
 }
 
-/** Sessions that nobody uses are closed after this: an open one keeps the process running. */
-const sessionIdleTimeoutMs = 2_000;
+/** Idle operation streams are closed after this long, because they keep the process alive. */
+const streamIdleTimeoutMs = 2_000;
 
 const sessionPath = pathOf(session.SessionService.method.session);
 
 /**
- * One channel to one node. Connects when first needed and again after it broke. A call is made
- * only on a channel that is up, so that "could not connect" (no effect) and "broke on the way"
- * (perhaps executed) stay apart. Operations go through a session where the node has them.
+ * A lazily connecting, reconnecting channel to one node. Calls are sent only while the channel is
+ * up, which keeps "could not connect" (no effect) distinct from "connection lost" (possibly
+ * applied). Uses an operation stream if the node supports it.
  */
 export class Connection {
   readonly #address: string;
   readonly #options: ConnectionOptions;
   readonly #ports: ConnectionPorts;
-  readonly #sessions: SessionLink;
-  /** What the session in use was opened with. */
-  #sessionToken: string | undefined;
+  readonly #sessions: OperationLink;
+  /** The token that the current operation stream was opened with. */
+  #streamToken: string | undefined;
   readonly #channel: NodeChannel;
-  readonly #way: NodeWay;
+  readonly #target: CallTarget;
   readonly #unaryCalls: UnaryCalls;
-  readonly #deadEnd = new StaleConnectionDetector();
+  readonly #staleness = new StaleConnectionDetector();
   #callsInFlight = 0;
 
   constructor(address: string, options: ConnectionOptions, ports: ConnectionPorts) {
@@ -67,18 +67,18 @@ export class Connection {
     this.#options = options;
     this.#ports = ports;
     this.#channel = ports.openChannel(address);
-    this.#way = {
+    this.#target = {
       channel: this.#channel,
       address,
       clock: ports.clock,
       headers: () => headersOf(options.credentials?.token),
     };
-    this.#unaryCalls = new UnaryCalls(this.#way);
-    this.#sessions = new SessionLink({
+    this.#unaryCalls = new UnaryCalls(this.#target);
+    this.#sessions = new OperationLink({
       address,
       open: (listener, greeted) => {
-        this.#sessionToken = options.credentials?.token;
-        const headers = headersOf(this.#sessionToken);
+        this.#streamToken = options.credentials?.token;
+        const headers = headersOf(this.#streamToken);
         return this.#channel.open(
           { path: sessionPath, headers, isGathered: true, greeted },
           listener,
@@ -90,11 +90,11 @@ export class Connection {
       options: {
         helloTimeoutMs: options.connectTimeoutMs,
         silenceTimeoutMs: options.silenceTimeoutMs,
-        idleTimeoutMs: sessionIdleTimeoutMs,
+        idleTimeoutMs: streamIdleTimeoutMs,
         answerBytesMax: options.answerBytesMax,
         requestLimits: ports.requestLimits ?? PROXY_LIMITS,
       },
-      elsewhere: (request, options) => this.#unary(request, options),
+      callUnary: (request, options) => this.#unary(request, options),
       onSilent: () => this.#renew(),
     });
   }
@@ -103,7 +103,7 @@ export class Connection {
     return this.#channel.bytesReceived;
   }
 
-  /** Whether a call would be sent at once; begins to connect if not. */
+  /** Whether a call would be sent immediately. Starts connecting if not. */
   get isUp(): boolean {
     return this.#channel.isUp;
   }
@@ -112,47 +112,48 @@ export class Connection {
     return this.#callsInFlight === 0 && this.#sessions.isIdle;
   }
 
-  /** Begins to connect, for whoever calls next. */
+  /** Starts connecting ahead of the next call. */
   prepare(): void {
-    void this.#channel.isUp; // which begins to connect
+    void this.#channel.isUp; // reading `isUp` starts connecting
   }
 
-  /** The node has not served a call or a watch. */
+  /** Records that the node failed to serve a call or watch. */
   unserved(): void {
-    this.#deadEnd.unserved(this.#ports.clock.nowMs());
+    this.#staleness.unserved(this.#ports.clock.nowMs());
   }
 
-  /** Not while anything is under way, whose outcome would become unknown. */
-  #leaveDeadEnd(): void {
-    if (!this.#deadEnd.isReached || !this.isIdle || !this.isUp) return;
-    this.#deadEnd.left();
+  /**
+   * Reconnects a stale connection, but only when idle, since in-flight calls would lose their
+   * outcome.
+   */
+  #reconnectIfStale(): void {
+    if (!this.#staleness.isStale || !this.isIdle || !this.isUp) return;
+    this.#staleness.reset();
     this.#sessions.replace();
     this.#channel.renew();
   }
 
-  /** Makes one attempt, or another with a new token when that is what it lacked. Never rejects. */
+  /** Makes one attempt, plus one more with a new token if unauthenticated. Never rejects. */
   call(request: TransportRequest, options: TransportCallOptions): Promise<TransportAnswer> {
-    this.#leaveDeadEnd();
+    this.#reconnectIfStale();
     const { credentials } = this.#options;
     if (credentials === undefined) return this.#attempt(request, options);
     return this.#attemptAs(credentials, request, options);
   }
 
-  /**
-   * Gets a token where the node wants one. Resolves with why it gave none.
-   */
+  /** Obtains a token if the node requires one. Resolves to the failure, if any. */
   authenticate(timeoutMs: number): Promise<TransportFailure | undefined> {
     const { credentials } = this.#options;
-    // One that was given is shown with the first call.
+    // An existing token is sent with the first call.
     if (credentials === undefined || credentials.token !== undefined) {
       return Promise.resolve(undefined);
     }
     const nothingGiven: TransportFailure = {
       kind: "refused",
       code: "UNAUTHENTICATED",
-      message: `${this.#address}: there is no user to sign in`,
+      message: `${this.#address}: no user is configured for authentication`,
     };
-    return this.#renewed(credentials, undefined, nothingGiven, { timeoutMs });
+    return this.#renewToken(credentials, undefined, nothingGiven, { timeoutMs });
   }
 
   async #attemptAs(
@@ -167,18 +168,18 @@ export class Connection {
     if (unusable !== undefined) return { kind: "failed", failure: unusable };
     const answer = await this.#attempt(request, options);
     if (answer.kind === "answered" || !lacksToken(answer.failure)) return answer;
-    const rest = leftOf(options, deadlineMs - clock.nowMs());
-    const isStale = this.#options.session && this.#sessionToken !== used;
+    const rest = withRemainingTime(options, deadlineMs - clock.nowMs());
+    const isStale = this.#options.session && this.#streamToken !== used;
     const failure = isStale
       ? undefined
-      : await this.#renewed(credentials, used, answer.failure, rest);
+      : await this.#renewToken(credentials, used, answer.failure, rest);
     if (failure !== undefined) return { kind: "failed", failure };
     this.#sessions.replace();
-    return await this.#attempt(request, leftOf(options, deadlineMs - clock.nowMs()));
+    return await this.#attempt(request, withRemainingTime(options, deadlineMs - clock.nowMs()));
   }
 
-  /** Resolves with why there is no other token than the one that was refused. */
-  async #renewed(
+  /** Replaces a rejected token. Resolves to the failure if no new token is available. */
+  async #renewToken(
     credentials: Credentials,
     refused: string | undefined,
     refusal: TransportFailure,
@@ -197,20 +198,20 @@ export class Connection {
   }
 
   #attempt(request: TransportRequest, options: TransportCallOptions): Promise<TransportAnswer> {
-    const useSession = this.#options.session && request.kind !== "metadata";
-    // A session that is there says by itself when the channel is not: no look at that is needed.
-    if (!useSession || !this.#sessions.takesCalls) return this.#connectAndCall(request, options);
+    const useStream = this.#options.session && request.kind !== "metadata";
+    // An open operation stream detects a dead channel itself, so skip the connectivity check.
+    if (!useStream || !this.#sessions.takesCalls) return this.#connectAndCall(request, options);
     if (options.signal?.aborted) return Promise.resolve(this.#abortedBefore());
     return this.#sessions.call(request, options);
   }
 
-  /** Connects if need be, and feeds `stream` from then on until it ends. */
+  /** Connects if necessary, then feeds `stream` until it ends. */
   open<Kind extends TransportStreamKind>(
     { kind }: { readonly kind: Kind },
     { timeoutMs, revisionNow }: TransportStreamOptions,
     stream: InboundStream<TransportStreamMessages[Kind], TransportStreamInputs[Kind]>,
   ): void {
-    this.#leaveDeadEnd();
+    this.#reconnectIfStale();
     this.#callsInFlight += 1;
     stream.whenEnded(() => {
       this.#callsInFlight -= 1;
@@ -224,7 +225,7 @@ export class Connection {
       const token = credentials?.token;
       const unusable = credentials?.unusable;
       if (unusable !== undefined) {
-        // Not for good: the next attempt asks for the token again.
+        // Report this as retryable: the next attempt calls the token function again.
         stream.ended({ kind: "unreachable", message: unusable.message });
         return;
       }
@@ -232,27 +233,27 @@ export class Connection {
         kind,
         address: this.#address,
         headers: headersOf(token),
-        review: (failure: TransportFailure) => this.#reviewed(token, failure, timeoutMs),
+        review: (failure: TransportFailure) => this.#reviewFailure(token, failure, timeoutMs),
       };
       if (kind !== "watch" || revisionNow === undefined) {
         startStream<Kind>(this.#channel, start, stream);
         return;
       }
-      // Of the kind that was just looked at, which the compiler cannot see through the parameter.
+      // `kind` was just checked, but the compiler cannot narrow the type parameter.
       const watches = stream as unknown as WatchInbound;
-      startWatches(this.#way, { ...start, kind, revisionNow }, watches);
+      startWatches(this.#target, { ...start, kind, revisionNow }, watches);
     });
   }
 
-  /** A stream that only lacked a token is as good as one that broke: the next one has it. */
-  async #reviewed(
+  /** After renewing a rejected token, reports the stream as lost so that it is reopened. */
+  async #reviewFailure(
     token: string | undefined,
     failure: TransportFailure,
     timeoutMs: number,
   ): Promise<TransportFailure> {
     const { credentials } = this.#options;
     if (credentials === undefined || !lacksToken(failure)) return failure;
-    const renewal = await this.#renewed(credentials, token, failure, { timeoutMs });
+    const renewal = await this.#renewToken(credentials, token, failure, { timeoutMs });
     return renewal ?? { kind: "lost", message: failure.message };
   }
 
@@ -273,7 +274,7 @@ export class Connection {
         return failed("unreachable", await this.#channel.noConnection());
       }
       if (options.signal?.aborted) return this.#abortedBefore();
-      const rest = leftOf(options, deadlineMs - clock.nowMs());
+      const rest = withRemainingTime(options, deadlineMs - clock.nowMs());
       if (this.#options.session && request.kind !== "metadata") {
         return await this.#sessions.call(request, rest);
       }
@@ -283,7 +284,7 @@ export class Connection {
     }
   }
 
-  /** The channel carries nothing although it is up: what is under way ends there, the rest here. */
+  /** Replaces a connection that is up but silent. In-flight calls stay on the old one. */
   #renew(): void {
     this.#channel.renew();
     this.prepare();
@@ -307,8 +308,8 @@ export class Connection {
   }
 }
 
-/** The same bounds, later. */
-function leftOf(options: TransportCallOptions, leftMs: number): TransportCallOptions {
+/** Returns `options` with its timeouts reduced to the remaining time. */
+function withRemainingTime(options: TransportCallOptions, leftMs: number): TransportCallOptions {
   const { timeoutMs, arrivalTimeoutMs } = options;
   const rest = { ...options, timeoutMs: Math.max(1, leftMs) };
   if (arrivalTimeoutMs === undefined) return rest;

@@ -6,15 +6,15 @@ import { type FieldChecks, isAnything, isSecret } from "../api/arguments/checks.
 import { askNode } from "../protocol/ask-node.js";
 import type { TransportFailure } from "../protocol/client-transport.js";
 
-/** How a client signs in: with a user and password, or with a token. */
+/** Credentials for a client: a user and password, or a token. */
 export interface CredentialOptions {
-  /** The name of the user. Give the `password`, too. */
+  /** The user name. Requires `password`. */
   readonly user?: string | undefined;
   readonly password?: string | undefined;
   /**
-   * A token in place of a user. A function is called for every call and stream, so it can return a
-   * renewed token. Surrounding white space is ignored. If the function throws or returns something
-   * else, calls reject with `UNAUTHENTICATED`, and watches wait.
+   * A token to use instead of a user and password. Surrounding whitespace is ignored. A function is
+   * called for every call and stream, so it can return a renewed token. If it throws or returns an
+   * invalid token, calls reject with `UNAUTHENTICATED` and watches keep retrying.
    */
   readonly token?: string | (() => string | undefined) | undefined;
 }
@@ -26,7 +26,7 @@ export const CREDENTIAL_CHECKS: FieldChecks<CredentialOptions> = {
   token: isAnything,
 };
 
-/** The node that is asked for a token, and for how long. */
+/** The node to request a token from, and the request's timeout. */
 export interface TokenSource {
   readonly channel: CallChannel;
   readonly address: string;
@@ -35,20 +35,20 @@ export interface TokenSource {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** No faster than nodes forgive: calls with a wrong password must not lock its user out. */
+/** Delay before retrying a rejected password, so that retries do not lock the user out. */
 const refusedForMs = 1_000;
 
 const authenticatePath = pathOf(auth.AuthService.method.authenticate);
 
 /**
- * What a client shows to nodes, one for all its connections. Nothing is asked for before a node
- * wants it: a cluster that asks for no users costs nothing.
+ * A client's credentials, shared by all its connections. The client authenticates only when a node
+ * requires it, so clusters without auth pay nothing.
  */
 export class Credentials {
   readonly #given: CredentialOptions;
   #token: string | undefined;
   #problem: string | undefined;
-  /** What a wrong password was answered with, and until when that is not tried again. */
+  /** The last authentication failure, and how long it is cached. */
   #refused: { readonly failure: TransportFailure; readonly untilMs: number } | undefined;
   #renewing: Promise<TransportFailure | undefined> | undefined;
 
@@ -56,7 +56,7 @@ export class Credentials {
     this.#given = given;
   }
 
-  /** As it is sent now; `undefined` too where `unusable` says why there is none. */
+  /** The current token, or `undefined` if there is none or it is invalid (see `unusable`). */
   get token(): string | undefined {
     const { token } = this.#given;
     if (typeof token !== "function") return token ?? this.#token;
@@ -67,15 +67,15 @@ export class Credentials {
       if (text === undefined || isToken(text)) return text;
       this.#problem =
         text === ""
-          ? "returned an empty text"
-          : `gave ${kindOfGiven(text)} that is not ${tokenForm}`;
+          ? "returned an empty string"
+          : `returned ${kindOfGiven(text)} that is not ${tokenForm}`;
     } catch (error) {
       this.#problem = `threw ${nameOfThrown(error)}`;
     }
     return undefined;
   }
 
-  /** Why nothing can be sent: the token that was asked for last cannot be used. */
+  /** The failure to report if the last call to the token function gave no usable token. */
   get unusable(): TransportFailure | undefined {
     if (this.#problem === undefined) return undefined;
     const message = `nothing was sent: the token function ${this.#problem}`;
@@ -83,8 +83,8 @@ export class Credentials {
   }
 
   /**
-   * After a node did not take `refused`, or with the first call: gets another token. Resolves with
-   * `undefined` when there is one, or with why there is none: `refusal`, if nothing can be asked for.
+   * Obtains a token to replace `refused`. Resolves to `undefined` on success, or else to the
+   * failure, which is `refusal` if there is no user to authenticate as.
    */
   renew(
     refused: string | undefined,
@@ -121,7 +121,7 @@ export class Credentials {
   }
 }
 
-/** What goes with a call, to show the token. */
+/** Returns the authorization header for `token`. */
 export function headersOf(token: string | undefined): CallHeaders | undefined {
   return token === undefined ? undefined : { authorization: `Bearer ${token}` };
 }
@@ -132,25 +132,25 @@ function isToken(value: unknown): value is string {
   return typeof value === "string" && /^[\x21-\x7e]{1,1024}$/.test(value);
 }
 
-/** Whether the node does not know who asks. */
+/** Whether the node rejected the call as unauthenticated. */
 export function lacksToken(failure: TransportFailure): boolean {
   return failure.kind === "refused" && failure.code === "UNAUTHENTICATED";
 }
 
-/** @throws EngineError `INVALID_REQUEST`, never with what is secret */
+/** @throws EngineError `INVALID_REQUEST`, whose message never contains a secret */
 export function credentialsOf(given: CredentialOptions): Credentials | undefined {
   const { user, password, token } = given;
   if (token !== undefined) {
     if (user !== undefined || password !== undefined)
-      refuse("give either a token or a user, not both");
+      refuse("token cannot be combined with user or password");
     if (typeof token === "function") return new Credentials({ token });
     const text = typeof token === "string" ? token.trim() : token;
     if (!isToken(text)) refuse(`token must be ${tokenForm}`);
     return new Credentials({ token: text });
   }
   if (user === undefined && password === undefined) return undefined;
-  if (typeof user !== "string" || user === "") refuse("a password needs the name of its user");
-  if (typeof password !== "string" || password === "") refuse("a user needs its password");
+  if (typeof user !== "string" || user === "") refuse("password requires a user");
+  if (typeof password !== "string" || password === "") refuse("user requires a password");
   return new Credentials({ user, password });
 }
 

@@ -8,14 +8,14 @@ import { throughReached } from "./reached-nodes.js";
 import { NO_LIMITS } from "./request-limits.js";
 
 /**
- * A way to the node at `address`, which connects when it is first needed.
+ * Creates a lazily connecting channel to the node at `address`.
  * @internal
  */
 export function nodeChannel(address: string, options: ChannelOptions): NodeChannel {
   return new Http2Channel(address, options);
 }
 
-/** The surroundings of a client in production: connections over gRPC, and the time of this process. */
+/** Production dependencies of a client: gRPC channels and the system clock. */
 export function grpcPorts(options: ChannelOptions): ConnectionPorts {
   return {
     openChannel: (address) => nodeChannel(address, options),
@@ -24,7 +24,9 @@ export function grpcPorts(options: ChannelOptions): ConnectionPorts {
   };
 }
 
-/** The same for a client of one cluster: the one that it is given, or that of the first node that answers. */
+/**
+ * Like `grpcPorts`, but pinned to one cluster: the given one, or that of the first node to respond.
+ */
 export function clusterPorts(
   options: ChannelOptions & {
     readonly clusterId?: string | undefined;
@@ -37,8 +39,8 @@ export function clusterPorts(
 }
 
 /**
- * Those of a client of the engine behind a socket (`unix:PATH`). Whichever node is meant, that one passes
- * on what is another's to do.
+ * Dependencies of a client that uses a local socket (`unix:PATH`). All calls go to the socket's
+ * node, which forwards them as needed.
  * @internal
  */
 export function socketPorts(
@@ -53,5 +55,5 @@ export function socketPorts(
   };
 }
 
-/** On the same machine an attempt costs next to nothing, and another process takes over in a moment. */
+/** Retry quickly: local connects are cheap, and another process takes over almost immediately. */
 const reconnectMaxMs = 20;

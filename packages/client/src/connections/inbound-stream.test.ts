@@ -40,7 +40,7 @@ const received = (message: number) => ({ kind: "received", message });
 const lost = { kind: "lost", message: "cut" } as const;
 
 describe("InboundStream", () => {
-  it("gives in order what arrived before it was asked for, and after", async () => {
+  it("delivers buffered and later messages in order", async () => {
     stream.received(1, 1);
     stream.received(2, 1);
     expect(await stream.next()).toEqual(received(1));
@@ -50,7 +50,7 @@ describe("InboundStream", () => {
     expect(await waiting).toEqual(received(3));
   });
 
-  it("stops its source at the bound of messages, once, and reads on at half of it", async () => {
+  it("pauses the source once at the message limit and resumes at half of it", async () => {
     for (let at = 0; at < 1_030; at += 1) stream.received(at, 1);
     expect(source).toEqual(["pause"]);
     for (let at = 0; at < 517; at += 1) await stream.next();
@@ -60,7 +60,7 @@ describe("InboundStream", () => {
     for (let at = 518; at < 1_030; at += 1) expect(await stream.next()).toEqual(received(at));
   });
 
-  it("gives what is there already without a wait", async () => {
+  it("returns buffered messages synchronously from take", async () => {
     stream.received(1, 1);
     stream.received(2, 1);
     expect([stream.take(), await stream.next(), stream.take()]).toEqual([
@@ -70,7 +70,7 @@ describe("InboundStream", () => {
     ]);
   });
 
-  it("stops its source at the bound of bytes", async () => {
+  it("pauses the source at the byte limit", async () => {
     stream.received(1, 3 * 1024 * 1024);
     expect(source).toEqual([]);
     stream.received(2, 1024 * 1024);
@@ -79,7 +79,7 @@ describe("InboundStream", () => {
     expect(source).toEqual(["pause", "resume"]);
   });
 
-  it("ends behind what has arrived, and says the same again", async () => {
+  it("delivers buffered messages before the failure, then keeps returning the failure", async () => {
     stream.received(1, 1);
     stream.ended(lost);
     stream.ended({ kind: "lost", message: "later" });
@@ -89,7 +89,7 @@ describe("InboundStream", () => {
     expect(source).toEqual([]);
   });
 
-  it("fails with deadline when nothing comes, and not after the first message", async () => {
+  it("times out only while waiting for the first message", async () => {
     const other = open();
     other.received(1, 1);
     expect(rings).toHaveLength(1);
@@ -99,7 +99,7 @@ describe("InboundStream", () => {
     expect(source).toEqual(["cancel"]);
   });
 
-  it("fails with aborted by its signal and by cancel, and drops what waits", async () => {
+  it("aborts on its signal or on cancel, and drops buffered messages", async () => {
     const abort = new AbortController();
     const other = open(abort.signal);
     other.received(1, 1);
@@ -113,7 +113,7 @@ describe("InboundStream", () => {
     expect(rings).toEqual([]);
   });
 
-  it("sends what came before its source, in order, and nothing after the end", () => {
+  it("buffers input until a source is attached and sends nothing after the end", () => {
     const early = new InboundStream<number, string>({ address: "h:1", clock, timeoutMs: 100 });
     early.send("a");
     early.send("b");
@@ -127,7 +127,7 @@ describe("InboundStream", () => {
     expect(source).toEqual(["a", "b", "c"]);
   });
 
-  it("is over at once with a signal that has aborted, whoever feeds it later", () => {
+  it("ends immediately and cancels its source if the signal is already aborted", () => {
     let ends = 0;
     const other = open(AbortSignal.abort());
     other.whenEnded(() => {

@@ -5,31 +5,30 @@ import type {
   TransportStreamEvent,
 } from "../protocol/client-transport.js";
 
-/** Messages, and bytes of messages, beyond which the other side is not read from. */
+/** The source is paused once this many messages or bytes are buffered. */
 const waitingMessagesMax = 1_024;
 export const waitingBytesMax = 4 * 1024 * 1024;
 
 export interface InboundStreamOptions {
   readonly address: string;
   readonly clock: Clock;
-  /** Milliseconds until the first message. */
+  /** Timeout for the first message. */
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** What brings the messages. */
+/** The producer behind an `InboundStream`. */
 export interface InboundSource<Input = never> {
   send(input: Input): void;
-  /** Brings no more until `resume`; what is on its way already may still come. */
+  /** Stops producing until `resume`. Messages already in transit may still arrive. */
   pause(): void;
   resume(): void;
   cancel(): void;
 }
 
 /**
- * Between what brings messages, whenever they arrive, and the one who takes them: a queue with
- * bounds, beyond which the source is paused. The end comes behind what arrived before it, except
- * when it is our own doing.
+ * A bounded queue between a message source and its consumer, which pauses the source when full. A
+ * remote failure is delivered after the buffered messages; a local cancel or timeout discards them.
  * @internal
  */
 export class InboundStream<Message, Input = never> implements TransportStream<Message, Input> {
@@ -39,7 +38,7 @@ export class InboundStream<Message, Input = never> implements TransportStream<Me
   #waitingBytes = 0;
   #paused = false;
   #source: InboundSource<Input> | undefined;
-  /** What was sent before there was anywhere to send it to. */
+  /** Input sent before a source was attached. */
   #unsent: Input[] = [];
   #failure: TransportFailure | undefined;
   #taker: ((event: TransportStreamEvent<Message>) => void) | undefined;
@@ -48,18 +47,18 @@ export class InboundStream<Message, Input = never> implements TransportStream<Me
   constructor(options: InboundStreamOptions) {
     this.#options = options;
     const { address, clock, timeoutMs, signal } = options;
-    const message = `${address}: nothing arrived on the stream within ${Math.ceil(timeoutMs)} ms`;
+    const message = `${address}: no message received on the stream within ${Math.ceil(timeoutMs)} ms`;
     this.#timer = clock.setTimer(timeoutMs, () => this.#break({ kind: "deadline", message }));
     if (signal?.aborted) this.cancel();
     else signal?.addEventListener("abort", this.#onAbort, { once: true });
   }
 
-  /** Whoever feeds the stream need not go on. */
+  /** Whether the stream has ended, so the source can stop. */
   get isOver(): boolean {
     return this.#failure !== undefined;
   }
 
-  /** Names what brings the messages; it is cancelled at once when the stream is over already. */
+  /** Attaches the source, or cancels it if the stream has already ended. */
   from(source: InboundSource<Input>): void {
     if (this.isOver) {
       source.cancel();
@@ -75,7 +74,7 @@ export class InboundStream<Message, Input = never> implements TransportStream<Me
     else this.#source.send(input);
   }
 
-  /** Calls back once, when nothing more can arrive. */
+  /** Calls `listener` once when the stream ends. */
   whenEnded(listener: () => void): void {
     if (this.isOver) listener();
     else this.#endListeners.push(listener);
@@ -96,7 +95,7 @@ export class InboundStream<Message, Input = never> implements TransportStream<Me
     }
   }
 
-  /** The first end counts. */
+  /** Ends the stream. Only the first call has an effect. */
   ended(failure: TransportFailure): void {
     if (this.isOver) return;
     this.#failure = failure;
@@ -111,7 +110,7 @@ export class InboundStream<Message, Input = never> implements TransportStream<Me
     const first = this.#waiting.shift();
     if (first === undefined) return undefined;
     this.#waitingBytes -= first.bytes;
-    this.#readOn();
+    this.#resumeIfDrained();
     return first.message;
   }
 
@@ -138,8 +137,8 @@ export class InboundStream<Message, Input = never> implements TransportStream<Me
     this.#source?.cancel();
   }
 
-  /** Half of the bounds, so that the source is not stopped and started for each message. */
-  #readOn(): void {
+  /** Resumes at half the limits, to avoid pausing and resuming for every message. */
+  #resumeIfDrained(): void {
     const isHalfEmpty =
       this.#waiting.length <= waitingMessagesMax / 2 && this.#waitingBytes <= waitingBytesMax / 2;
     if (!this.#paused || !isHalfEmpty) return;

@@ -8,10 +8,10 @@ const headersOf = (headers: CallHeaders): ReceivedHeaders => ({
   get: (name) => (headers[name] === undefined ? [] : [headers[name]]),
 });
 
-/** Addresses and the clusters that their nodes belong to; `undefined`: a node that does not say. */
+/** Fake nodes with their cluster ids. `undefined` is a node that reports no id. */
 class Nodes {
   readonly clusters = new Map<string, string | undefined>();
-  /** What reached a node and was not refused. */
+  /** Calls that a node accepted. */
   readonly done: CallStart[] = [];
 
   client(clusterId?: string) {
@@ -38,9 +38,9 @@ class Nodes {
       ask,
       isUp: true,
       becomesUp: async () => true,
-      noConnection: async () => "nobody listens",
+      noConnection: async () => "connection refused",
       open: () => {
-        throw new Error("no streams here");
+        throw new Error("streams are not supported");
       },
       renew: () => undefined,
       close: () => undefined,
@@ -53,7 +53,7 @@ const answered = (channel: NodeChannel): Promise<Uint8Array | CallEnd> =>
     channel.ask(put, new Uint8Array(0), resolve);
   });
 
-it("asks the first node whose it is, and means that cluster with every call", async () => {
+it("learns the cluster id from the first node and sends it with every call", async () => {
   const nodes = new Nodes();
   nodes.clusters.set("a:1", "ours").set("b:1", "theirs");
   const client = nodes.client();
@@ -66,7 +66,7 @@ it("asks the first node whose it is, and means that cluster with every call", as
   expect(nodes.done.map(({ headers }) => headers)).toEqual([{ [FOR_CLUSTER_HEADER]: "ours" }]);
 });
 
-it("takes a node of another cluster for none, says so, and notices when it is the right one again", async () => {
+it("treats a node of another cluster as unreachable until its cluster id matches again", async () => {
   const nodes = new Nodes();
   nodes.clusters.set("a:1", "theirs");
   const channel = nodes.client("ours").openChannel("a:1");
@@ -81,7 +81,7 @@ it("takes a node of another cluster for none, says so, and notices when it is th
   expect(channel.isUp).toBe(true);
 });
 
-it("works with nodes that do not say whose they are", async () => {
+it("works with nodes that report no cluster id", async () => {
   const nodes = new Nodes();
   const channel = nodes.client().openChannel("a:1");
   expect(await channel.becomesUp(100)).toBe(true);

@@ -11,19 +11,20 @@ import { CALL_STATUS, HEALTH_PATH } from "@d-engine/rpc";
 import type { ConnectionPorts } from "./connection-ports.js";
 
 /**
- * Header of a call that is meant for one cluster: a node of another one refuses it before it does anything.
+ * Request header with the expected cluster id. A node of another cluster rejects the call
+ * unprocessed.
  * @internal
  */
 export const FOR_CLUSTER_HEADER = "x-d-engine-for-cluster";
 /**
- * Header by which a node says which cluster it belongs to.
+ * Response header with the node's cluster id.
  * @internal
  */
 export const CLUSTER_HEADER = "x-d-engine-cluster-id";
 
 /**
- * The cluster that a client belongs to: the one that it was given, or that of the first node that says so.
- * An address may lead to another one later, and what is meant for one must not reach the other.
+ * A client's cluster id, either configured or learned from the first node that reports one. An
+ * address may later point to a different cluster, which must not receive this client's requests.
  */
 class KnownCluster {
   id: string | undefined;
@@ -37,7 +38,7 @@ class KnownCluster {
     if (typeof id === "string" && id !== "") this.id ??= id;
   }
 
-  /** The other cluster that a node belongs to, by what it sent. */
+  /** Returns the cluster id in `headers` if it differs from ours. */
   other(headers: ReceivedHeaders): string | undefined {
     const id = headers.get(CLUSTER_HEADER)[0];
     return this.id === undefined || id === undefined || id === this.id ? undefined : String(id);
@@ -49,8 +50,8 @@ class KnownCluster {
 }
 
 /**
- * The same surroundings for a client of one cluster: each call says which one it is meant for. A node is
- * asked for that before the first call; one that does not say, as of older versions, is taken as it is.
+ * Pins `ports` to one cluster by sending its id with every call. If the id is unknown, a node is
+ * probed for it before the first call. Older nodes that report no id are accepted.
  * @internal
  */
 export function withinCluster(ports: ConnectionPorts, clusterId?: string): ConnectionPorts {
@@ -61,13 +62,13 @@ export function withinCluster(ports: ConnectionPorts, clusterId?: string): Conne
   };
 }
 
-/** A node of another cluster is as good as none: it is asked again whose it is, and nothing else. */
+/** Treats a node of another cluster as down, and only probes it for its cluster id. */
 class ClusterChannel implements NodeChannel {
   readonly #address: string;
   readonly #inner: NodeChannel;
   readonly #cluster: KnownCluster;
   #hasAsked = false;
-  /** The other cluster that the node belonged to when it was heard last. */
+  /** The node's last reported cluster id, if it was not ours. */
   #foreign: string | undefined;
 
   constructor(address: string, inner: NodeChannel, cluster: KnownCluster) {
@@ -93,9 +94,9 @@ class ClusterChannel implements NodeChannel {
   async noConnection(): Promise<string> {
     if (this.#foreign === undefined) return await this.#inner.noConnection();
     return (
-      `${this.#address} belongs to cluster ${this.#foreign}, and this client to ${this.#cluster.id}: the ` +
-      "address leads elsewhere now, or the cluster was restored from a backup and clients have to " +
-      "connect anew"
+      `${this.#address} belongs to cluster ${this.#foreign}, and this client to ` +
+      `${this.#cluster.id}; either the address now points to another cluster, or the cluster ` +
+      "was restored from a backup and you must create a new client"
     );
   }
 
@@ -108,17 +109,17 @@ class ClusterChannel implements NodeChannel {
     request: Uint8Array,
     done: (answer: Uint8Array | CallEnd) => void,
   ): () => void {
-    return this.#inner.ask(this.#meant(call), request, (answer) => {
-      if (!(answer instanceof Uint8Array)) this.#look(answer);
+    return this.#inner.ask(this.#withClusterHeader(call), request, (answer) => {
+      if (!(answer instanceof Uint8Array)) this.#checkCluster(answer);
       done(answer);
     });
   }
 
   open(call: CallStart, listener: CallListener): OpenCall {
-    return this.#inner.open(this.#meant(call), {
+    return this.#inner.open(this.#withClusterHeader(call), {
       received: (message) => listener.received(message),
       ended: (end) => {
-        this.#look(end);
+        this.#checkCluster(end);
         listener.ended(end);
       },
     });
@@ -132,15 +133,15 @@ class ClusterChannel implements NodeChannel {
     return this.#foreign === undefined && (this.#cluster.id !== undefined || this.#hasAsked);
   }
 
-  #look({ metadata }: CallEnd): void {
+  #checkCluster({ metadata }: CallEnd): void {
     this.#foreign ??= this.#cluster.other(metadata);
   }
 
-  #meant(call: CallStart): CallStart {
+  #withClusterHeader(call: CallStart): CallStart {
     return { ...call, headers: this.#cluster.headers(call.headers) };
   }
 
-  /** Any answer will do, and none is as good as that of a node that does not say. */
+  /** Probes the node for its cluster id. A missing response is treated like a missing id. */
   #ask(timeoutMs: number): Promise<void> {
     const greeted = (headers: ReceivedHeaders): void => {
       this.#cluster.learn(headers);

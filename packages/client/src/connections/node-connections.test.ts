@@ -11,12 +11,12 @@ const address = "node:1";
 
 let nowMs: number;
 let isReachable: boolean;
-/** Calls that were made, by the name of their method. */
+/** The method names of the calls made. */
 let calls: string[];
-/** Connections that were closed. */
+/** The number of connections closed. */
 let closed: number;
 let tokens: (string | undefined)[];
-/** How the node ends calls; those without a line are answered with nothing. */
+/** The status returned for each method. Unlisted methods get an empty response. */
 let ends: Readonly<Record<string, CallStatus>>;
 
 const clock: Clock = {
@@ -41,10 +41,10 @@ const openChannel = (): NodeChannel => ({
     return isReachable;
   },
   becomesUp: async () => {
-    await Promise.resolve(); // it takes a while
+    await Promise.resolve(); // connecting is asynchronous
     return isReachable;
   },
-  noConnection: async () => `${address}: nobody there`,
+  noConnection: async () => `${address}: connection refused`,
   renew: () => undefined,
   close: () => {
     closed += 1;
@@ -86,17 +86,17 @@ beforeEach(() => {
 });
 
 describe("NodeConnections", () => {
-  it("knows that nothing was sent where there is no connection", async () => {
+  it("reports unreachable and sends nothing if it cannot connect", async () => {
     isReachable = false;
     const answer = await read(connectionsOf({}));
     expect(answer).toEqual({
       kind: "failed",
-      failure: { kind: "unreachable", message: "node:1: nobody there" },
+      failure: { kind: "unreachable", message: "node:1: connection refused" },
     });
     expect(calls).toEqual([]);
   });
 
-  it("asks for a session again after a minute where a node had none", async () => {
+  it("retries the operation stream after a minute on a node that did not support it", async () => {
     const connections = connectionsOf({ token: "abc" });
     await read(connections);
     await read(connections);
@@ -107,7 +107,7 @@ describe("NodeConnections", () => {
     expect(calls.slice(3)).toEqual(["Session", "HandleClientRead"]);
   });
 
-  it("tries a wrong password once a second", async () => {
+  it("retries a wrong password at most once per second", async () => {
     ends = { HandleClientRead: "UNAUTHENTICATED", Authenticate: "UNAUTHENTICATED" };
     const connections = connectionsOf({ user: "me", password: "wrong", session: false });
     const passwords = (): number => calls.filter((method) => method === "Authenticate").length;
@@ -122,7 +122,7 @@ describe("NodeConnections", () => {
     }
   });
 
-  it("keeps the connection to a node that is a member no more until its calls are answered", async () => {
+  it("keeps the connection to a removed member until its calls complete", async () => {
     const connections = connectionsOf({ session: false });
     const answer = read(connections);
     connections.retain([]);
@@ -132,7 +132,7 @@ describe("NodeConnections", () => {
     expect(closed).toBe(1);
   });
 
-  it("gives up connections that nobody uses for nodes at new addresses, and others not", async () => {
+  it("evicts only idle connections to connect to new addresses", async () => {
     const connections = connectionsOf({ session: false });
     const ask = (number: number) =>
       connections.call<"metadata">(`node:${number}`, { kind: "metadata" }, { timeoutMs: 100 });
@@ -144,7 +144,7 @@ describe("NodeConnections", () => {
     expect([calls.length, closed]).toEqual([65, 1]);
   });
 
-  it("sends nothing for a caller that gave up while it connected", async () => {
+  it("sends nothing if the caller aborts while connecting", async () => {
     const connections = connectionsOf({ session: false });
     const caller = new AbortController();
     isReachable = false;

@@ -18,9 +18,9 @@ import type { ConnectionPorts } from "./connection-ports.js";
 import { InboundStream } from "./inbound-stream.js";
 
 /**
- * The connections of a client, one for each node. At most `endpointsMax`: an address beyond that takes the
- * place of one that is not in use. What travels, how, and in what time is decided by the ports
- * alone, so that a simulation runs what programs use.
+ * A client's connection pool, with one connection per node. Beyond `endpointsMax`, a new address
+ * evicts an idle connection. All I/O and timing go through `ConnectionPorts`, so the simulator runs
+ * the production code.
  * @internal
  */
 export class NodeConnections implements ClientTransport {
@@ -43,7 +43,7 @@ export class NodeConnections implements ClientTransport {
     if (connection === undefined) {
       return Promise.resolve({ kind: "failed", failure: this.#unreachable(address) });
     }
-    // What answers a request is of its kind, which the compiler cannot see through a Map of them.
+    // The response has the request's kind, but the compiler cannot infer that.
     return connection.call(request, options) as Promise<TransportAnswer<Method>>;
   }
 
@@ -75,7 +75,8 @@ export class NodeConnections implements ClientTransport {
       connection.close();
     }
     for (const address of wanted) {
-      if (this.#hasRoom || this.#connections.has(address)) this.#connectionTo(address)?.prepare();
+      if (this.#hasCapacity || this.#connections.has(address))
+        this.#connectionTo(address)?.prepare();
     }
   }
 
@@ -88,8 +89,7 @@ export class NodeConnections implements ClientTransport {
   }
 
   /**
-   * Shows who the client is to the first node that answers, where that is wanted. Resolves with why
-   * nobody took it.
+   * Authenticates with the first node that responds, if required. Resolves to the failure, if any.
    */
   async authenticate(timeoutMs: number): Promise<TransportFailure | undefined> {
     let failure: TransportFailure | undefined;
@@ -107,25 +107,30 @@ export class NodeConnections implements ClientTransport {
   }
 
   #unreachable(address: string): TransportFailure {
-    const why = this.#closed ? "the client is closed" : `${endpointsMax} other nodes are in use`;
+    const why = this.#closed
+      ? "the client is closed"
+      : `all ${endpointsMax} connections to other nodes are busy`;
     return { kind: "unreachable", message: `${address}: not connected: ${why}` };
   }
 
   #connectionTo(address: string): Connection | undefined {
     const known = this.#connections.get(address);
     if (known !== undefined) return known;
-    if (this.#closed || (!this.#hasRoom && !this.#makeRoom())) return undefined;
+    if (this.#closed || (!this.#hasCapacity && !this.#evictIdle())) return undefined;
     const connection = new Connection(address, this.#options, this.#ports);
     this.#connections.set(address, connection);
     return connection;
   }
 
-  get #hasRoom(): boolean {
+  get #hasCapacity(): boolean {
     return this.#connections.size < endpointsMax;
   }
 
-  /** Members may move any number of times: what leads to a node that is gone goes first. */
-  #makeRoom(): boolean {
+  /**
+   * Evicts an idle connection, preferably a dead one. Members can change address any number of
+   * times.
+   */
+  #evictIdle(): boolean {
     const idle = [...this.#connections].filter(([, connection]) => connection.isIdle);
     const [address, connection] = idle.find(([, { isUp }]) => !isUp) ?? idle[0] ?? [];
     if (address === undefined) return false;

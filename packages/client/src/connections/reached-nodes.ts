@@ -3,69 +3,71 @@ import { CALL_STATUS, HEALTH_PATH } from "@d-engine/rpc";
 import type { ConnectionPorts } from "./connection-ports.js";
 
 /**
- * Header of a call that is meant for the member with this address, which the client cannot reach: whoever
- * gets it passes it on, or answers it if that is its own address.
+ * Request header with the address of a member that the client cannot reach directly. The receiving
+ * node forwards the call, or handles it if the address is its own.
  * @internal
  */
 export const FOR_MEMBER_HEADER = "x-d-engine-for-member";
 
 /**
- * The same surroundings for a client that may reach only some of the members, as through a tunnel or from
- * outside of their network: what is meant for a member that was never reached goes to one that was, which
- * passes it on. As soon as there is a direct way, that is taken.
+ * Wraps `ports` for a client that can reach only some members, for example through a tunnel. Calls
+ * to a member that was never reachable are relayed through one that is. A direct connection is used
+ * as soon as it is available.
  */
 export function throughReached(ports: ConnectionPorts): ConnectionPorts {
-  const direct = new Set<DirectWay>();
+  const direct = new Set<DirectRoute>();
   return {
     ...ports,
     openChannel: (address) => {
-      const own: DirectWay = { channel: ports.openChannel(address), wasUp: false };
+      const own: DirectRoute = { channel: ports.openChannel(address), wasUp: false };
       direct.add(own);
-      return new ReachingChannel(address, own, direct);
+      return new RelayingChannel(address, own, direct);
     },
   };
 }
 
-interface DirectWay {
+interface DirectRoute {
   readonly channel: NodeChannel;
   wasUp: boolean;
 }
 
-class ReachingChannel implements NodeChannel {
+class RelayingChannel implements NodeChannel {
   readonly #address: string;
-  readonly #own: DirectWay;
-  readonly #all: Set<DirectWay>;
-  /** To the node that passes on what is meant for this one. */
-  #detour: NodeChannel | undefined;
+  readonly #own: DirectRoute;
+  readonly #all: Set<DirectRoute>;
+  /** The channel to the node that relays calls for this member. */
+  #relay: NodeChannel | undefined;
 
-  constructor(address: string, own: DirectWay, all: Set<DirectWay>) {
+  constructor(address: string, own: DirectRoute, all: Set<DirectRoute>) {
     this.#address = address;
     this.#own = own;
     this.#all = all;
   }
 
   get isUp(): boolean {
-    return this.#isReached || this.#detour?.isUp === true;
+    return this.#isReached || this.#relay?.isUp === true;
   }
 
   get bytesReceived(): number | undefined {
-    return this.#way.bytesReceived;
+    return this.#route.bytesReceived;
   }
 
   async becomesUp(timeoutMs: number): Promise<boolean> {
     if ((await this.#own.channel.becomesUp(timeoutMs)) && this.#isReached) return true;
-    // Who was there and is gone is down for others, too: the client has to look for another.
+    // A member that used to be reachable is probably down for everyone, so do not relay.
     if (this.#own.wasUp) return false;
     for (const { channel, wasUp } of [...this.#all]) {
-      if (!wasUp || !channel.isUp || !(await this.#leadsHere(channel, timeoutMs))) continue;
-      this.#detour = channel;
+      if (!wasUp || !channel.isUp || !(await this.#canRelay(channel, timeoutMs))) continue;
+      this.#relay = channel;
       return true;
     }
     return false;
   }
 
-  /** Asked beforehand, so that "could not connect", which has no effect, stays apart from the rest. */
-  #leadsHere(channel: NodeChannel, timeoutMs: number): Promise<boolean> {
+  /**
+   * Probes the relay first, so that an unreachable member fails as "could not connect" (no effect).
+   */
+  #canRelay(channel: NodeChannel, timeoutMs: number): Promise<boolean> {
     const call = { path: HEALTH_PATH, timeoutMs, headers: { [FOR_MEMBER_HEADER]: this.#address } };
     return new Promise((resolve) => {
       channel.ask(call, new Uint8Array(0), (answer) =>
@@ -79,7 +81,7 @@ class ReachingChannel implements NodeChannel {
   }
 
   renew(): void {
-    this.#way.renew();
+    this.#route.renew();
   }
 
   ask(
@@ -87,11 +89,11 @@ class ReachingChannel implements NodeChannel {
     request: Uint8Array,
     done: (answer: Uint8Array | CallEnd) => void,
   ): () => void {
-    return this.#way.ask(this.#meant(call), request, done);
+    return this.#route.ask(this.#withMemberHeader(call), request, done);
   }
 
   open(call: CallStart, listener: CallListener): OpenCall {
-    return this.#way.open(this.#meant(call), listener);
+    return this.#route.open(this.#withMemberHeader(call), listener);
   }
 
   close(): void {
@@ -99,22 +101,22 @@ class ReachingChannel implements NodeChannel {
     this.#own.channel.close();
   }
 
-  /** Whether there is a direct way; from then on no other is taken. */
+  /** Whether the direct channel is up. Once it has been, calls are never relayed again. */
   get #isReached(): boolean {
     const { isUp } = this.#own.channel;
     if (isUp) {
       this.#own.wasUp = true;
-      this.#detour = undefined;
+      this.#relay = undefined;
     }
     return isUp;
   }
 
-  get #way(): NodeChannel {
-    return this.#detour ?? this.#own.channel;
+  get #route(): NodeChannel {
+    return this.#relay ?? this.#own.channel;
   }
 
-  #meant(call: CallStart): CallStart {
-    if (this.#detour === undefined) return call;
+  #withMemberHeader(call: CallStart): CallStart {
+    if (this.#relay === undefined) return call;
     return { ...call, headers: { ...call.headers, [FOR_MEMBER_HEADER]: this.#address } };
   }
 }

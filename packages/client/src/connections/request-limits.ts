@@ -1,11 +1,11 @@
 import type { ReceivedHeaders } from "@d-engine/rpc";
 
 /**
- * When a long-lived request must be replaced, so that a proxy on the way does not cut it off.
+ * Size and age at which a long-lived request is replaced, so that a proxy does not cut it off.
  * @internal
  */
 export interface RequestLimits {
-  /** Bytes in the body of one request, gRPC framing included. Applies only behind a proxy. */
+  /** Maximum request body size, including gRPC framing. Applies only when a proxy is detected. */
   readonly bytesMax: number;
   /** Age at which a request in use is replaced. Applies with or without a proxy. */
   readonly ageMsMax: number;

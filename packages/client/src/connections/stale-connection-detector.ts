@@ -1,28 +1,28 @@
-/** No election takes this long. */
+/** Longer than any election takes. */
 const patienceMs = 10_000;
-/** Calls and watches are tried again sooner, so a longer gap means that the node has served in between. */
+/** Retries are more frequent than this, so a longer gap means that the node served in between. */
 const gapMaxMs = 5_000;
 
 /**
- * Notices a connection whose node has been of no use for long. Its address may be the name of a load balancer, and
- * then only a new connection leads to another node.
+ * Detects a connection whose node has not served requests for a long time. The address may belong
+ * to a load balancer, in which case only a new connection can reach another node.
  */
 export class StaleConnectionDetector {
   #sinceMs = Number.NEGATIVE_INFINITY;
   #lastMs = Number.NEGATIVE_INFINITY;
 
-  get isReached(): boolean {
+  get isStale(): boolean {
     return this.#lastMs > this.#sinceMs + patienceMs;
   }
 
-  /** The node has not served a call or a watch. */
+  /** Records that the node failed to serve a call or watch. */
   unserved(nowMs: number): void {
     if (nowMs - this.#lastMs > gapMaxMs) this.#sinceMs = nowMs;
     this.#lastMs = nowMs;
   }
 
-  /** There is a new connection. */
-  left(): void {
+  /** Records that the connection was replaced. */
+  reset(): void {
     this.#sinceMs = this.#lastMs;
   }
 }

@@ -13,17 +13,17 @@ import { decodeWatchOutputs, encodeWatchInput } from "../protocol/watch-wire.js"
 import { decodeMembershipSnapshot } from "../protocol/wire-messages.js";
 import type { InboundStream } from "./inbound-stream.js";
 
-/** How one kind of stream stands on the wire. */
-interface StreamForm<Kind extends TransportStreamKind> {
+/** The wire format of one kind of stream. */
+interface StreamFormat<Kind extends TransportStreamKind> {
   readonly path: string;
-  /** The one request of a stream that only the node sends in; `undefined`: both sides send. */
+  /** The single request of a server-streaming call, or `undefined` for a bidirectional stream. */
   readonly request: Uint8Array | undefined;
   encode(input: TransportStreamInputs[Kind]): Uint8Array;
-  /** What one message on the wire brings, in order. */
+  /** Decodes one wire message into its stream messages, in order. */
   decode(body: Uint8Array): readonly TransportStreamMessages[Kind][];
 }
 
-const FORMS: { readonly [Kind in TransportStreamKind]: StreamForm<Kind> } = {
+const FORMATS: { readonly [Kind in TransportStreamKind]: StreamFormat<Kind> } = {
   watchMembership: {
     path: pathOf(client.RaftClientService.method.watchMembership),
     request: new Uint8Array(0), // this client has no id
@@ -38,21 +38,21 @@ const FORMS: { readonly [Kind in TransportStreamKind]: StreamForm<Kind> } = {
   },
 };
 
-/** One stream from one node. */
+/** Parameters for opening a stream to one node. */
 export interface StreamStart<Kind extends TransportStreamKind> {
   readonly kind: Kind;
-  /** For messages. */
+  /** Used in error messages. */
   readonly address: string;
   readonly headers: CallHeaders | undefined;
-  /** Looks at how the stream ended before its reader does. */
+  /** Lets the caller inspect or replace the failure before the consumer sees it. */
   readonly review: (failure: TransportFailure) => Promise<TransportFailure>;
-  /** Feeds the stream in another way when the node does not know this one; `sent`: what it was told. */
+  /** Fallback for a node that does not implement this stream. `sent` is the input sent so far. */
   readonly otherwise?: ((sent: readonly TransportStreamInputs[Kind][]) => void) | undefined;
 }
 
 /**
- * Opens a stream on a channel that is up, and feeds `stream` from it. What the consumer does not
- * take stays with the node: the channel reads on only when it is told to.
+ * Opens a stream on a connected channel and feeds `stream` from it. A slow consumer pauses the
+ * call, so backpressure reaches the node.
  */
 export function startStream<Kind extends TransportStreamKind>(
   channel: CallChannel,
@@ -60,8 +60,8 @@ export function startStream<Kind extends TransportStreamKind>(
   stream: InboundStream<TransportStreamMessages[Kind], TransportStreamInputs[Kind]>,
 ): void {
   if (stream.isOver) return;
-  const form: StreamForm<Kind> = FORMS[kind];
-  /** Until the node has answered. */
+  const form: StreamFormat<Kind> = FORMATS[kind];
+  /** Input kept for the fallback until the node responds. */
   let sent: TransportStreamInputs[Kind][] | undefined = otherwise && [];
   const call = channel.open(
     { path: form.path, headers },

@@ -6,21 +6,24 @@ import type { ChannelCredentials } from "@grpc/grpc-js";
 import loadGrpcJs from "#load-grpc-js";
 
 /**
- * What a channel is made with, so that it is as secure as asked.
+ * The credentials and options that secure a gRPC library channel.
  * @internal
  */
 export interface ChannelSecurity {
   readonly credentials: ChannelCredentials;
-  /** Belong to those of the channel. */
+  /** Merge these into the channel options. */
   readonly options: Readonly<Record<string, string>>;
 }
 
 const overrideKey = "grpc.ssl_target_name_override";
-/** Says nothing: TLS allows no address as the name of a server, and the gRPC library sends one. */
+/**
+ * A placeholder SNI name. TLS forbids IP addresses as server names, but the gRPC library sends
+ * them.
+ */
 const namelessServer = "node.invalid";
 
 /**
- * For a channel to `address`, `host:port`.
+ * Returns the security settings for a channel to `address` (`host:port`).
  * @internal
  */
 export function channelSecurity(tls: TlsContext | undefined, address: string): ChannelSecurity {

@@ -2,27 +2,27 @@ import { isIPv6, type Socket, SocketAddress } from "node:net";
 import type { ChannelOptions, experimental } from "@grpc/grpc-js";
 import loadGrpcJs from "#load-grpc-js";
 
-/** In front of an address, it has the gRPC library ask `PlaceResolver` where that is. */
+/** The target scheme that makes the gRPC library resolve addresses through `AbortableResolver`. */
 const scheme = "d-engine";
-/** The channel option by which that one finds the attempts of its channel. */
+/** The channel option through which the resolver finds its channel's `ConnectAttempts`. */
 const optionName = "d-engine.connect-attempts";
 
-type Place = experimental.SubchannelAddress;
+type Address = experimental.SubchannelAddress;
 
 /**
- * Lets a channel give up its attempts to connect. Closed, the gRPC library leaves them to the system, which
- * tries for two minutes to reach a machine that is gone; so long the program around it would not end.
+ * Lets a channel abort its pending connects. On close, the gRPC library leaves them to the OS,
+ * which retries a dead host for two minutes and keeps the process alive meanwhile.
  */
 export class ConnectAttempts {
-  /** The latest for each place. */
+  /** The latest attempt for each address. */
   readonly #attempts = new Map<string, AbortController>();
   readonly #connected = new Set<Socket>();
   #isOver = false;
 
-  /** What to name the library for a channel to `host:port`, with `options` among its own. */
+  /** Returns the gRPC target for `host:port`. The channel must also be given `options`. */
   target(address: string): string {
-    // Each time, as another copy of this module may have done so for itself.
-    loadGrpcJs().experimental.registerResolver(scheme, PlaceResolver);
+    // Register every time, because another copy of this module may have replaced the resolver.
+    loadGrpcJs().experimental.registerResolver(scheme, AbortableResolver);
     return `${scheme}:${address}`;
   }
 
@@ -30,29 +30,29 @@ export class ConnectAttempts {
     return { [optionName]: this };
   }
 
-  /** To be told of each socket that has connected. */
+  /** Must be called for each socket that connects. */
   connected(socket: Socket): void {
     this.#connected.add(socket);
     socket.once("close", () => this.#connected.delete(socket));
   }
 
-  /** Ends those that have not connected, and those that the library still begins after a pause. */
+  /** Aborts pending connects, and any that the library starts later after a backoff. */
   abandon(): void {
     this.#isOver = true;
     const held = new Set<string>();
     for (const { remoteAddress = "", remotePort = 0 } of this.#connected) {
-      held.add(placeName(remoteAddress, remotePort));
+      held.add(addressKey(remoteAddress, remotePort));
     }
     for (const [place, attempt] of this.#attempts) if (!held.has(place)) attempt.abort();
   }
 
-  /** The same place for the library, whose connections there can be aborted. */
-  abortable(place: Place): Place {
+  /** Wraps an address so that the library's connects to it can be aborted. */
+  abortable(place: Address): Address {
     if (!("host" in place)) return place;
-    const name = placeName(place.host, place.port);
+    const name = addressKey(place.host, place.port);
     const begin = (): AbortSignal => this.#begin(name);
-    // The library gives this object to `net.connect`, which takes a signal, and listens to it for good. So
-    // each attempt has one of its own; the one before is over.
+    // The library passes this object to `net.connect`, which accepts a signal but never removes its
+    // listener. So create a new signal for each attempt; the previous attempt has ended by then.
     const abortable = {
       ...place,
       get signal(): AbortSignal {
@@ -65,22 +65,22 @@ export class ConnectAttempts {
   #begin(place: string): AbortSignal {
     const attempt = new AbortController();
     this.#attempts.set(place, attempt);
-    // A socket that is aborted before it connects would connect all the same.
+    // Abort asynchronously: a socket ignores an abort that happens before `connect`.
     if (this.#isOver) queueMicrotask(() => attempt.abort());
     return attempt.signal;
   }
 }
 
-/** One name for all ways to write an address. */
-function placeName(host: string, port: number): string {
+/** Normalizes an address, so that equivalent spellings compare equal. */
+function addressKey(host: string, port: number): string {
   const address = isIPv6(host)
     ? new SocketAddress({ address: host, family: "ipv6" }).address
     : host;
   return `${address} ${port}`;
 }
 
-/** Finds names and addresses as the library does by itself. */
-class PlaceResolver implements experimental.Resolver {
+/** Wraps the library's DNS resolver to make its addresses abortable. */
+class AbortableResolver implements experimental.Resolver {
   readonly #resolver: experimental.Resolver;
 
   constructor(

@@ -22,16 +22,16 @@ import loadGrpcJs from "#load-grpc-js";
 import type { ChannelSecurity } from "./channel-security.js";
 import { ConnectAttempts } from "./connect-attempts.js";
 
-/** A name that leads elsewhere since is asked for again after this, and not after half a minute. */
-const nameKeptMs = 500;
+/** Minimum time between DNS lookups. The default of 30 s is too slow when a name moves. */
+const dnsIntervalMs = 500;
 
 /**
- * What no connection of ours leaves to the gRPC library: no policy and no proxy comes from the
- * surroundings, and each channel has a socket of its own, so that closing the one closes the other.
+ * Fixed channel options: ignore service configs and proxies from the environment, and give each
+ * channel its own socket, so that closing the channel closes the socket.
  */
-const always: ChannelOptions = {
+const fixedOptions: ChannelOptions = {
   "grpc-node.flow_control_window": WINDOW_BYTES,
-  "grpc.dns_min_time_between_resolutions_ms": nameKeptMs,
+  "grpc.dns_min_time_between_resolutions_ms": dnsIntervalMs,
   "grpc.service_config_disable_resolution": 1,
   "grpc.enable_http_proxy": 0,
   "grpc.use_local_subchannel_pool": 1,
@@ -44,18 +44,18 @@ const always: ChannelOptions = {
 export class GrpcCalls implements CallChannel {
   readonly #client: Client;
   readonly #attempts = new ConnectAttempts();
-  /** Of the latest connection that the other side has taken. */
+  /** The socket of the most recently established connection. */
   #socket: Socket | undefined;
 
-  /** Connects at the first call. `options`: what differs between the kinds of connections. */
+  /** Connects on the first call. `options` overrides the default channel options. */
   constructor(address: string, security: ChannelSecurity, options: ChannelOptions) {
-    const credentials = showingSockets(security.credentials, (socket) => {
+    const credentials = withSocketListener(security.credentials, (socket) => {
       this.#socket = socket;
       this.#attempts.connected(socket);
     });
     const target = isSocket(address) ? address : this.#attempts.target(address);
     this.#client = new (loadGrpcJs().Client)(target, credentials, {
-      ...always,
+      ...fixedOptions,
       ...this.#attempts.options,
       ...security.options,
       ...options,
@@ -66,7 +66,7 @@ export class GrpcCalls implements CallChannel {
     return this.#socket?.bytesRead;
   }
 
-  /** The library's own channel, for who looks at its state. */
+  /** The underlying gRPC channel, for inspecting its state. */
   get channel(): ReturnType<Client["getChannel"]> {
     return this.#client.getChannel();
   }
@@ -90,7 +90,7 @@ export class GrpcCalls implements CallChannel {
   }
 
   open({ path, headers, timeoutMs, greeted }: CallStart, listener: CallListener): OpenCall {
-    // One request and no more is what a call of one side looks like on the wire, too.
+    // On the wire, a server-streaming call is just a bidirectional call with one request.
     const call = this.#client.makeBidiStreamRequest(
       path,
       asBuffer,
@@ -100,7 +100,7 @@ export class GrpcCalls implements CallChannel {
     );
     if (greeted !== undefined) call.on("metadata", greeted);
     call.on("data", (message: Buffer) => listener.received(message));
-    tellEnd(call, listener);
+    reportEnd(call, listener);
     return {
       send: (message, taken) => void call.write(message, taken),
       end: () => void call.end(),
@@ -117,8 +117,8 @@ export class GrpcCalls implements CallChannel {
 }
 
 /**
- * The gRPC library ends a call as UNIMPLEMENTED, which elsewhere means that nothing was done, when it ended
- * well and without an answer. By then the call was served.
+ * The gRPC library reports a successful call without a response as UNIMPLEMENTED. That would imply
+ * no effect, but the call was served, so report UNKNOWN instead.
  */
 function endOf(error: CallEnd): CallEnd {
   const { code, details, metadata } = error;
@@ -127,15 +127,15 @@ function endOf(error: CallEnd): CallEnd {
 }
 
 /**
- * Behind data that is not read yet, as the library's `status` is not; and `close` would wait for our
- * own side of the call, which ends only when the other is known to have ended.
+ * Reports the end of a call after all buffered data. The `status` event can fire before that data
+ * is read, and `close` would wait for our side, which ends only after the peer's.
  */
-function tellEnd(call: ClientDuplexStream<Uint8Array, Buffer>, listener: CallListener): void {
+function reportEnd(call: ClientDuplexStream<Uint8Array, Buffer>, listener: CallListener): void {
   let over: StatusObject | undefined;
   call.on("status", (end: StatusObject) => {
     over = end;
   });
-  // Told by the status, which comes in any case; without a listener the process would end.
+  // `status` reports errors too, but an unhandled `error` event would crash the process.
   call.on("error", () => undefined);
   call.on("end", () =>
     listener.ended(over ?? { code: CALL_STATUS.OK, details: "", metadata: metadataOf({}) }),
@@ -148,7 +148,7 @@ function metadataOf(headers: CallHeaders | undefined): Metadata {
   return metadata;
 }
 
-/** The longest deadline that both ends of a call can count, in whole seconds: some 24.8 days. */
+/** The longest deadline that both peers support, in whole seconds: about 24.8 days. */
 const deadlineMsMax = Math.floor(timerMsMax / 1_000) * 1_000;
 
 function deadlineIn(timeoutMs: number | undefined): { deadline?: number } {
@@ -156,7 +156,7 @@ function deadlineIn(timeoutMs: number | undefined): { deadline?: number } {
   return { deadline: Date.now() + Math.min(timeoutMs, deadlineMsMax) };
 }
 
-/** A view, not a copy. */
+/** Returns a view without copying. */
 function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
@@ -166,10 +166,10 @@ function asIs(bytes: Buffer): Buffer {
 }
 
 /**
- * The same credentials, made to tell of each socket that has connected, before anything is said over it.
- * The gRPC library shows its sockets to nobody else, and only they know that bytes are moving.
+ * Patches the credentials to report each socket as it connects. The gRPC library exposes its
+ * sockets in no other way, and only they show whether bytes are arriving.
  */
-function showingSockets(
+function withSocketListener(
   credentials: ChannelCredentials,
   onSocket: (socket: Socket) => void,
 ): ChannelCredentials {

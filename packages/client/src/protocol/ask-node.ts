@@ -2,18 +2,18 @@ import type { CallChannel, CallStart } from "@d-engine/rpc";
 import { failureOfStatus } from "./call-failure.js";
 import type { TransportFailure } from "./client-transport.js";
 
-/** One request to one node. */
-export interface Question extends CallStart {
-  /** For messages. */
+/** A unary request to one node. */
+export interface UnaryRequest extends CallStart {
+  /** Used in error messages. */
   readonly address: string;
   readonly body: Uint8Array;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Resolves to the bytes of the answer, or to why there is none. Never rejects. */
+/** Makes a unary call. Resolves to the response bytes or a failure. Never rejects. */
 export function askNode(
   channel: CallChannel,
-  question: Question,
+  question: UnaryRequest,
 ): Promise<Uint8Array | TransportFailure> {
   const { address, body, signal } = question;
   return new Promise((resolve) => {

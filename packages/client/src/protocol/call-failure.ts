@@ -12,8 +12,8 @@ import {
 } from "./wire-errors.js";
 
 /**
- * Statuses that say by themselves that nothing was executed. All others, UNAVAILABLE and INTERNAL
- * above all, are also what a connection that breaks under way looks like.
+ * Statuses that guarantee the call was not executed. Any other status, especially UNAVAILABLE and
+ * INTERNAL, can also result from a connection lost mid-call.
  */
 const REFUSALS: ReadonlyMap<number, EngineErrorCode> = new Map<number, EngineErrorCode>([
   [CALL_STATUS.INVALID_ARGUMENT, "INVALID_REQUEST"],
@@ -24,10 +24,9 @@ const REFUSALS: ReadonlyMap<number, EngineErrorCode> = new Map<number, EngineErr
 ]);
 
 /**
- * What the end of a call, and the trailers that came with it, say about its outcome. An error of the
- * gRPC library is of this form too.
- * `requestBytes`: of a call with one request, so that its being too large can be told from an answer
- * that is, which comes after the deed.
+ * Derives a call's outcome from its status and trailers. Also accepts gRPC library errors. Pass
+ * `requestBytes` for a unary call to distinguish an oversized request from an oversized response,
+ * which occurs after execution.
  * @internal
  */
 export function failureOfStatus(
@@ -36,7 +35,8 @@ export function failureOfStatus(
   requestBytes?: number,
 ): TransportFailure {
   const message = describeEnd(address, error);
-  // Ours and the peer's deadline alike; the peer sends it for every write it cannot vouch for.
+  // Either our deadline or the peer's. The peer also sends this for any write with an unknown
+  // outcome.
   if (error.code === CALL_STATUS.DEADLINE_EXCEEDED) return { kind: "deadline", message };
   const code =
     engineCodeOfSessionNumber(numberOf(error.metadata, CODE_TRAILER)) ??
@@ -70,20 +70,24 @@ function proxyRefusalOf(end: CallEnd, requestBytes?: number): EngineErrorCode | 
 }
 
 /**
- * Where a node is out of room it says so by code; without one a message was too large, or the
- * connection was broken off for taking too much, by which nothing is known of the call.
+ * Detects an oversized request. A node that is out of capacity sends an error code. Without one,
+ * the status means either an oversized message or a connection reset for excessive load, which
+ * leaves the outcome unknown.
  */
 function tooLargeOf({ code, details }: CallEnd, requestBytes?: number): string | undefined {
-  // The library for Rust uses the second.
+  // The Rust gRPC library uses OUT_OF_RANGE.
   if (code !== CALL_STATUS.RESOURCE_EXHAUSTED && code !== CALL_STATUS.OUT_OF_RANGE)
     return undefined;
   const found = TOO_LARGE.exec(details);
   if (found === null) return undefined;
   if (requestBytes !== undefined && Number(found[1]) !== requestBytes) return undefined;
-  return "ask for less at once, or raise requestBytesMax on all members";
+  return "send a smaller request, or raise requestBytesMax on all members";
 }
 
-/** As the libraries of gRPC for Node.js, and for Rust, say it of a request; of an answer the latter says "encoded". */
+/**
+ * Matches the size errors of the Node.js and Rust gRPC libraries, except Rust's error for responses
+ * ("encoded").
+ */
 const TOO_LARGE = /(?:larger than max \(|(?<!encoded message )length too large: found )(\d+)/;
 
 function numberOf(trailers: ReceivedHeaders | undefined, name: string): number {
@@ -93,5 +97,5 @@ function numberOf(trailers: ReceivedHeaders | undefined, name: string): number {
 
 function textOf(trailers: ReceivedHeaders | undefined, name: string): string {
   const value = trailers?.get(name)[0];
-  return typeof value === "string" ? value : ""; // all of ours are texts
+  return typeof value === "string" ? value : ""; // none of our trailers are binary
 }

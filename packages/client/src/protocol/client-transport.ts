@@ -9,7 +9,7 @@ import type {
 import type { WatchInput, WatchOutput } from "./watch-messages.js";
 
 /**
- * What a node is asked. Bytes in it are not changed while the call is under way.
+ * A request to a node. Its bytes must not be modified while the call is in flight.
  * @internal
  */
 export type TransportRequest =
@@ -21,7 +21,7 @@ export type TransportRequest =
   | {
       readonly kind: "read";
       readonly keys: readonly Uint8Array[];
-      /** `undefined` leaves the level to the node. */
+      /** If `undefined`, the node uses its default consistency. */
       readonly consistency: Consistency | undefined;
     }
   | {
@@ -44,7 +44,7 @@ export type TransportRequest =
 export type TransportMethod = TransportRequest["kind"];
 
 /**
- * The request of one kind.
+ * The request type for a given method.
  * @internal
  */
 export type TransportRequestOf<Method extends TransportMethod> = Extract<
@@ -53,42 +53,43 @@ export type TransportRequestOf<Method extends TransportMethod> = Extract<
 >;
 
 /**
- * What a write did.
+ * The result of a write.
  * @internal
  */
 export interface WriteAnswer {
   readonly succeeded: boolean;
-  /** The store revision after it. */
+  /** The store revision after the write. */
   readonly revision: number;
   /** Whether the key existed before. */
   readonly existed: boolean;
-  /** An encoded `d_engine.kv.v1.CommandResult`, of a command that has one. */
+  /** An encoded `d_engine.kv.v1.CommandResult`, if the command has one. */
   readonly detail?: Uint8Array | undefined;
 }
 
 /**
- * What each kind of call is answered with; bytes in it belong to the caller.
+ * The result type for each method. The caller owns the bytes.
  * @internal
  */
 export interface TransportResults {
   readonly write: WriteAnswer;
-  /** In the order of the keys; `undefined` where there is none. */
+  /** The values in key order, with `undefined` for missing keys. */
   readonly read: readonly (Uint8Array | undefined)[];
   readonly scan: ScanResult;
-  /** Bytes in it are views of the answer. */
+  /** Byte arrays in this result are views into the response. */
   readonly query: KvQueryResult;
   readonly metadata: ClusterView;
 }
 
 /**
- * Bounds of one attempt.
+ * Options for one attempt.
  * @internal
  */
 export interface TransportCallOptions {
-  /** Milliseconds from now after which the call ends with `deadline`. Greater than 0. */
+  /** Milliseconds until the call fails with `deadline`. Must be positive. */
   readonly timeoutMs: number;
   /**
-   * The same for an answer that is on its way by then: begun anew elsewhere it would take as long again.
+   * A longer timeout that applies once the response is arriving, since retrying on another node
+   * would take just as long.
    * @defaultValue `timeoutMs`
    */
   readonly arrivalTimeoutMs?: number | undefined;
@@ -97,18 +98,18 @@ export interface TransportCallOptions {
 }
 
 /**
- * Why a call has no answer.
- * - `unreachable`: never left this process, so it had no effect.
- * - `lost`: the connection broke while it was under way; it may have been executed.
- * - `deadline`: its time was up; it may have been executed, or may be yet.
- * - `aborted`: the caller's signal; it may have been executed if it was sent.
- * - `refused`: the node answered with an error, or with what is no answer, and `code` says which.
+ * Why a call failed.
+ * - `unreachable`: the call was never sent, so it had no effect.
+ * - `lost`: the connection broke mid-call. The call may have been executed.
+ * - `deadline`: the call timed out. It may have been executed, or may still be.
+ * - `aborted`: the caller's signal aborted. The call may have been executed if it was sent.
+ * - `refused`: the node returned an error or an invalid response; see `code`.
  * @internal
  */
 export type TransportFailure =
   | {
       readonly kind: "unreachable" | "lost" | "deadline" | "aborted";
-      /** One line: which node, and what happened. */
+      /** A one-line description with the node's address and the cause. */
       readonly message: string;
     }
   | {
@@ -121,7 +122,7 @@ export type TransportFailure =
     };
 
 /**
- * How one attempt ended.
+ * The outcome of one attempt.
  * @internal
  */
 export type TransportAnswer<Method extends TransportMethod = TransportMethod> =
@@ -129,12 +130,12 @@ export type TransportAnswer<Method extends TransportMethod = TransportMethod> =
   | { readonly kind: "failed"; readonly failure: TransportFailure };
 
 /**
- * What a node is asked to tell of, from now on.
+ * A request to open a stream from a node.
  * @internal
  */
 export type TransportStreamRequest =
   | { readonly kind: "watchMembership" }
-  /** Many watches, as what is sent in the stream says. */
+  /** Multiplexes many watches, which are created by messages on the stream. */
   | { readonly kind: "watch" };
 
 /**
@@ -144,7 +145,7 @@ export type TransportStreamRequest =
 export type TransportStreamKind = TransportStreamRequest["kind"];
 
 /**
- * The request of one kind.
+ * The request type for a given stream kind.
  * @internal
  */
 export type TransportStreamRequestOf<Kind extends TransportStreamKind> = Extract<
@@ -153,7 +154,7 @@ export type TransportStreamRequestOf<Kind extends TransportStreamKind> = Extract
 >;
 
 /**
- * What each kind of stream brings.
+ * The type of message received on each kind of stream.
  * @internal
  */
 export interface TransportStreamMessages {
@@ -162,7 +163,7 @@ export interface TransportStreamMessages {
 }
 
 /**
- * What is sent in each kind of stream, once it is open.
+ * The type of message sent on each kind of stream.
  * @internal
  */
 export interface TransportStreamInputs {
@@ -171,23 +172,23 @@ export interface TransportStreamInputs {
 }
 
 /**
- * Bounds of one stream.
+ * Options for one stream.
  * @internal
  */
 export interface TransportStreamOptions {
-  /** Milliseconds from now until the first message, beyond which the stream fails with `deadline`. */
+  /** The stream fails with `deadline` if no message arrives within this many milliseconds. */
   readonly timeoutMs: number;
   /** Fails the stream with `aborted`. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Asks the cluster for its revision, which is not below that of any write answered before: for nodes that
-   * do not say where a watch begins.
+   * Fetches a cluster revision that includes every acknowledged write. Needed for nodes that do not
+   * report where a watch starts.
    */
   readonly revisionNow?: (() => Promise<number>) | undefined;
 }
 
 /**
- * What comes next of a stream.
+ * The next message or failure on a stream.
  * @internal
  */
 export type TransportStreamEvent<Message> =
@@ -195,58 +196,59 @@ export type TransportStreamEvent<Message> =
   | { readonly kind: "failed"; readonly failure: TransportFailure };
 
 /**
- * One stream of messages from one node, in order, none left out. What was not taken yet is bounded:
- * beyond that the node is not read from.
+ * An ordered, lossless stream of messages from one node. Buffering is bounded: when the buffer is
+ * full, the client stops reading from the node.
  * @internal
  */
 export interface TransportStream<Message, Input = never> {
   /**
-   * Sends this, in order, as soon as the stream is there; nothing after its end. Whoever sends
-   * bounds how much that is.
+   * Sends `input` in order once the stream is open, or drops it if the stream has ended. There is
+   * no backpressure, so the caller must limit what it sends.
    */
   send(input: Input): void;
   /**
-   * Waits for the next message, or for how the stream ended: a proper end is `lost` too, as more was
-   * expected. After the end it says the same again. Never rejects; one is awaited at a time.
+   * Waits for the next message or the failure. A normal end is reported as `lost`, since more was
+   * expected. Later calls return the same failure. Never rejects. Only one call may be pending.
    */
   next(): Promise<TransportStreamEvent<Message>>;
-  /** The next message, if there is one already: many that came together cost less without a wait for each. */
+  /** Returns the next buffered message, if any. Cheaper than awaiting each message of a burst. */
   take?(): Message | undefined;
-  /** Breaks the stream: it has failed with `aborted`. Idempotent. */
+  /** Cancels the stream, which fails with `aborted`. Idempotent. */
   cancel(): void;
 }
 
 /**
- * Carries calls and streams to nodes. The only thing that retry and routing know of the network, so
- * that they can be run against a simulated one (rule R21).
+ * Carries calls and streams to nodes. Retry and routing logic use only this interface, so they can
+ * run against a simulated network.
  * @internal
  */
 export interface ClientTransport {
-  /** Makes one attempt, at one node. Never rejects, never retries. */
+  /** Makes one attempt on one node. Never rejects and never retries. */
   call<Method extends TransportMethod>(
     address: string,
     request: TransportRequestOf<Method>,
     options: TransportCallOptions,
   ): Promise<TransportAnswer<Method>>;
-  /** Opens a stream from one node. Never throws: what goes wrong is what the stream ends with. */
+  /** Opens a stream from one node. Never throws; errors are reported through the stream. */
   open<Kind extends TransportStreamKind>(
     address: string,
     request: TransportStreamRequestOf<Kind>,
     options: TransportStreamOptions,
   ): TransportStream<TransportStreamMessages[Kind], TransportStreamInputs[Kind]>;
   /**
-   * Grows with every byte that comes from the node at `address`, by which one that is in the middle of a
-   * large message is told from one that is gone. A transport that cannot tell leaves it out.
+   * The number of bytes received from `address`, which distinguishes a node sending a large message
+   * from a dead one. Optional.
    */
   bytesReceived?(address: string): number | undefined;
-  /**
-   * Keeps connections to these addresses, opening what is missing, and drops the idle others.
-   */
+  /** Opens connections to these addresses and closes idle connections to any others. */
   retain(addresses: readonly string[]): void;
-  /** Whether there is a connection to `address`. A transport that cannot tell leaves it out. */
+  /** Whether there is a connection to `address`. Optional. */
   isConnected?(address: string): boolean;
-  /** The node at `address` has not served a call or a watch. When that lasts, a transport may connect anew. */
+  /**
+   * Reports that `address` failed to serve a call or watch. If that persists, the transport may
+   * reconnect.
+   */
   unserved?(address: string): void;
-  /** Breaks what is open. Idempotent. */
+  /** Cancels all calls and streams and closes the connections. Idempotent. */
   close(): Promise<void>;
 }

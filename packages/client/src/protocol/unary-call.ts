@@ -9,7 +9,7 @@ import type {
 } from "./client-transport.js";
 import { decodeAnswer } from "./wire-messages.js";
 
-/** The method that answers each request in a call of its own, without a session. */
+/** The unary RPC for each kind of request, used when there is no operation stream. */
 export const UNARY_PATHS: Readonly<Record<TransportMethod, string>> = {
   write: pathOf(client.RaftClientService.method.handleClientWrite),
   read: pathOf(client.RaftClientService.method.handleClientRead),
@@ -18,7 +18,7 @@ export const UNARY_PATHS: Readonly<Record<TransportMethod, string>> = {
   metadata: pathOf(cluster.ClusterManagementService.method.getClusterMetadata),
 };
 
-/** What came of such a call: `answer` is what the node sent, or why nothing came. */
+/** Decodes the response of a unary call, or passes its failure through. */
 export function unaryAnswer(
   request: TransportRequest,
   answer: Uint8Array | TransportFailure,

@@ -2,16 +2,16 @@ import type { KeySpan } from "@d-engine/codec";
 import type { WatchEvent } from "../api/watch-types.js";
 
 /**
- * What a client says in a stream of watches.
+ * A client message on a watch stream.
  * @internal
  */
 export type WatchInput =
   | ({
       readonly kind: "create";
       readonly id: number;
-      /** 0: from now on. */
+      /** The first revision to report, or 0 to start now. */
       readonly startRevision: number;
-      /** It goes on behind what a stream before has brought; left out: it begins. */
+      /** Set if the watch is resuming from an earlier stream. */
       readonly resumed?: true;
       readonly previous: boolean;
       readonly noPut: boolean;
@@ -21,7 +21,7 @@ export type WatchInput =
   | { readonly kind: "progress"; readonly id: number };
 
 /**
- * The one kind of events that a caller wants, as nodes are told it: by what to leave out.
+ * Converts the `only` option to the wire's exclusion filters.
  * @internal
  */
 export function leftOut(only: WatchEvent["kind"] | undefined): {
@@ -32,7 +32,7 @@ export function leftOut(only: WatchEvent["kind"] | undefined): {
 }
 
 /**
- * What a node says in a stream of watches; bytes belong to the reader.
+ * A server message on a watch stream. The receiver owns the bytes.
  * @internal
  */
 export type WatchOutput = { readonly id: number } & (
@@ -41,16 +41,16 @@ export type WatchOutput = { readonly id: number } & (
       readonly kind: "events";
       readonly events: readonly WatchEvent[];
       readonly revision: number;
-      /** Of the message, or the part of it that is for this watch. */
+      /** The size of the message, or this watch's share of it. */
       readonly bytes: number;
     }
   | { readonly kind: "progress"; readonly revision: number }
   | {
       readonly kind: "canceled";
-      /** A number of sessions; 0: because the client wanted it. */
+      /** An error number (see `sessionNumberOf`), or 0 if the client canceled the watch. */
       readonly code: number;
       readonly message: string;
-      /** Where the history does not reach back: what is left of it. */
+      /** For `COMPACTED`, the oldest revision still available. */
       readonly oldestRevision?: number;
     }
 );

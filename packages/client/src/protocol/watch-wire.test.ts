@@ -15,12 +15,12 @@ function answer(id: bigint, response: Response): Uint8Array {
   return toBinary(schema, create(schema, { id, response }));
 }
 
-describe("the wire of watches", () => {
+describe("watch wire format", () => {
   it.each([
-    { rangeEnd: undefined, name: "one key" },
-    { rangeEnd: new Uint8Array(0), name: "all to the last" },
+    { rangeEnd: undefined, name: "a single key" },
+    { rangeEnd: new Uint8Array(0), name: "an open-ended range" },
     { rangeEnd: Uint8Array.of(5), name: "a range" },
-  ])("creates a watch of $name", ({ rangeEnd }) => {
+  ])("encodes a create request for $name", ({ rangeEnd }) => {
     const given = { id: 4, key, rangeEnd, startRevision: 8, previous: true };
     const body = encodeWatchInput({ kind: "create", ...given, noPut: true, noDelete: false });
     const { request } = fromBinary(kvService.WatchStreamRequestSchema, body);
@@ -31,7 +31,7 @@ describe("the wire of watches", () => {
     if (request.case === "create") expect(request.value.rangeEnd).toEqual(rangeEnd);
   });
 
-  it("cancels and asks for progress", () => {
+  it("encodes cancel and progress requests", () => {
     for (const kind of ["cancel", "progress"] as const) {
       const body = encodeWatchInput({ kind, id: 3 });
       const { request } = fromBinary(kvService.WatchStreamRequestSchema, body);
@@ -39,7 +39,7 @@ describe("the wire of watches", () => {
     }
   });
 
-  it("reads events, with what was there before, in bytes of their own", () => {
+  it("decodes events with their previous values into copied bytes", () => {
     const events = [
       create(kvService.WatchEventSchema, { kv: pair, prevKv: pair }),
       create(kvService.WatchEventSchema, { deleted: true, kv: { key, modRevision: 8n } }),
@@ -62,7 +62,7 @@ describe("the wire of watches", () => {
     });
   });
 
-  it("reads what else there is to say of a watch", () => {
+  it("decodes created, progress and canceled responses", () => {
     const created = create(kvService.WatchCreatedSchema, { revision: 2n });
     const canceled = create(kvService.WatchCanceledSchema, { code: 10_007, message: "m" });
     const compacted = create(kvService.WatchCanceledSchema, { code: 10_007, compactRevision: 9n });
@@ -79,7 +79,7 @@ describe("the wire of watches", () => {
     ]);
   });
 
-  it("reads all answers of one message, in order, each with its part of the bytes", () => {
+  it("decodes batched responses in order and splits the byte count among them", () => {
     const one = answer(1n, { case: "progress", value: 6n });
     const events = create(kvService.WatchEventsSchema, { revision: 7n });
     const two = answer(2n, { case: "events", value: events });
@@ -92,8 +92,8 @@ describe("the wire of watches", () => {
   });
 
   it.each([
-    { name: "bytes of something else", body: Uint8Array.of(0xff) },
-    { name: "a message of a later version", body: answer(1n, { case: undefined }) },
+    { name: "malformed bytes", body: Uint8Array.of(0xff) },
+    { name: "a message from a newer version", body: answer(1n, { case: undefined }) },
     {
       name: "an event without a key",
       body: answer(1n, {
@@ -104,7 +104,7 @@ describe("the wire of watches", () => {
       }),
     },
     { name: "a revision beyond 2^53", body: answer(1n, { case: "progress", value: 2n ** 60n }) },
-  ])("refuses $name as INVALID_RESPONSE", ({ body }) => {
+  ])("rejects $name with INVALID_RESPONSE", ({ body }) => {
     expect(() => decodeWatchOutputs(body)).toThrow(
       expect.objectContaining({ code: "INVALID_RESPONSE" }),
     );

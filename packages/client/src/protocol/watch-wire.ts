@@ -4,7 +4,7 @@ import { create, kvService, toBinary } from "@d-engine/proto";
 import type { WatchEvent } from "../api/watch-types.js";
 import type { WatchInput, WatchOutput } from "./watch-messages.js";
 
-/** Of the keys and values in events. */
+/** Backing memory for the keys and values copied out of events. */
 const copies = new Slab();
 
 export function encodeWatchInput(input: WatchInput): Uint8Array {
@@ -39,12 +39,12 @@ function requestOf(input: WatchInput): kvService.WatchStreamRequest["request"] {
 }
 
 /**
- * What one message says, in its order. Throws `INVALID_RESPONSE` for what cannot be read, an answer
- * of a later version included.
+ * Decodes the responses in one message, in order. Throws `INVALID_RESPONSE` if the message is
+ * malformed or comes from a newer version.
  */
 export function decodeWatchOutputs(body: Uint8Array): readonly WatchOutput[] {
   const answers = decode(body);
-  // Of the bytes of a message that many watches share, each bears its part.
+  // Split the message size evenly among the watches that share it.
   const bytes = Math.ceil(body.length / answers.length);
   return answers.map((answer) => outputOf(answer, bytes));
 }
@@ -63,7 +63,7 @@ function outputOf(answer: WatchAnswer, bytes: number): WatchOutput {
       return { kind, id, events: changes.map(eventOf), revision, bytes };
     }
     case "unknown":
-      throw unreadable("an answer in a stream of watches says nothing");
+      throw unreadable("watch response is empty or has an unknown type");
     default:
       return assertNever(answer);
   }
@@ -73,7 +73,7 @@ function decode(body: Uint8Array): readonly WatchAnswer[] {
   try {
     return decodeWatchAnswers(body, copies);
   } catch (cause) {
-    throw unreadable(`${body.length} bytes are no answer of a stream of watches`, cause);
+    throw unreadable(`cannot decode a watch response (${body.length} bytes)`, cause);
   }
 }
 

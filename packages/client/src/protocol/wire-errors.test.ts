@@ -11,7 +11,7 @@ import {
 
 describe("WIRE_ERRORS", () => {
   it.each(Object.entries(WIRE_ERRORS))(
-    "sends %s only as a number of the contract (R20)",
+    "sends %s only as an error number that the common contract defines",
     (_, form) => {
       if (form.number === undefined) return;
       expect(form.number).toBeGreaterThan(0);
@@ -21,7 +21,7 @@ describe("WIRE_ERRORS", () => {
   );
 
   it.each(Object.keys(ENGINE_ERRORS) as EngineErrorCode[])(
-    "never turns %s into a code that promises more about the outcome",
+    "never maps %s to a code with a more certain outcome",
     (code) => {
       const { number } = WIRE_ERRORS[code];
       const read = number === undefined ? undefined : engineCodeOfNumber(number);
@@ -30,7 +30,7 @@ describe("WIRE_ERRORS", () => {
     },
   );
 
-  it("reads every number back as the code it was sent for, stopping nodes excepted", () => {
+  it("round-trips every error number, except those of stopping nodes", () => {
     for (const [code, { number }] of Object.entries(WIRE_ERRORS)) {
       if (number === undefined || code === "DATA_DIR_LOCKED") continue;
       const isStopping = code === "CLOSED" || code === "DATA_DIR_LOST";
@@ -38,13 +38,16 @@ describe("WIRE_ERRORS", () => {
     }
   });
 
-  it.each([0, 4002, 8888, 9999, 10_001, Number.NaN])("knows nothing of number %s", (number) => {
-    expect(engineCodeOfNumber(number)).toBeUndefined();
-  });
+  it.each([0, 4002, 8888, 9999, 10_001, Number.NaN])(
+    "returns undefined for unknown error number %s",
+    (number) => {
+      expect(engineCodeOfNumber(number)).toBeUndefined();
+    },
+  );
 });
 
 describe("the leader trailer", () => {
-  it("has the form that existing clients read, and comes back", () => {
+  it("round-trips in the format that existing clients read", () => {
     const leader = { leaderId: nodeId(7), address: "127.0.0.1:9081" };
     expect(formatLeaderTrailer(leader)).toBe('{"leader_id":7,"address":"127.0.0.1:9081"}');
     expect(parseLeaderTrailer(formatLeaderTrailer(leader))).toEqual(leader);
@@ -72,10 +75,14 @@ describe("leaderOfMetadata", () => {
       metadata: { leaderId: "3", leaderAddress: "h:1" },
       leader: { leaderId: 3, address: "h:1" },
     },
-    { name: "an id alone", metadata: { leaderId: "3" }, leader: { leaderId: 3, address: "" } },
+    {
+      name: "an id without an address",
+      metadata: { leaderId: "3" },
+      leader: { leaderId: 3, address: "" },
+    },
     { name: "nothing", metadata: {}, leader: undefined },
     {
-      name: "an id that is none",
+      name: "an invalid id",
       metadata: { leaderId: "x", leaderAddress: "h:1" },
       leader: undefined,
     },

@@ -2,9 +2,9 @@ import { type EngineErrorCode, type LeaderHint, nodeId } from "@d-engine/core";
 import { session, error as wire } from "@d-engine/proto";
 
 /**
- * How errors stand on the wire of the contract's services. One table for both sides.
+ * The wire form of each error code in the common contract, shared by clients and servers.
  *
- * | Code | `ClientResponse.error` | gRPC status, where there is no `ClientResponse` |
+ * | Code | `ClientResponse.error` | gRPC status, if there is no `ClientResponse` |
  * |---|---|---|
  * | NOT_LEADER | 4001, `metadata.leader_*`, trailer `x-raft-leader` | FAILED_PRECONDITION, same trailer |
  * | LEADER_CHANGED | 1003 | ABORTED |
@@ -20,10 +20,10 @@ import { session, error as wire } from "@d-engine/proto";
  * | CONNECTION_TIMEOUT | 1001 | UNAVAILABLE |
  * | INVALID_ADDRESS | 1002 | INVALID_ARGUMENT |
  * | PROPOSE_FAILED | 4006 | ABORTED |
- * | CLOSED | 4005: to a client, one node is gone | UNAVAILABLE |
- * | DATA_DIR_LOCKED | 8888; never leaves a process that runs | FAILED_PRECONDITION |
+ * | CLOSED | 4005: to a client, the node is just unavailable | UNAVAILABLE |
+ * | DATA_DIR_LOCKED | 8888; a startup error, never sent | FAILED_PRECONDITION |
  * | DATA_DIR_LOST | 4005, like CLOSED | UNAVAILABLE |
- * | OUTCOME_UNKNOWN | – | DEADLINE_EXCEEDED: the one status defined to leave the outcome open |
+ * | OUTCOME_UNKNOWN | – | DEADLINE_EXCEEDED: the only status that implies an unknown outcome |
  * | UNIMPLEMENTED | – | UNIMPLEMENTED |
  * | CHANGE_IN_PROGRESS | – | ABORTED |
  * | VERSION_CONFLICT | – | ABORTED |
@@ -39,11 +39,12 @@ import { session, error as wire } from "@d-engine/proto";
  * | UNAUTHENTICATED | – | UNAUTHENTICATED |
  * | PERMISSION_DENIED | – | PERMISSION_DENIED |
  * | WATCH_BUFFER_OVERFLOW | 5001 | RESOURCE_EXHAUSTED |
- * | LOCK_LOST, WAIT_TIMEOUT | –; of the recipes, which run in clients: never sent | FAILED_PRECONDITION |
+ * | LOCK_LOST, WAIT_TIMEOUT | –; raised by client-side recipes, never sent | FAILED_PRECONDITION |
  *
- * A code without a number (codes of our own begin at 10000 and stay out of these messages, rule R20)
- * always travels as a status here, with its number of sessions in the trailer `x-d-engine-code`. So
- * does every write error of unknown outcome whose number would tell that nothing happened.
+ * A code without a number is always sent as a gRPC status, with its `sessionNumberOf` number in the
+ * `x-d-engine-code` trailer. (Our own numbers start at 10000 and never appear in common-contract
+ * messages.) The same applies to a write error with an unknown outcome whose number would imply
+ * that it had no effect.
  * @internal
  */
 export const WIRE_ERRORS = {
@@ -113,17 +114,17 @@ export type WireStatus =
   | "UNIMPLEMENTED";
 
 /**
- * Trailer with the leader of whoever refused for not leading: `formatLeaderTrailer`.
+ * Trailer with the leader hint of a `NOT_LEADER` error. See `formatLeaderTrailer`.
  * @internal
  */
 export const LEADER_TRAILER = "x-raft-leader";
 /**
- * Trailer with the number of the error behind a status, as sessions have it, decimal.
+ * Trailer with the error's decimal number, as returned by `sessionNumberOf`.
  * @internal
  */
 export const CODE_TRAILER = "x-d-engine-code";
 /**
- * Trailer of a `RATE_LIMITED` status: milliseconds, decimal.
+ * Trailer with the retry delay of a `RATE_LIMITED` error, in decimal milliseconds.
  * @internal
  */
 export const RETRY_AFTER_TRAILER = "x-d-engine-retry-after-ms";
@@ -138,14 +139,15 @@ const codeOfNumber: ReadonlyMap<number, EngineErrorCode> = new Map(
 );
 
 /**
- * The code that a number stands for; `undefined` for one that this version does not send.
+ * Maps an error number to its code. Returns `undefined` for numbers that this version does not
+ * send.
  * @internal
  */
 export function engineCodeOfNumber(number: number): EngineErrorCode | undefined {
   return codeOfNumber.get(number);
 }
 
-/** What the contract has no number for has one of our own on the session service (rule R20). */
+/** Our own numbers for the errors that the common contract lacks (rule: error-codes). */
 const SESSION_NUMBERS: ReadonlyMap<EngineErrorCode, number> = new Map([
   ["OUTCOME_UNKNOWN", session.SessionErrorCode.OUTCOME_UNKNOWN],
   ["UNIMPLEMENTED", session.SessionErrorCode.UNIMPLEMENTED],
@@ -164,7 +166,7 @@ const SESSION_NUMBERS: ReadonlyMap<EngineErrorCode, number> = new Map([
 ]);
 
 /**
- * The number under which a code travels in a session; its outcome is that of the code.
+ * Returns the number for `code` on an operation stream. The outcome is implied by the code.
  * @internal
  */
 export function sessionNumberOf(code: EngineErrorCode): number {
@@ -172,7 +174,7 @@ export function sessionNumberOf(code: EngineErrorCode): number {
 }
 
 /**
- * The code that a number of a session stands for; `undefined` for one of another version.
+ * Maps an operation stream's error number to its code, or `undefined` if it is unknown.
  * @internal
  */
 export function engineCodeOfSessionNumber(number: number): EngineErrorCode | undefined {
@@ -183,7 +185,7 @@ export function engineCodeOfSessionNumber(number: number): EngineErrorCode | und
 }
 
 /**
- * The form that existing clients read: `{"leader_id":1,"address":"127.0.0.1:9081"}`.
+ * Formats a leader hint as existing clients expect: `{"leader_id":1,"address":"127.0.0.1:9081"}`.
  * @internal
  */
 export function formatLeaderTrailer(leader: LeaderHint): string {
@@ -191,7 +193,7 @@ export function formatLeaderTrailer(leader: LeaderHint): string {
 }
 
 /**
- * Reads `formatLeaderTrailer`; `undefined` for anything that is not a usable hint.
+ * Parses the output of `formatLeaderTrailer`. Returns `undefined` for an invalid hint.
  * @internal
  */
 export function parseLeaderTrailer(text: string): LeaderHint | undefined {
@@ -199,17 +201,17 @@ export function parseLeaderTrailer(text: string): LeaderHint | undefined {
     const { leader_id: id, address } = JSON.parse(text) as Record<string, unknown>;
     return typeof address === "string" ? leaderHintOf(id, address) : undefined;
   } catch {
-    // A hint is a convenience: without it the client asks another node.
+    // The hint is optional: without it the client just tries another node.
     return undefined;
   }
 }
 
-/** The leader named by `ErrorMetadata`, or `undefined` when it names none. */
+/** Returns the leader hint in `ErrorMetadata`, if any. */
 export function leaderOfMetadata(metadata: wire.ErrorMetadata | undefined): LeaderHint | undefined {
   return leaderHintOf(Number(metadata?.leaderId), metadata?.leaderAddress ?? "");
 }
 
-/** A hint of these, or `undefined` when `id` is no node's. */
+/** Builds a leader hint, or returns `undefined` if `id` is not a valid node id. */
 export function leaderHintOf(id: unknown, address: string): LeaderHint | undefined {
   if (typeof id !== "number" || !Number.isInteger(id) || id < 1 || id > 0xffff_ffff) {
     return undefined;

@@ -2,7 +2,7 @@ import { cluster, common, create, toBinary } from "@d-engine/proto";
 import { expect, it } from "vitest";
 import { decodeAnswer } from "./wire-messages.js";
 
-it("a server in Rust names its leader, and calls it a follower", () => {
+it("reports the leader role even though a Rust server lists its leader as a follower", () => {
   const follower = { status: common.NodeStatus.ACTIVE, role: common.NodeRole.FOLLOWER };
   const nodes = [1, 2].map((id) => ({ id, address: `n:${id}`, ...follower }));
   const schema = cluster.ClusterMembershipSchema;

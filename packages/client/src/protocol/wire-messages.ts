@@ -29,7 +29,7 @@ import type { OperationKind } from "../api/retry.js";
 import type { TransportRequest, TransportResults, WriteAnswer } from "./client-transport.js";
 import { engineCodeOfNumber, leaderOfMetadata } from "./wire-errors.js";
 
-/** The unary request of the contract that says what `request` says. */
+/** Encodes `request` as a unary request message. */
 export function encodeRequest(request: TransportRequest): Uint8Array {
   switch (request.kind) {
     case "write":
@@ -54,8 +54,8 @@ export function encodeRequest(request: TransportRequest): Uint8Array {
 }
 
 /**
- * What a unary answer says. Throws the `EngineError` that it carries, and `INVALID_RESPONSE` for
- * one that cannot be read.
+ * Decodes a unary response. Throws the `EngineError` that it carries, or `INVALID_RESPONSE` if it
+ * is malformed.
  */
 export function decodeAnswer(
   request: TransportRequest,
@@ -77,7 +77,7 @@ export function decodeAnswer(
   }
 }
 
-/** `ClientWriteRequest { command }`: the command's bytes as they are, behind their length. */
+/** Wraps an already encoded command in `ClientWriteRequest { command }`. */
 function encodeWrite(command: Uint8Array): Uint8Array {
   const writer = new Writer(new Uint8Array(1 + varintSize(command.length) + command.length));
   writer.byte(0x12);
@@ -86,7 +86,7 @@ function encodeWrite(command: Uint8Array): Uint8Array {
   return writer.finish();
 }
 
-/** `QueryRequest { query, consistency_policy }`: the query's bytes as they are. */
+/** Wraps an already encoded query in `QueryRequest { query, consistency_policy }`. */
 function encodeQuery(query: Uint8Array, policy: number | undefined): Uint8Array {
   const head = 1 + varintSize(query.length) + query.length;
   const writer = new Writer(new Uint8Array(head + (policy === undefined ? 0 : 2)));
@@ -100,12 +100,12 @@ function encodeQuery(query: Uint8Array, policy: number | undefined): Uint8Array 
   return writer.finish();
 }
 
-/** Throws `INVALID_RESPONSE` for what is no result of a query. */
+/** Throws `INVALID_RESPONSE` if `body` is not a valid query result. */
 export function decodeQuery(body: Uint8Array): KvQueryResult {
   try {
     return decodeKvQueryResult(body);
   } catch (cause) {
-    throw new EngineError("INVALID_RESPONSE", "an answer is no result of a query", { cause });
+    throw new EngineError("INVALID_RESPONSE", "cannot decode the query response", { cause });
   }
 }
 
@@ -113,7 +113,7 @@ function decodeWrite(body: Uint8Array): WriteAnswer {
   const response = decode(client.ClientResponseSchema, body);
   throwIfError(response, "write");
   const result = response.successResult;
-  if (result.case !== "writeResult") throw invalid("the answer to a write lacks write_result");
+  if (result.case !== "writeResult") throw invalid("write response has no write_result");
   return {
     succeeded: result.value.succeeded,
     revision: safeNumber(result.value.revision, "revision"),
@@ -122,12 +122,12 @@ function decodeWrite(body: Uint8Array): WriteAnswer {
   };
 }
 
-/** The values in the order of `keys`: the answer leaves out keys that do not exist. */
+/** Returns the values in the order of `keys`. The response omits missing keys. */
 function decodeRead(body: Uint8Array, keys: readonly Uint8Array[]): (Uint8Array | undefined)[] {
   const response = decode(client.ClientResponseSchema, body);
   throwIfError(response, "read");
   const result = response.successResult;
-  if (result.case !== "readData") throw invalid("the answer to a read lacks read_data");
+  if (result.case !== "readData") throw invalid("read response has no read_data");
   const values = new Map<string, Uint8Array>();
   for (const entry of result.value.results) values.set(textOfBytes(entry.key), entry.value);
   return keys.map((key) => {
@@ -157,7 +157,7 @@ function decodeClusterView(body: Uint8Array): ClusterView {
   };
 }
 
-/** Throws `INVALID_RESPONSE` for what cannot be read. */
+/** Throws `INVALID_RESPONSE` for a malformed message. */
 export function decodeMembershipSnapshot(body: Uint8Array): MembershipSnapshot {
   const snapshot = decode(client.MembershipSnapshotSchema, body);
   return {
@@ -173,18 +173,21 @@ const POLICIES: Readonly<Record<Consistency, client.ReadConsistencyPolicy>> = {
   eventual: client.ReadConsistencyPolicy.EVENTUAL_CONSISTENCY,
 };
 
-/** The number of a level; none for none, which leaves it to the other side. */
+/** Maps a consistency level to its wire value. `undefined` selects the node's default. */
 export function policyOf(
   consistency: Consistency | undefined,
 ): client.ReadConsistencyPolicy | undefined {
   return consistency === undefined ? undefined : POLICIES[consistency];
 }
 
-/** Throws `INVALID_REQUEST` for what is no level. */
+/** Throws `INVALID_REQUEST` for an unknown consistency level. */
 export function checkConsistency(consistency: Consistency | undefined): Consistency | undefined {
   if (consistency === undefined || Object.hasOwn(POLICIES, consistency)) return consistency;
   const known = Object.keys(POLICIES).join(", ");
-  throw new EngineError("INVALID_REQUEST", `consistency "${consistency}" is none of ${known}`);
+  throw new EngineError(
+    "INVALID_REQUEST",
+    `consistency must be one of ${known}, got "${consistency}"`,
+  );
 }
 
 function presentPolicy(consistency: Consistency | undefined): {
@@ -197,14 +200,14 @@ function presentPolicy(consistency: Consistency | undefined): {
 function throwIfError(response: client.ClientResponse, operation: OperationKind): void {
   if (response.error === 0) return;
   const known: EngineErrorCode | undefined = engineCodeOfNumber(response.error);
-  const said = response.metadata?.debugMessage ?? "refused without a reason";
-  // A number that this version does not know says nothing about what became of a write.
-  const message = known === undefined ? `error ${response.error} of the contract: ${said}` : said;
+  const said = response.metadata?.debugMessage ?? "request rejected without a reason";
+  // An unknown error number leaves the outcome of a write unknown.
+  const message = known === undefined ? `unknown error code ${response.error}: ${said}` : said;
   const retryAfterMs = response.metadata?.retryAfterMs;
   throw new EngineError(known ?? "OUTCOME_UNKNOWN", message, {
     leader: leaderOfMetadata(response.metadata),
     retryAfterMs: retryAfterMs === undefined ? undefined : safeNumber(retryAfterMs, "retry_after"),
-    // A read changes nothing, whatever it failed of.
+    // A failed read never has an effect.
     ...(operation === "read" ? { outcome: "rejected" } : {}),
   });
 }
@@ -214,7 +217,7 @@ function memberOf(node: cluster.NodeMeta, leaderId: NodeId | undefined): MemberI
     id: idOf(node.id),
     address: node.address,
     status: STATUSES.get(node.status) ?? "promotable",
-    // Servers in Rust call their leader a follower there.
+    // Rust servers list their leader as a follower.
     role: node.id === leaderId ? "leader" : roleOfWire(node.role),
     ...(node.zone === "" ? {} : { zone: node.zone }),
   };
@@ -226,7 +229,7 @@ const STATUSES: ReadonlyMap<number, NodeStatus> = new Map([
   [common.NodeStatus.ACTIVE, "active"],
 ]);
 
-/** `undefined` for a role that this version does not know. */
+/** Returns `undefined` for an unknown role. */
 export function roleOfWire(role: common.NodeRole): RoleKind | undefined {
   return ROLES.get(role);
 }
@@ -244,21 +247,21 @@ function decode<Desc extends DescMessage>(schema: Desc, body: Uint8Array): Messa
   } catch (cause) {
     throw new EngineError(
       "INVALID_RESPONSE",
-      `an answer of ${body.length} bytes is not a ${schema.typeName}`,
+      `cannot decode a response of ${body.length} bytes as ${schema.typeName}`,
       { cause },
     );
   }
 }
 
 function idOf(value: number): NodeId {
-  if (value === 0) throw invalid("an answer names a node with the id 0");
+  if (value === 0) throw invalid("response contains the invalid node id 0");
   return nodeId(value);
 }
 
-/** Throws `INVALID_RESPONSE` for what a number cannot hold. */
+/** Converts to a number. Throws `INVALID_RESPONSE` if the value is not a safe integer. */
 export function safeNumber(value: bigint, name: string): number {
   const number = Number(value);
-  if (!Number.isSafeInteger(number)) throw invalid(`${name} ${value} lies beyond 2^53 - 1`);
+  if (!Number.isSafeInteger(number)) throw invalid(`${name} ${value} exceeds 2^53 - 1`);
   return number;
 }
 

@@ -5,12 +5,12 @@ import { errorOfFailure } from "../routing/retrying-caller.js";
 import { type ClientPorts, RemoteClient } from "./remote-client.js";
 
 /**
- * Connects to a cluster. Give one or more nodes as `host:port` or `http://host:port`; the client
- * finds the other members by itself. Resolves when a leader has answered.
+ * Connects to a cluster. Pass one or more nodes as `host:port` or `http://host:port`; the client
+ * discovers the other members. Resolves once a leader has responded.
  *
- * Rejects with `INVALID_ADDRESS` or `INVALID_REQUEST` for arguments that are not valid, with
- * `CLUSTER_UNAVAILABLE` if no leader was found within `readyTimeoutMs`, with `UNAUTHENTICATED` for
- * a wrong user, password or token, and with `signal.reason` if you abort it.
+ * Rejects with `INVALID_ADDRESS` or `INVALID_REQUEST` for invalid arguments, `CLUSTER_UNAVAILABLE`
+ * if no leader is found within `readyTimeoutMs`, `UNAUTHENTICATED` for a wrong user, password or
+ * token, and `signal.reason` if aborted.
  *
  * @example
  * await using client = await connect(["127.0.0.1:9081"]);
@@ -22,14 +22,15 @@ export async function connect(
   options: ConnectOptions = {},
 ): Promise<RemoteClient> {
   const resolved = resolveConnectOptions(endpoints, options);
-  // What cannot be used now is told at once, and not by each node until time is up.
+  // Fail fast on a broken token function instead of retrying every node until the timeout.
   if (resolved.credentials?.token === undefined && resolved.credentials?.unusable !== undefined) {
     throw errorOfFailure(resolved.credentials.unusable, "read");
   }
   const ports = clusterPorts(resolved);
   const transport = new NodeConnections(resolved, ports);
   const client = await connectOver({ transport, ...ports }, endpoints, options);
-  // A wrong password is told here and not by the first call. Who cannot say goes on without.
+  // Report a wrong password now, not on the first call. Ignore nodes that are unreachable or lack
+  // auth.
   const failure = await transport.authenticate(resolved.readyTimeoutMs);
   if (failure?.kind !== "refused" || failure.code === "UNIMPLEMENTED") return client;
   await client.close();
@@ -37,9 +38,9 @@ export async function connect(
 }
 
 /**
- * A client of a cluster whose members are known already: nothing is asked before the first call.
+ * Like `connect`, but returns immediately and does not contact the cluster until the first call.
  *
- * @throws EngineError `INVALID_ADDRESS` or `INVALID_REQUEST` for arguments that cannot be used
+ * @throws EngineError `INVALID_ADDRESS` or `INVALID_REQUEST` for invalid arguments
  */
 export function connectLazily(
   endpoints: readonly string[],
@@ -52,7 +53,7 @@ export function connectLazily(
 }
 
 /**
- * `connectLazily` over ports of the caller's choice. The client owns the transport.
+ * Like `connectLazily`, with a custom transport and clock. The client owns the transport.
  * @internal
  */
 export function connectLazilyOver(
@@ -64,7 +65,7 @@ export function connectLazilyOver(
 }
 
 /**
- * `connect` over ports of the caller's choice. The client owns the transport and closes it.
+ * Like `connect`, with a custom transport and clock. The client owns and closes the transport.
  * @internal
  */
 export async function connectOver(

@@ -5,15 +5,15 @@ import { CONNECT_DEFAULTS, type ConnectOptions } from "../connections/connect-op
 import { grpcPorts } from "../connections/default-ports.js";
 import { NodeConnections } from "../connections/node-connections.js";
 
-/** What one node says of the cluster, or why it says nothing. */
+/** One node's view of the cluster, or the reason why it could not be fetched. */
 export type ProbeResult =
   | { readonly kind: "answered"; readonly endpoint: string; readonly view: ClusterView }
   | { readonly kind: "failed"; readonly endpoint: string; readonly reason: string };
 
 /**
- * Asks each endpoint once what it knows of the cluster, with or without a leader: for people who
- * want to see what is wrong, where `connect` waits until nothing is. Results are in the order of
- * the endpoints. Rejects with `INVALID_ADDRESS` for an endpoint that cannot be read.
+ * Asks each endpoint once for its view of the cluster. Unlike `connect`, this does not wait for a
+ * leader, which makes it useful for diagnosis. Results are in the order of `endpoints`. Rejects
+ * with `INVALID_ADDRESS` for a malformed endpoint.
  */
 export async function probeEndpoints(
   endpoints: readonly string[],
@@ -23,7 +23,7 @@ export async function probeEndpoints(
   const { signal, timeoutMs = CONNECT_DEFAULTS.timeoutMs } = options;
   const { answerBytesMax } = CONNECT_DEFAULTS;
   const transport = new NodeConnections(
-    // There is no other node to turn to: a slow one has all the time that there is.
+    // There is no node to fail over to, so allow the full timeout for connecting.
     { ...CONNECT_DEFAULTS, connectTimeoutMs: timeoutMs },
     grpcPorts({ answerBytesMax, tls: tlsSourceOf(options.tls) }),
   );

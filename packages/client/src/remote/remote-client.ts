@@ -40,7 +40,7 @@ import { RemoteMembership } from "./remote-membership.js";
 import { ClientWatches } from "./watch/client-watches.js";
 
 /**
- * What a client stands on; replaced as a whole in simulation.
+ * A client's transport, clock and randomness. The simulator replaces them all.
  * @internal
  */
 export interface ClientPorts {
@@ -50,18 +50,18 @@ export interface ClientPorts {
 }
 
 /**
- * A cluster reached over the network. Made by `connect`.
+ * A client for a remote cluster. Create one with `connect`.
  *
- * A call goes to the leader and follows it when it moves; eventual reads stay with one node. What
- * surely had no effect is tried again until the call's deadline. A write that was sent and not
- * answered rejects with `OUTCOME_UNKNOWN` and is never sent twice, unless it is a session's.
+ * Calls go to the leader and follow leader changes; eventual reads stick to one node. Attempts that
+ * definitely had no effect are retried until the call's deadline. A write that was sent but got no
+ * response rejects with `OUTCOME_UNKNOWN` and is never resent, unless it belongs to a session.
  */
 export class RemoteClient extends EncodingClient implements EngineClient {
   protected readonly clock: Clock;
   readonly #options: ResolvedConnectOptions;
   readonly #ports: ClientPorts;
   readonly #cache: LeaderCache;
-  readonly #look: MemberRefresh;
+  readonly #memberRefresh: MemberRefresh;
   readonly #caller: RetryingCaller;
   readonly #watches: ClientWatches;
   readonly #closing = new AbortController();
@@ -74,13 +74,13 @@ export class RemoteClient extends EncodingClient implements EngineClient {
     this.#ports = ports;
     this.#cache = new LeaderCache(options.endpoints, ports.random.next());
     const { timeoutMs } = options;
-    const look = new MemberRefresh({
-      isWhole: () => this.#cache.isWhole(this.#isConnected),
+    const memberRefresh = new MemberRefresh({
+      isFullyConnected: () => this.#cache.isFullyConnected(this.#isConnected),
       ask: () => this.#refreshQuietly(),
     });
-    this.#look = look;
-    const onCall = (nowMs: number): void => look.inUse(nowMs);
-    const onLook = (): void => look.inUse(ports.clock.nowMs());
+    this.#memberRefresh = memberRefresh;
+    const onCall = (nowMs: number): void => memberRefresh.inUse(nowMs);
+    const onLook = (): void => memberRefresh.inUse(ports.clock.nowMs());
     this.#caller = new RetryingCaller({ ...options, ...ports, cache: this.#cache, onCall });
     const revisionNow = (): Promise<number> => this.#revisionNow();
     const watching = { cache: this.#cache, timeoutMs, onLook, revisionNow };
@@ -88,8 +88,8 @@ export class RemoteClient extends EncodingClient implements EngineClient {
   }
 
   /**
-   * Asks the endpoints and all known members again until one names a leader that can serve, and
-   * connects to every member. Rejects with `CLUSTER_UNAVAILABLE` after `readyTimeoutMs`.
+   * Queries the endpoints and all known members until it finds a ready leader, then connects to
+   * every member. Rejects with `CLUSTER_UNAVAILABLE` after `readyTimeoutMs`.
    */
   async refresh(options: CallOptions = {}): Promise<void> {
     this.#checkOpen();
@@ -102,7 +102,7 @@ export class RemoteClient extends EncodingClient implements EngineClient {
   }
 
   /**
-   * Ends the pauses of calls that found no node, for whoever knows that one serves again.
+   * Retries all calls that are backing off. Call it when a node is known to be serving again.
    * @internal
    */
   retryNow(): void {
@@ -110,7 +110,7 @@ export class RemoteClient extends EncodingClient implements EngineClient {
   }
 
   /**
-   * Has such calls wait for `retryNow`, for whoever is starting the node that they need.
+   * Makes failing calls wait for `retryNow`. Call it while starting the node that they need.
    * @internal
    */
   expectRetry(): void {
@@ -118,7 +118,7 @@ export class RemoteClient extends EncodingClient implements EngineClient {
   }
 
   /**
-   * Has whoever knows the members say where they are, in place of the endpoints that were given.
+   * Takes the endpoints from `source` instead of the list given at construction.
    * @internal
    */
   endpointsFrom(source: () => readonly string[]): this {
@@ -133,7 +133,7 @@ export class RemoteClient extends EncodingClient implements EngineClient {
     CLIENT_CALLS.keys({ keys });
     CLIENT_CALLS.getMulti(options);
     const consistency = checkConsistency(options?.consistency);
-    // Copied, as the caller may change its arrays while the answer is under way.
+    // Copy the keys, because the caller may modify them while the call is in flight.
     const wanted = keys.map((key) => this.slab.copy(toBytes(key, "key")));
     const values = await this.#caller.run<"read">(
       {
@@ -208,7 +208,7 @@ export class RemoteClient extends EncodingClient implements EngineClient {
     return this.#watches.watch(selection, options ?? {});
   }
 
-  /** Members, leader and configuration version, all from one answer of one node. */
+  /** Returns the members, leader and configuration version, all from a single response. */
   async clusterView(options?: CallOptions): Promise<ClusterView> {
     const view = await this.#caller.run<"metadata">(
       { kind: "read", route: "leader", request: { kind: "metadata" } },
@@ -258,22 +258,22 @@ export class RemoteClient extends EncodingClient implements EngineClient {
     if (this.#closed !== undefined) throw new EngineError("CLOSED", "the client is closed");
   }
 
-  /** Learns where the members are; without an answer the next change, or call, is as good. */
+  /** Refreshes the member addresses. Errors are ignored, since a later change or call retries. */
   #refreshQuietly(): void {
     this.clusterView({ signal: this.#closing.signal }).catch(() => undefined);
   }
 
   #learn(view: ClusterView): void {
     const hasMoved = this.#cache.learn(view.members, leaderOf(view), this.#isConnected);
-    if (hasMoved) this.#look.learned(this.clock.nowMs());
+    if (hasMoved) this.#memberRefresh.learned(this.clock.nowMs());
     this.#ports.transport.retain(this.#cache.addresses);
   }
 }
 
-/** No key that people make begins so: a scan of it costs nothing, and has the revision. */
+/** A prefix that no real key has. Scanning it is a cheap way to get the revision. */
 const noPrefix = new Uint8Array(16).fill(0xff);
 
-/** Only eventual reads may be answered by any node; the server's default may not be one. */
+/** Only eventual reads can go to any node. The server's default may need the leader. */
 function routeOf(consistency: Consistency | undefined): Route {
   return consistency === "eventual" ? "any" : "leader";
 }
@@ -288,18 +288,18 @@ function encodedQuery(query: KvQuery): Uint8Array {
 
 function outcomeOf(answer: WriteAnswer): KvWriteOutcome {
   const { detail, ...outcome } = answer;
-  // Of nearly all writes there is no more to say.
+  // Most writes have no detail.
   if (detail === undefined) return answer as KvWriteOutcome;
   return { ...outcome, detail: detailOf(detail) };
 }
 
-/** What a command did; it happened, even when what came back of it cannot be read. */
+/** Decodes a command's result. The command was applied even if decoding fails. */
 function detailOf(detail: Uint8Array | undefined): CommandResult | undefined {
   if (detail === undefined || detail.length === 0) return undefined;
   try {
     return decodeCommandResult(detail);
   } catch (cause) {
-    const message = "the result of a command cannot be read";
+    const message = "cannot decode the result of the command";
     throw new EngineError("INVALID_RESPONSE", message, { cause, outcome: "unknown" });
   }
 }

@@ -14,19 +14,18 @@ export interface RemoteMembershipSetup {
   readonly clock: Clock;
   readonly random: Random;
   readonly cache: LeaderCache;
-  /** Milliseconds in a row without any node that answers, after which it ends with a failure. */
+  /** The stream fails once no node has responded for this long. */
   readonly timeoutMs: number;
-  /** The members are others than those seen before. */
+  /** Called when the membership changes. */
   readonly onChange: () => void;
 }
 
-/** How long a node may be behind what another has said already, before the next one is asked. */
-const behindMsMax = 1_000;
+/** How long a node may lag behind the latest known membership before we switch nodes. */
+const lagMsMax = 1_000;
 
 /**
- * The members as the nodes of a cluster stream them: follows one node, the next one when its stream
- * breaks or it stays behind. What is older than the newest seen is passed over, so it never goes
- * back. Knows the network only as a `ClientTransport` (rule R21).
+ * Streams the membership from one node, and switches to the next if the stream breaks or the node
+ * lags. Outdated snapshots are skipped, so the membership never goes backward.
  */
 export class RemoteMembership implements ChangeSource<MembershipSnapshot | undefined> {
   readonly #setup: RemoteMembershipSetup;
@@ -57,7 +56,7 @@ export class RemoteMembership implements ChangeSource<MembershipSnapshot | undef
     return this.#failure;
   }
 
-  /** Begins to follow; the returned function ends that for good. */
+  /** Starts streaming. The returned function stops it permanently. */
   subscribe(listener: () => void): () => void {
     this.#listener = listener;
     void this.#follow();
@@ -86,7 +85,7 @@ export class RemoteMembership implements ChangeSource<MembershipSnapshot | undef
     }
   }
 
-  /** Takes what the stream brings until it breaks, or its node turns out to stay behind. */
+  /** Reads the stream until it breaks or its node lags for too long. */
   async #read(stream: TransportStream<MembershipSnapshot>): Promise<TransportFailure> {
     let behind: Timer | undefined;
     let heard = false;
@@ -100,7 +99,7 @@ export class RemoteMembership implements ChangeSource<MembershipSnapshot | undef
       if (!heard) this.#pace.reached();
       heard = true;
       if (this.#isOld(event.message)) {
-        behind ??= this.#setup.clock.setTimer(behindMsMax, () => stream.cancel());
+        behind ??= this.#setup.clock.setTimer(lagMsMax, () => stream.cancel());
         continue;
       }
       behind?.cancel();
@@ -121,8 +120,8 @@ export class RemoteMembership implements ChangeSource<MembershipSnapshot | undef
   }
 
   #fail({ message }: TransportFailure): void {
-    const within = `no node has reported the members for ${this.#setup.timeoutMs} ms`;
-    this.#failure = new EngineError("CLUSTER_UNAVAILABLE", `${within}; at last ${message}`);
+    const within = `no node has reported the membership for ${this.#setup.timeoutMs} ms`;
+    this.#failure = new EngineError("CLUSTER_UNAVAILABLE", `${within}; last error: ${message}`);
     this.#listener();
   }
 }

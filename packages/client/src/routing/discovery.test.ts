@@ -8,22 +8,22 @@ const namesOther = {
   kind: "answered",
   result: { members: [{ id: 2, address: "b:2" }], leaderId: 2 },
 };
-const late = { kind: "failed", failure: { kind: "deadline", message: "too late" } };
-const gone = { kind: "failed", failure: { kind: "unreachable", message: "nobody is there" } };
-const noLeader = "a:1: answers, but does not know a leader that can serve";
+const late = { kind: "failed", failure: { kind: "deadline", message: "timed out" } };
+const gone = { kind: "failed", failure: { kind: "unreachable", message: "connection refused" } };
+const noLeader = "a:1: reachable, but knows no ready leader";
 
 it.each([
-  { name: "the last reason", answers: [leaderless, leaderless, gone], told: "nobody is there" },
-  { name: "a timeout once", answers: [late, late, late], told: "too late" },
+  { name: "the last reason", answers: [leaderless, leaderless, gone], told: "connection refused" },
+  { name: "repeated timeouts only once", answers: [late, late, late], told: "timed out" },
   {
     name: "the reason before a timeout",
     answers: [leaderless, late, late],
-    told: `${noLeader}, and then too late`,
+    told: `${noLeader}, and then timed out`,
   },
   {
     name: "the reason before a timeout of the leader",
     answers: [leaderless, leaderless, namesOther, late],
-    told: `${noLeader}, and then a:1: names a leader, but too late`,
+    told: `${noLeader}, and then a:1: reports a leader, but timed out`,
   },
 ])("reports $name when it finds no leader", async ({ answers, told }) => {
   const clock = new VirtualClock();
@@ -34,6 +34,6 @@ it.each([
   await clock.advance(500);
   expect(await ended).toMatchObject({
     code: "CLUSTER_UNAVAILABLE",
-    message: `found no leader that can serve within 500 ms: ${told}`,
+    message: `found no ready leader within 500 ms: ${told}`,
   });
 });

@@ -7,35 +7,35 @@ export interface DiscoveryOptions {
   readonly transport: ClientTransport;
   readonly clock: Clock;
   readonly random: Random;
-  /** Milliseconds until giving up. */
+  /** Total time allowed for discovery. */
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** What a cluster that can serve looks like: its leader is known, one of its members, and answers. */
+/** A cluster whose leader is known, is a member, and responds. */
 export interface ReadyCluster {
   readonly view: ClusterView;
   readonly leader: KnownNode;
 }
 
 /** Why an endpoint cannot be used yet. */
-interface Hindrance {
+interface NotReady {
   readonly reason: string;
-  /** A question was not answered in time. */
+  /** True if a request timed out. */
   readonly isTimeout?: boolean;
 }
 
-/** No answer to a question about the cluster takes longer, whatever the caller's deadline. */
+/** Maximum timeout for one metadata request, regardless of the caller's deadline. */
 const metadataTimeoutMs = 3_000;
-/** Pause before the same endpoint is asked again. */
+/** Delay before polling the same endpoint again. */
 const askAgainMs = 200;
 
 /**
- * Finds a cluster that can serve. Every endpoint is asked, again and again, at the same time, so
- * that one that hangs does not hold up another that answers; the first to name a leader wins.
- * That leader must be a member, and must itself answer and agree that it leads.
+ * Finds a ready leader by polling all endpoints concurrently, so that one hanging endpoint does not
+ * delay the others. The first to report a leader wins. That leader must be a member and must
+ * confirm its own leadership.
  *
- * Rejects with `CLUSTER_UNAVAILABLE` after `timeoutMs`, naming what each endpoint said last.
+ * Rejects with `CLUSTER_UNAVAILABLE` after `timeoutMs`, listing the last failure of each endpoint.
  */
 export async function discoverCluster(
   endpoints: readonly string[],
@@ -55,7 +55,7 @@ export async function discoverCluster(
       error instanceof AggregateError ? error.errors.map(reasonOf) : [reasonOf(error)];
     throw new EngineError(
       "CLUSTER_UNAVAILABLE",
-      `found no leader that can serve within ${options.timeoutMs} ms: ${reasons.join("; ")}`,
+      `found no ready leader within ${options.timeoutMs} ms: ${reasons.join("; ")}`,
       { cause: error },
     );
   } finally {
@@ -64,8 +64,8 @@ export async function discoverCluster(
 }
 
 /**
- * Rejects with the last reason against this endpoint when the deadline has passed. A timeout does not replace the
- * reason before it, because the last question may have had only a millisecond.
+ * Polls one endpoint, and rejects with its last failure at the deadline. A timeout does not hide
+ * the previous failure, because the final request may have had only a millisecond.
  */
 async function askUntilReady(
   endpoint: string,
@@ -87,27 +87,27 @@ async function askUntilReady(
   }
 }
 
-/** The cluster as `endpoint` sees it, or why it cannot be used yet. */
+/** Returns the cluster as `endpoint` sees it, or the reason why it is not ready. */
 async function askOnce(
   endpoint: string,
   deadline: number,
   signal: AbortSignal,
   options: DiscoveryOptions,
-): Promise<ReadyCluster | Hindrance> {
+): Promise<ReadyCluster | NotReady> {
   const view = await viewOf(endpoint, deadline, signal, options);
   if ("reason" in view) return view;
   const leader = leaderOf(view);
   if (leader === undefined) {
-    return { reason: `${endpoint}: answers, but does not know a leader that can serve` };
+    return { reason: `${endpoint}: reachable, but knows no ready leader` };
   }
   if (leader.address === endpoint) return { view, leader };
   const leaderView = await viewOf(leader.address, deadline, signal, options);
   if ("reason" in leaderView) {
-    return { ...leaderView, reason: `${endpoint}: names a leader, but ${leaderView.reason}` };
+    return { ...leaderView, reason: `${endpoint}: reports a leader, but ${leaderView.reason}` };
   }
   if (leaderOf(leaderView)?.id === leader.id) return { view: leaderView, leader };
   return {
-    reason: `${endpoint}: names node ${leader.id} as the leader, but that node says it is not`,
+    reason: `${endpoint}: reports node ${leader.id} as the leader, but that node disagrees`,
   };
 }
 
@@ -116,7 +116,7 @@ async function viewOf(
   deadline: number,
   signal: AbortSignal,
   { transport, clock }: DiscoveryOptions,
-): Promise<ClusterView | Hindrance> {
+): Promise<ClusterView | NotReady> {
   const timeoutMs = Math.max(1, Math.min(metadataTimeoutMs, deadline - clock.nowMs()));
   const answer = await abortable(
     transport.call<"metadata">(address, { kind: "metadata" }, { timeoutMs, signal }),
@@ -126,7 +126,7 @@ async function viewOf(
   return { reason: answer.failure.message, isTimeout: answer.failure.kind === "deadline" };
 }
 
-/** The leader, when the view names one that is a member with an address. */
+/** Returns the view's leader if it is a member with an address. */
 export function leaderOf(view: ClusterView): KnownNode | undefined {
   const leader = view.members.find((member) => member.id === view.leaderId);
   return leader === undefined || leader.address === "" ? undefined : leader;

@@ -9,19 +9,19 @@ const [a, b, c] = ["a:1", "b:1", "c:1"].map((address, at) => ({ id: nodeId(at + 
 ];
 
 describe("LeaderCache", () => {
-  it("asks the seeds, beginning with one by chance, until it learns more", () => {
+  it("starts with a random seed until it learns the members", () => {
     expect(new LeaderCache(["a:1", "b:1"], 0).pick("leader")).toBe("a:1");
     expect(new LeaderCache(["a:1", "b:1"], 0.99).pick("any")).toBe("b:1");
   });
 
-  it("sends what needs the leader to the leader, and the rest to one node for good", () => {
+  it("routes leader calls to the leader and sticks to one node for the rest", () => {
     const cache = new LeaderCache(["a:1"], 0);
     cache.learn([a, b, c], b);
     expect(cache.pick("leader")).toBe("b:1");
     expect([cache.pick("any"), cache.pick("any")]).toEqual(["a:1", "a:1"]);
   });
 
-  it("follows a hint, also to a node that it did not know", () => {
+  it("follows a leader hint to an unknown node", () => {
     const cache = new LeaderCache(["a:1"], 0);
     cache.refused("a:1", { leaderId: nodeId(9), address: "z:9" });
     expect(cache.pick("leader")).toBe("z:9");
@@ -29,16 +29,16 @@ describe("LeaderCache", () => {
 
   it.each([
     { name: "no hint", hint: undefined },
-    { name: "a hint without address", hint: { leaderId: nodeId(2), address: "" } },
-    { name: "a hint at itself", hint: { leaderId: nodeId(1), address: "a:1" } },
-  ])("asks another node after a refusal with $name", ({ hint }) => {
+    { name: "a hint without an address", hint: { leaderId: nodeId(2), address: "" } },
+    { name: "a hint that points to the same node", hint: { leaderId: nodeId(1), address: "a:1" } },
+  ])("tries another node after NOT_LEADER with $name", ({ hint }) => {
     const cache = new LeaderCache(["a:1", "b:1"], 0);
     cache.learn([a, b], a);
     cache.refused("a:1", hint);
     expect(cache.pick("leader")).toBe("b:1");
   });
 
-  it("forgets a leader that fails and comes around to every address", () => {
+  it("forgets a failed leader and cycles through all addresses", () => {
     const cache = new LeaderCache(["a:1", "x:1"], 0);
     cache.learn([a, b, c], b);
     cache.failed("b:1");
@@ -59,14 +59,14 @@ describe("LeaderCache", () => {
     expect(cache.pick("any")).toBe("a:1");
   });
 
-  it("keeps the leader it knows when a node answers that knows none", () => {
+  it("keeps the known leader when a node reports none", () => {
     const cache = new LeaderCache(["a:1"], 0);
     cache.learn([a, b], b);
     cache.learn([a, b], undefined);
     expect(cache.pick("leader")).toBe("b:1");
   });
 
-  it("leaves out members without an address", () => {
+  it("ignores members without an address", () => {
     const cache = new LeaderCache(["a:1"], 0);
     cache.learn([a, { id: nodeId(7), address: "" }], undefined);
     expect(cache.addresses).toEqual(["a:1"]);
@@ -77,26 +77,26 @@ describe("LeaderCache", () => {
       KnownNode,
       KnownNode,
     ];
-    const anybody = (): boolean => true;
-    const nobody = (): boolean => false;
+    const allConnected = (): boolean => true;
+    const noneConnected = (): boolean => false;
 
-    it("keeps one former address of each for as long as somebody answers there", () => {
+    it("keeps one previous address per member while it is still connected", () => {
       const cache = new LeaderCache(["seed:1"], 0);
       cache.learn([a, b], b);
-      cache.learn([moved, b], b, anybody);
+      cache.learn([moved, b], b, allConnected);
       expect(cache.addresses).toEqual(["new:1", "b:1", "seed:1", "a:1"]);
-      expect(cache.isWhole((address) => address !== "a:1")).toBe(false);
-      cache.learn([further, b], b, anybody);
+      expect(cache.isFullyConnected((address) => address !== "a:1")).toBe(false);
+      cache.learn([further, b], b, allConnected);
       expect(cache.addresses).toEqual(["newer:1", "b:1", "seed:1", "new:1"]);
-      cache.learn([further, b], b, nobody);
+      cache.learn([further, b], b, noneConnected);
       expect(cache.addresses).toEqual(["newer:1", "b:1", "seed:1"]);
-      // Who was removed is nobody's former address.
-      cache.learn([further], undefined, anybody);
+      // The address of a removed member is not kept.
+      cache.learn([further], undefined, allConnected);
       cache.failed("b:1");
       expect(cache.addresses).toEqual(["newer:1", "seed:1"]);
     });
 
-    it("stays with its node for eventual reads, wherever that stands in the list", () => {
+    it("keeps its node for eventual reads when the member order changes", () => {
       const cache = new LeaderCache(["a:1"], 0);
       cache.learn([a, b, c], c);
       cache.failed("a:1");
@@ -104,7 +104,7 @@ describe("LeaderCache", () => {
       expect(cache.pick("any")).toBe("b:1");
     });
 
-    it("asks whoever knows the members where they are, and goes on while he does not", () => {
+    it("uses seeds from a source, and the original seeds while the source is empty", () => {
       const cache = new LeaderCache(["a:1"], 0);
       let known: string[] = [];
       cache.seedsFrom(() => known);

@@ -1,38 +1,37 @@
 import type { LeaderHint, NodeId } from "@d-engine/core";
 import { endpointsMax } from "@d-engine/rpc";
 
-/** One node as far as routing cares. */
+/** A node's id and address. */
 export interface KnownNode {
   readonly id: NodeId;
   readonly address: string;
 }
 
-/** `leader`: must be executed by the leader. `any`: every node can answer. */
+/** `leader` calls must run on the leader. `any` calls can run on any node. */
 export type Route = "leader" | "any";
 
 /**
- * Where to send the next attempt: what the cluster said last, corrected by what came of it. Holds
- * no connection and knows no time.
+ * Chooses the node for the next attempt, from the last known membership and recent failures. Holds
+ * no connections or timers.
  *
- * Reads that any node may answer stay with one node for as long as it answers, because only on
- * one node do eventual reads never go back.
+ * Eventual reads stick to one node while it responds, because they are monotonic only per node.
  */
 export class LeaderCache {
   #seeds: () => readonly string[];
   #members: readonly KnownNode[] = [];
-  /** Where members were before, and somebody still answers; one address for each. */
+  /** The previous address of each moved member, kept while it is still connected. */
   #former: readonly KnownNode[] = [];
   #leader: KnownNode | undefined;
-  /** Counts failures of nodes in use: moves to the next address of `addresses`. */
+  /** Index into `addresses`. Advances when the current node fails. */
   #cursor: number;
 
-  /** `random`, uniform in [0, 1), spreads clients over the nodes. */
+  /** `random`, uniform in [0, 1), spreads clients across the nodes. */
   constructor(seeds: readonly string[], random: number) {
     this.#seeds = () => seeds;
     this.#cursor = Math.floor(random * seeds.length);
   }
 
-  /** Asks for the endpoints whenever they are needed; while it names none, the former ones are used. */
+  /** Reads the seeds from `source` on demand, and uses the previous seeds while it returns none. */
   seedsFrom(source: () => readonly string[]): void {
     const before = this.#seeds;
     this.#seeds = () => {
@@ -42,8 +41,8 @@ export class LeaderCache {
   }
 
   /**
-   * Every address worth asking: the members, then endpoints that are not among them, which remain for good,
-   * and where members were before.
+   * All candidate addresses: the members, then the seeds (which are never dropped), then previous
+   * member addresses.
    */
   get addresses(): readonly string[] {
     const known = new Set(this.#members.map((member) => member.address));
@@ -53,8 +52,8 @@ export class LeaderCache {
     return [...known];
   }
 
-  /** Whether each node is connected that the cluster has named, and that was kept since. */
-  isWhole(isConnected: (address: string) => boolean): boolean {
+  /** Whether all current and retained previous member addresses are connected. */
+  isFullyConnected(isConnected: (address: string) => boolean): boolean {
     return [...this.#members, ...this.#former].every(({ address }) => isConnected(address));
   }
 
@@ -63,8 +62,8 @@ export class LeaderCache {
   }
 
   /**
-   * Takes over what a node said about the cluster. The new address of a member may be one that this client
-   * cannot reach: the former one is kept for as long as it is connected. Returns whether any is elsewhere.
+   * Updates the members and the leader. A moved member's old address is kept while it is connected,
+   * since the new one may be unreachable from this client. Returns whether any address is new.
    */
   learn(
     members: readonly KnownNode[],
@@ -92,7 +91,7 @@ export class LeaderCache {
     return this.#current;
   }
 
-  /** `address` says that it does not lead, and who does if it knows. */
+  /** Records that `address` is not the leader, and follows its hint if there is one. */
   refused(address: string, hint: LeaderHint | undefined): void {
     if (hint !== undefined && hint.address !== "" && hint.address !== address) {
       this.#leader = { id: hint.leaderId, address: hint.address };
@@ -101,13 +100,13 @@ export class LeaderCache {
     this.failed(address);
   }
 
-  /** `address` did not answer, or not usefully: the next attempt goes elsewhere. */
+  /** Records that `address` failed, so that the next attempt goes to another node. */
   failed(address: string): void {
     if (this.#leader?.address === address) this.#leader = undefined;
     if (this.#current === address) this.#cursor += 1;
   }
 
-  /** Of the node that answers what any node may. */
+  /** The address used for calls that any node can serve. */
   get #current(): string {
     const { addresses } = this;
     return addresses[this.#cursor % addresses.length] ?? "";

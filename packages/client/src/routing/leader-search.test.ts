@@ -2,8 +2,8 @@ import type { Clock } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { LeaderSearch } from "./leader-search.js";
 
-/** A clock that stands still until it is told how far to go. */
-class HandClock implements Clock {
+/** A clock that advances only on request. */
+class ManualClock implements Clock {
   #nowMs = 0;
   #timers: { readonly atMs: number; readonly callback: () => void }[] = [];
 
@@ -40,7 +40,7 @@ class HandClock implements Clock {
 }
 
 function arrange() {
-  const clock = new HandClock();
+  const clock = new ManualClock();
   const search = new LeaderSearch(clock);
   const ended: string[] = [];
   const wait = (name: string, delayMs: number, signal?: AbortSignal): void => {
@@ -53,7 +53,7 @@ function arrange() {
 }
 
 describe("LeaderSearch", () => {
-  it("lets one call ask often and the others wait for as long as they were told", async () => {
+  it("lets one call retry early while the others wait for their full backoff", async () => {
     const { clock, ended, wait } = arrange();
     wait("first", 500);
     wait("second", 500);
@@ -66,7 +66,7 @@ describe("LeaderSearch", () => {
     expect(ended).toEqual(["first", "first", "second"]);
   });
 
-  it("does not shorten the first, short pauses", async () => {
+  it("does not shorten an already short backoff", async () => {
     const { clock, ended, wait } = arrange();
     wait("first", 15);
     await clock.advance(14);
@@ -75,7 +75,7 @@ describe("LeaderSearch", () => {
     expect(ended).toEqual(["first"]);
   });
 
-  it("has one call ask every 20 ms where asking is cheap", async () => {
+  it("lets one call retry every 20 ms when attempts are cheap", async () => {
     const { clock, search, ended } = arrange();
     for (const name of ["first", "second"]) {
       void search.wait(500, undefined, true).then(() => ended.push(name));
@@ -84,7 +84,7 @@ describe("LeaderSearch", () => {
     expect(ended).toEqual(["first"]);
   });
 
-  it("lets all go on when one was served, and leaves no timer behind", async () => {
+  it("wakes all calls when one succeeds, and leaves no timers", async () => {
     const { clock, search, ended, wait } = arrange();
     wait("first", 500);
     wait("second", 500);
@@ -94,7 +94,7 @@ describe("LeaderSearch", () => {
     expect(clock.timers).toBe(0);
   });
 
-  it("rejects with the reason of an abort, after which another call is the one that asks", async () => {
+  it("rejects with the abort reason and makes another call the scout", async () => {
     const { clock, ended, wait } = arrange();
     const abort = new AbortController();
     wait("first", 500, abort.signal);

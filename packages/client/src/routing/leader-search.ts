@@ -1,32 +1,32 @@
 import type { Clock } from "@d-engine/core";
 
-/** The part of a pause that the one call waits which looks for a leader on behalf of the others. */
+/** The scout, the one call that probes for a leader, waits this fraction of its backoff. */
 const scoutShare = 0.2;
-/** Pauses up to this long are not shortened. */
+/** Backoffs up to this long are not shortened. */
 const scoutPauseMinMs = 20;
-/** The pause of calls that expect to be told when a node serves, in case they are not. */
+/** Fallback delay for calls that are waiting for `found`, in case it is never called. */
 const expectingMs = 250;
 
 /**
- * Calls of one client that wait until there is a leader again. One of them, the scout, asks often;
- * the others pause for as long as they were told, and all go on as soon as any call was served.
- * So a client with thousands of calls finds a new leader fast and does not storm the nodes.
+ * Coordinates a client's calls that are waiting for a leader. One call, the scout, retries often.
+ * The others wait for their full backoff, but all wake as soon as any call succeeds. A client with
+ * thousands of calls thus finds a new leader quickly without flooding the nodes.
  */
 export class LeaderSearch {
   readonly #clock: Clock;
   readonly #waiting = new Set<() => void>();
   #hasScout = false;
-  #expectsWord = false;
+  #expectsNotification = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   /**
-   * Resolves after `delayMs` at most; rejects with `signal.reason` when the signal aborts. `isCheap`: another attempt
-   * burdens no node and no network, so the pauses of the scout need not grow.
+   * Waits up to `delayMs`, or rejects with `signal.reason`. Set `isCheap` if an attempt puts no
+   * load on a node or the network, so that the scout's delay need not grow.
    *
-   * After `expectWord` the pause is longer, but takes at most half of the call's `remainingMs`.
+   * After `expectNotification`, the delay is extended, but to no more than half of `remainingMs`.
    */
   async wait(
     delayMs: number,
@@ -34,7 +34,7 @@ export class LeaderSearch {
     isCheap = false,
     remainingMs = Number.POSITIVE_INFINITY,
   ): Promise<void> {
-    if (this.#expectsWord) {
+    if (this.#expectsNotification) {
       return await this.#pause(Math.max(delayMs, Math.min(expectingMs, remainingMs / 2)), signal);
     }
     const isScout = !this.#hasScout;
@@ -46,14 +46,14 @@ export class LeaderSearch {
     }
   }
 
-  /** Somebody will call `found`, so until then there is little use in asking. */
-  expectWord(): void {
-    this.#expectsWord = true;
+  /** Announces that `found` will be called, so calls can retry less often until then. */
+  expectNotification(): void {
+    this.#expectsNotification = true;
   }
 
-  /** A call was served: whoever waits need not wait longer. */
+  /** Wakes all waiting calls, because a call has succeeded. */
   found(): void {
-    this.#expectsWord = false;
+    this.#expectsNotification = false;
     if (this.#waiting.size === 0) return;
     for (const wake of [...this.#waiting]) wake();
   }

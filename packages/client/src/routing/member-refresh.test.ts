@@ -1,11 +1,11 @@
 import { expect, it } from "vitest";
 import { MemberRefresh } from "./member-refresh.js";
 
-it("asks where members are while one is missed, ever more rarely, and soon again later", () => {
+it("refreshes with backoff while a member is disconnected, and resets the backoff afterwards", () => {
   let isWhole = false;
   let nowMs = 0;
   const asked: number[] = [];
-  const look = new MemberRefresh({ isWhole: () => isWhole, ask: () => asked.push(nowMs) });
+  const look = new MemberRefresh({ isFullyConnected: () => isWhole, ask: () => asked.push(nowMs) });
   const pass = (ms: number): void => {
     for (const endMs = nowMs + ms; nowMs < endMs; nowMs += 500) look.inUse(nowMs);
   };

@@ -1,7 +1,7 @@
-export interface MemberLookSetup {
-  /** Whether there is a connection to every member that is known. */
-  readonly isWhole: () => boolean;
-  /** Asks the cluster who its members are, and where. */
+export interface MemberRefreshSetup {
+  /** Whether every known member is connected. */
+  readonly isFullyConnected: () => boolean;
+  /** Fetches the current members and their addresses. */
   readonly ask: () => void;
 }
 
@@ -9,31 +9,34 @@ const pauseFirstMs = 2_000;
 const pauseMaxMs = 8_000;
 
 /**
- * Lets a client in use notice members that have moved. It only hears of a new leader by itself. When all had
- * moved one after the other, it would know nobody's address any more.
+ * Refreshes the member addresses while the client is active. Failed calls reveal only a new leader,
+ * so if all members moved one by one, the client would be left without a valid address.
  */
 export class MemberRefresh {
-  readonly #setup: MemberLookSetup;
+  readonly #setup: MemberRefreshSetup;
   #pauseMs = pauseFirstMs;
   #dueMs: number | undefined;
 
-  constructor(setup: MemberLookSetup) {
+  constructor(setup: MemberRefreshSetup) {
     this.#setup = setup;
   }
 
-  /** The client makes a call at this time, or has a watch. Whoever stays away is asked about ever more rarely. */
+  /**
+   * Called on each call, and periodically for watches. Refreshes with backoff while a member is
+   * disconnected.
+   */
   inUse(nowMs: number): void {
-    // What was learned a moment ago is not connected yet.
+    // Allow time to connect to newly learned members.
     this.#dueMs ??= nowMs + this.#pauseMs;
     if (nowMs < this.#dueMs) return;
-    const { isWhole, ask } = this.#setup;
+    const { isFullyConnected: isWhole, ask } = this.#setup;
     const misses = !isWhole();
     this.#pauseMs = misses ? Math.min(2 * this.#pauseMs, pauseMaxMs) : pauseFirstMs;
     this.#dueMs = nowMs + this.#pauseMs;
     if (misses) ask();
   }
 
-  /** A member is elsewhere than before. Where one has moved the next one may follow. */
+  /** Resets the backoff after a member has moved, since others may follow. */
   learned(nowMs: number): void {
     this.#pauseMs = pauseFirstMs;
     this.#dueMs = nowMs + pauseFirstMs;

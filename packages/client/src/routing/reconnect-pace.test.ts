@@ -19,16 +19,16 @@ const next = (count: number): string[] =>
   Array.from({ length: count }, () => pace.nextAddress(addresses));
 
 describe("ReconnectPace", () => {
-  it("begins by chance and gives each address its turn", () => {
+  it("starts at a random address and then cycles through all of them", () => {
     expect(next(8)).toEqual(["b:1", "c:1", "d:1", "a:1", "b:1", "c:1", "d:1", "a:1"]);
   });
 
-  it("goes on where there is a connection, and to all others if that is of no use", () => {
+  it("tries connected addresses first, then the rest", () => {
     connected = ["a:1", "d:1"];
     expect(next(5)).toEqual(["b:1", "d:1", "a:1", "c:1", "d:1"]);
   });
 
-  it("begins anew with the connected ones when a stream that has lived for long breaks", async () => {
+  it("restarts with the connected addresses when a long-lived stream breaks", async () => {
     connected = ["a:1", "d:1"];
     next(2);
     pace.reached();
@@ -37,7 +37,7 @@ describe("ReconnectPace", () => {
     expect(next(2)).toEqual(["a:1", "d:1"]);
   });
 
-  it("has no other address than the only one", () => {
+  it("keeps returning the only address", () => {
     expect([pace.nextAddress(["a:1"]), pace.nextAddress(["a:1"])]).toEqual(["a:1", "a:1"]);
   });
 });

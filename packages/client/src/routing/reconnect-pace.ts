@@ -3,43 +3,43 @@ import { RETRY_PAUSE_FIRST_MS, RETRY_PAUSE_MAX_MS } from "../api/retry.js";
 import type { ClientTransport } from "../protocol/client-transport.js";
 
 export interface ReconnectPaceOptions {
-  /** Knows whether there is a connection to an address. */
+  /** Reports which addresses are connected. */
   readonly transport: Pick<ClientTransport, "isConnected">;
   readonly clock: Clock;
   readonly random: Random;
-  /** Milliseconds in a row without a stream, after which there is no further attempt. */
+  /** Attempts stop after this long without a stream. */
   readonly timeoutMs: number;
 }
 
-/** A stream that has lived this long is replaced at once when it breaks. */
+/** The backoff is reset if a stream lasted this long. */
 const steadyMs = 1_000;
 
 /**
- * Where and when the next attempt at a stream is made. It begins anywhere, so that clients spread over the nodes.
- * Then each address has its turn, those with a connection first: members that have moved leave others behind, at
- * which nobody is. Pauses double while attempts fail, and there is an end when they have failed for too long.
+ * Chooses the address and delay for each attempt to open a stream. Starts at a random address to
+ * spread clients across the nodes, then cycles through the rest. Connected addresses come first,
+ * because moved members leave dead ones behind. Backs off exponentially until the timeout.
  */
 export class ReconnectPace {
   readonly #options: ReconnectPaceOptions;
-  /** Addresses that had their turn since a stream has lived for long. */
+  /** Addresses tried since the last long-lived stream. */
   readonly #tried = new Set<string>();
   #last: string | undefined;
   #failures = 0;
   #reachedMs = 0;
-  /** Since when there is no stream; `undefined` while there is one. */
+  /** When the stream was lost, or `undefined` while connected. */
   #lostSinceMs: number | undefined;
 
   constructor(options: ReconnectPaceOptions) {
     this.#options = options;
   }
 
-  /** The next address is one that follows `address`, which is of no use. */
-  beginBehind(address: string): void {
+  /** Makes the next attempt skip `address` and start after it. */
+  startAfter(address: string): void {
     this.#last = address;
     this.#tried.add(address);
   }
 
-  /** Another one each time, while there are others. */
+  /** Returns a different address each time, if there is more than one. */
   nextAddress(addresses: readonly string[]): string {
     if (addresses.every((address) => this.#tried.has(address))) this.#tried.clear();
     const next =
@@ -62,13 +62,13 @@ export class ReconnectPace {
     return wanted.find((address) => addresses.indexOf(address) > at) ?? wanted[0] ?? last;
   }
 
-  /** A stream is there. */
+  /** Records that a stream was established. */
   reached(): void {
     this.#reachedMs = this.#options.clock.nowMs();
     this.#lostSinceMs = undefined;
   }
 
-  /** The stream that was there is gone, or the search for the first begins. */
+  /** Records that the stream was lost, or that the first attempt is starting. */
   lost(): void {
     const nowMs = this.#options.clock.nowMs();
     if (nowMs - this.#reachedMs >= steadyMs) {
@@ -78,12 +78,12 @@ export class ReconnectPace {
     this.#lostSinceMs = nowMs;
   }
 
-  /** Half of what is left: a node that does not answer leaves time for another. */
+  /** Half the remaining time, so that an unresponsive node leaves time to try another. */
   get attemptTimeoutMs(): number {
     return Math.max(1, this.#remainingMs / 2);
   }
 
-  /** How long to wait before the next attempt; `undefined`: there is none. */
+  /** Returns the delay before the next attempt, or `undefined` if the timeout has elapsed. */
   pauseMs(): number | undefined {
     if (this.#remainingMs <= 0) return undefined;
     const ceilingMs = Math.min(

@@ -4,9 +4,9 @@ import type { ClientTransport } from "../protocol/client-transport.js";
 import { LeaderCache } from "./leader-cache.js";
 import { RetryingCaller } from "./retrying-caller.js";
 
-it("tries calls without a bound for a few seconds more when the client is closed", async () => {
+it("stops retrying calls without a timeout a few seconds after the client closes", async () => {
   const clock = new VirtualClock();
-  const failure = { kind: "unreachable", message: "nobody is there" } as const;
+  const failure = { kind: "unreachable", message: "connection refused" } as const;
   const transport = {
     call: async () => ({ kind: "failed", failure }),
   } as unknown as ClientTransport;
@@ -31,14 +31,19 @@ it("tries calls without a bound for a few seconds more when the client is closed
 
 it.each([
   { name: "four times a second", timeoutMs: 5_000, attemptsMs: [0, 250, 500], attempts: 5 },
-  { name: "in time for its deadline", timeoutMs: 200, attemptsMs: [0, 100, 150], attempts: 4 },
-])("tries a call only $name while it expects to be told of a node", async (given) => {
+  {
+    name: "often enough to meet its deadline",
+    timeoutMs: 200,
+    attemptsMs: [0, 100, 150],
+    attempts: 4,
+  },
+])("retries a call $name while waiting for retryNow", async (given) => {
   const clock = new VirtualClock();
   const beganMs = clock.nowMs();
   const attemptsMs: number[] = [];
   const call = async () => {
     attemptsMs.push(clock.nowMs() - beganMs);
-    return { kind: "failed", failure: { kind: "unreachable", message: "nobody is there" } };
+    return { kind: "failed", failure: { kind: "unreachable", message: "connection refused" } };
   };
   const caller = new RetryingCaller({
     transport: { call } as unknown as ClientTransport,

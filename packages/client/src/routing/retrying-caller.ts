@@ -20,15 +20,15 @@ import type {
 import type { LeaderCache, Route } from "./leader-cache.js";
 import { LeaderSearch } from "./leader-search.js";
 
-/** One operation, whatever it takes to carry it out. */
+/** One logical operation, which may take several attempts. */
 export interface Operation<Method extends TransportMethod> {
   readonly kind: OperationKind;
   readonly route: Route;
   readonly request: TransportRequestOf<Method>;
 }
 
-/** The first attempt of a call, and what holds for all of them. */
-interface Asked {
+/** The first attempt's address, and the limits shared by all attempts. */
+interface FirstAttempt {
   readonly address: string;
   readonly timeoutMs: number;
   readonly deadlineMs: number;
@@ -40,23 +40,23 @@ export interface RetryingCallerOptions {
   readonly cache: LeaderCache;
   readonly clock: Clock;
   readonly random: Random;
-  /** For calls that state none, in milliseconds. */
+  /** The default timeout for calls that set none. */
   readonly timeoutMs: number;
-  /** Calls beyond this are refused with `RATE_LIMITED`. */
+  /** Calls beyond this limit are rejected with `RATE_LIMITED`. */
   readonly callsInFlightMax: number;
-  /** Told the time of each call. */
+  /** Called with the current time on each call. */
   readonly onCall?: ((nowMs: number) => void) | undefined;
 }
 
 /**
- * Carries operations out: finds the node to ask, follows leader hints, tries again where that is
- * safe, all within the caller's deadline. Knows the network only as a `ClientTransport`.
+ * Executes operations within the caller's deadline: picks a node, follows leader hints, and retries
+ * where that is safe. Uses the network only through `ClientTransport`.
  */
 export class RetryingCaller {
   readonly #options: RetryingCallerOptions;
   readonly #leaderSearch: LeaderSearch;
   #callsInFlight = 0;
-  /** When it was told to close. */
+  /** When `drain` was first called. */
   #closingMs: number | undefined;
   #idleListeners: (() => void)[] = [];
 
@@ -73,8 +73,8 @@ export class RetryingCaller {
   }
 
   /**
-   * Resolves with what `finish` makes of the result. Nearly every call is served by the first node
-   * that is asked, which costs it one promise beside that of the transport.
+   * Runs the operation and resolves to `finish(result)`. The common case, success on the first
+   * attempt, costs only one promise besides the transport's.
    */
   runWith<Method extends TransportMethod, T>(
     operation: Operation<Method>,
@@ -89,7 +89,7 @@ export class RetryingCaller {
     try {
       timeoutMs = checkTimeout(options?.timeoutMs ?? this.#options.timeoutMs);
       signal?.throwIfAborted();
-      this.#checkRoom();
+      this.#checkCapacity();
       const nowMs = this.#options.clock.nowMs();
       this.#options.onCall?.(nowMs);
       address = this.#options.cache.pick(operation.route);
@@ -103,7 +103,7 @@ export class RetryingCaller {
       (first) => {
         if (first.kind === "failed") {
           const asked = { address, timeoutMs, deadlineMs, signal };
-          return this.#again(operation, asked, first.failure).then(finish);
+          return this.#retry(operation, asked, first.failure).then(finish);
         }
         this.#served(operation.route);
         this.#leave();
@@ -117,8 +117,8 @@ export class RetryingCaller {
   }
 
   /**
-   * Refuses new calls with `CLOSED`; resolves when those in flight have ended, which are tried again for a
-   * few seconds at most, however long they might take.
+   * Rejects new calls with `CLOSED`, and resolves once in-flight calls have ended. Those are
+   * retried for at most a few more seconds, regardless of their timeouts.
    */
   drain(): Promise<void> {
     this.#closingMs ??= this.#options.clock.nowMs();
@@ -126,23 +126,23 @@ export class RetryingCaller {
     return new Promise((resolve) => this.#idleListeners.push(resolve));
   }
 
-  /** Calls that pause for want of a node that serves are tried again now. */
+  /** Immediately retries calls that are waiting for an available node. */
   retryNow(): void {
     this.#leaderSearch.found();
   }
 
-  /** Calls that find no node wait for `retryNow`, and seldom try by themselves. */
+  /** Makes calls that find no node wait for `retryNow` and retry only rarely. */
   expectRetry(): void {
-    this.#leaderSearch.expectWord();
+    this.#leaderSearch.expectNotification();
   }
 
-  #checkRoom(): void {
+  #checkCapacity(): void {
     if (this.#closingMs !== undefined) throw new EngineError("CLOSED", "the client is closed");
     const { callsInFlightMax } = this.#options;
     if (this.#callsInFlight >= callsInFlightMax) {
       throw new EngineError(
         "RATE_LIMITED",
-        `${callsInFlightMax} calls are in flight in this client (callsInFlightMax); await some`,
+        `this client already has ${callsInFlightMax} calls in flight (callsInFlightMax); await some first`,
       );
     }
   }
@@ -153,10 +153,10 @@ export class RetryingCaller {
     for (const listener of this.#idleListeners.splice(0)) listener();
   }
 
-  /** Goes on where the first attempt failed, and ends the call. */
-  async #again<Method extends TransportMethod>(
+  /** Retries after a failed first attempt until the call succeeds or fails permanently. */
+  async #retry<Method extends TransportMethod>(
     operation: Operation<Method>,
-    { address, timeoutMs, deadlineMs, signal }: Asked,
+    { address, timeoutMs, deadlineMs, signal }: FirstAttempt,
     failure: TransportFailure,
   ): Promise<TransportResults[Method]> {
     const { cache, clock } = this.#options;
@@ -181,13 +181,13 @@ export class RetryingCaller {
     }
   }
 
-  /** Resolves when the operation may be tried again; rejects when it is over. */
+  /** Waits until the next retry, or rejects if the operation cannot be retried. */
   async #pauseAfter(
     operation: OperationKind,
     { address, failure }: { readonly address: string; readonly failure: TransportFailure },
-    asked: Omit<Asked, "address"> & {
+    asked: Omit<FirstAttempt, "address"> & {
       readonly attempt: number;
-      /** By each node that was asked, the last one last. */
+      /** The last error message from each node tried, most recent last. */
       readonly said: readonly string[];
     },
   ): Promise<void> {
@@ -201,7 +201,7 @@ export class RetryingCaller {
     if (decision.kind === "giveUp") throw finalError(error, attempt, timeoutMs, said.slice(0, -1));
     const isCheap = failure.kind === "unreachable" && address.startsWith("unix:");
     const { delayMs } = decision;
-    // An overload is waited out; every other pause ends when it is known who serves.
+    // After an overload, wait for the full delay. Other delays end early once a leader is found.
     if (error.code === "RATE_LIMITED") await sleep(clock, delayMs, { signal });
     else if (delayMs > 0) await this.#leaderSearch.wait(delayMs, signal, isCheap, remainingMs);
   }
@@ -216,9 +216,8 @@ export class RetryingCaller {
     remainingMs: number,
     signal: AbortSignal | undefined,
   ): Promise<TransportAnswer<Method>> {
-    // A read that one node leaves unanswered can still be answered by another, so it keeps half
-    // of its time for that, unless the answer is arriving already. A write cannot be sent twice and
-    // waits for all of it.
+    // A read keeps half its time for retrying on another node, unless the response is already
+    // arriving. A write cannot be resent, so it gets all the time.
     const spare = operation.kind === "read" && this.#options.cache.addresses.length > 1;
     const timeoutMs = Math.max(1, spare ? remainingMs / 2 : remainingMs);
     const { transport } = this.#options;
@@ -244,12 +243,12 @@ export class RetryingCaller {
       case "STORAGE_IO_ERROR":
         this.#options.cache.failed(address);
         break;
-      default: // Says something about the request, nothing about the node.
+      default: // The error concerns the request, not the node.
     }
   }
 }
 
-/** What a call without an answer means to the caller. */
+/** Converts a transport failure to the error that the caller sees. */
 export function errorOfFailure(failure: TransportFailure, operation: OperationKind): EngineError {
   const { message } = failure;
   switch (failure.kind) {
@@ -269,7 +268,7 @@ export function errorOfFailure(failure: TransportFailure, operation: OperationKi
         leader,
         retryAfterMs,
         ...("cause" in failure ? { cause: failure.cause } : {}),
-        // A read changes nothing, whatever it failed of.
+        // A failed read never has an effect.
         ...(operation === "read" ? { outcome: "rejected" } : {}),
       });
     }
@@ -278,7 +277,10 @@ export function errorOfFailure(failure: TransportFailure, operation: OperationKi
   }
 }
 
-/** `others`: what other nodes said last, the newest last. */
+/**
+ * Adds the attempt count to the last error. `others` holds the other nodes' errors, most recent
+ * last.
+ */
 export function finalError(
   error: EngineError,
   attempts: number,
@@ -286,7 +288,8 @@ export function finalError(
   others: readonly string[] = [],
 ): EngineError {
   if (attempts === 1) return error;
-  const before = others.length === 0 ? "" : `; before: ${others.slice(-othersMax).join("; ")}`;
+  const before =
+    others.length === 0 ? "" : `; earlier errors: ${others.slice(-othersMax).join("; ")}`;
   return new EngineError(
     error.code,
     `${error.message} (attempt ${attempts}, within ${timeoutMs} ms)${before}`,
@@ -299,10 +302,10 @@ export function finalError(
   );
 }
 
-/** Nodes whose last words an error repeats, besides the one that failed last. */
+/** How many other nodes' errors are included in the final error. */
 const othersMax = 4;
 
-/** After this time no call of a client that closes is tried again. */
+/** A closing client stops retrying after this long. */
 const drainMs = 5_000;
 
 function asIs<T>(result: T): T {

@@ -6,7 +6,7 @@ const wrong = { signal: new AbortController() as unknown as AbortSignal };
 const admin = connectAdmin(["127.0.0.1:1"]);
 const auth = connectAuth(["127.0.0.1:1"]);
 
-/** Every call of operators, with options that cannot be meant. */
+/** Every admin and auth method, called with invalid options. */
 const calls: Readonly<Record<string, () => Promise<unknown>>> = {
   members: () => admin.members(wrong),
   status: () => admin.status(wrong),
@@ -33,7 +33,7 @@ const calls: Readonly<Record<string, () => Promise<unknown>>> = {
   deleteToken: () => auth.deleteToken("u", "t", wrong),
 };
 
-it("knows all calls of operators", () => {
+it("covers every admin and auth method", () => {
   const methods = [admin, auth].flatMap((one) =>
     Object.getOwnPropertyNames(Object.getPrototypeOf(one)),
   );
@@ -41,14 +41,17 @@ it("knows all calls of operators", () => {
   expect(methods.filter((name) => !(name in calls || others.includes(name)))).toEqual([]);
 });
 
-it.each(Object.keys(calls))("%s refuses a wrong option before it asks anybody", async (name) => {
-  await expect(calls[name]!()).rejects.toMatchObject({
-    code: "INVALID_REQUEST",
-    message: `${name}: signal must be an AbortSignal, got an AbortController`,
-  });
-});
+it.each(Object.keys(calls))(
+  "%s rejects an invalid option before contacting a node",
+  async (name) => {
+    await expect(calls[name]!()).rejects.toMatchObject({
+      code: "INVALID_REQUEST",
+      message: `${name}: signal must be an AbortSignal, got an AbortController`,
+    });
+  },
+);
 
-it("a permission with its arguments in another order is told which right there is", async () => {
+it("lists the valid rights when the arguments of grantPermission are swapped", async () => {
   const grant = auth.grantPermission as unknown as (...given: unknown[]) => Promise<void>;
   await expect(grant.call(auth, "reader", { prefix: "a" }, "read")).rejects.toThrow(
     'right must be one of "read", "write", "readwrite", got an object',

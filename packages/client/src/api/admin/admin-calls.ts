@@ -7,7 +7,7 @@ const changeChecks = { ...CALL_CHECKS, version: isNumber };
 const snapshotChecks = { ...CALL_CHECKS, consistency: isOneOf("linearizable", "eventual") };
 
 /**
- * What the calls of `ClusterAdmin` take, whoever carries them out.
+ * Argument checks shared by all `ClusterAdmin` implementations.
  * @internal
  */
 export const ADMIN_CALLS = {

@@ -4,7 +4,7 @@ import type { CallOptions } from "../client-types.js";
 import { type KeySelection, spanOf } from "../key-selection.js";
 import { AUTH_CALLS } from "./auth-calls.js";
 
-/** A user, without passwords and tokens. */
+/** A user account. Passwords and token secrets are never returned. */
 export interface AuthUser {
   readonly name: string;
   /** Whether the user can sign in with a password. */
@@ -21,8 +21,8 @@ export interface AuthRole {
 }
 
 /**
- * The right to read, write or both, for one key or for all keys from `key` up to `end`. An empty
- * `end` means up to the last key.
+ * Read, write or read-write access to one key or to the range from `key` up to `end`. An empty
+ * `end` means no upper bound.
  */
 export interface AuthPermission {
   readonly key: Uint8Array;
@@ -32,19 +32,21 @@ export interface AuthPermission {
 
 /** The users and roles of a cluster. */
 export interface AuthDescription {
-  /** Whether requests need a user. */
+  /** Whether requests must be authenticated. */
   readonly enabled: boolean;
-  /** How many changes there have been. */
+  /** The auth revision, which increases with every change. */
   readonly revision: number;
-  /** The users. Without the role `root` you only see yourself. */
+  /** The users. Callers without the `root` role see only themselves. */
   readonly users: readonly AuthUser[];
   readonly roles: readonly AuthRole[];
 }
 
 /**
- * Manages users, their roles, and the permissions of roles. The role `root` may do everything.
- * Until `enable` is called, nobody needs a user. Calls reject with `INVALID_REQUEST` if they
- * contradict what exists, and with `PERMISSION_DENIED` without the role `root`.
+ * Manages users, roles and permissions. The `root` role has full access. Authentication is off
+ * until you call `enable`.
+ *
+ * Methods reject with `INVALID_REQUEST` if they conflict with the existing users and roles, and
+ * with `PERMISSION_DENIED` if the caller lacks the `root` role.
  *
  * @example
  * await using auth = connectAuth(["127.0.0.1:9081"]);
@@ -55,28 +57,25 @@ export interface AuthDescription {
 export interface AuthAdmin extends AsyncDisposable {
   /** Returns all users and roles. */
   describe(options?: CallOptions): Promise<AuthDescription>;
-  /**
-   * Turns authentication on: from now on every request needs a user. There must be a user with the
-   * role `root`.
-   */
+  /** Enables authentication for all subsequent requests. A user with the `root` role must exist. */
   enable(options?: CallOptions): Promise<void>;
-  /** Turns authentication off. Users, roles and tokens are kept. */
+  /** Disables authentication. Users, roles and tokens are kept. */
   disable(options?: CallOptions): Promise<void>;
   /** Adds a user. Without a password, the user can only sign in with tokens. */
   addUser(name: string, options?: CallOptions & { readonly password?: string }): Promise<void>;
   /** Deletes a user and its tokens. */
   deleteUser(name: string, options?: CallOptions): Promise<void>;
-  /** Changes a password, which ends all logins with the old one. Users may change their own. */
+  /** Changes a password and invalidates existing logins. Users may change their own password. */
   setPassword(name: string, password: string, options?: CallOptions): Promise<void>;
-  /** Gives a user a role, including permissions that the role gets later. */
+  /** Grants a role to a user, including any permissions added to the role later. */
   grantRole(user: string, role: string, options?: CallOptions): Promise<void>;
-  /** Takes a role from a user, effective from the next request on. */
+  /** Revokes a role from a user. Takes effect on the next request. */
   revokeRole(user: string, role: string, options?: CallOptions): Promise<void>;
   /** Adds a role without any permissions. */
   addRole(name: string, options?: CallOptions): Promise<void>;
-  /** Deletes a role, and takes it from its users. */
+  /** Deletes a role and revokes it from all users. */
   deleteRole(name: string, options?: CallOptions): Promise<void>;
-  /** Gives a role a permission. It replaces an earlier permission for exactly the same keys. */
+  /** Grants a permission to a role, replacing any permission for exactly the same keys. */
   grantPermission(
     role: string,
     right: AuthRight,
@@ -85,22 +84,22 @@ export interface AuthAdmin extends AsyncDisposable {
   ): Promise<void>;
   /** Removes the permission that was granted for exactly these keys. */
   revokePermission(role: string, keys: KeySelection, options?: CallOptions): Promise<void>;
-  /** Creates a token for a program. It is valid until you delete it, and shown only this once. */
+  /** Creates an API token, which is valid until deleted. The secret is returned only once. */
   createToken(user: string, id: string, options?: CallOptions): Promise<string>;
-  /** Deletes a token, effective from the next request on. */
+  /** Deletes a token. Takes effect on the next request. */
   deleteToken(user: string, id: string, options?: CallOptions): Promise<void>;
   /** Releases connections. Idempotent. */
   close(): Promise<void>;
 }
 
 /**
- * What `AuthService.Change` is asked.
+ * A request to `AuthService.Change`.
  * @internal
  */
 export type AuthRequest = MessageInitShape<typeof auth.ChangeRequestSchema>;
 
 /**
- * How requests reach the cluster.
+ * The transport for auth requests.
  * @internal
  */
 export interface AuthPort {
@@ -119,7 +118,7 @@ interface ChangeParts {
 }
 
 /**
- * Over any port.
+ * Implements `AuthAdmin` on top of any `AuthPort`.
  * @internal
  */
 export class PortAuthAdmin implements AuthAdmin {

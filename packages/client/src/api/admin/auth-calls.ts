@@ -12,7 +12,7 @@ const newUser = isOptions<CallOptions & { readonly password?: string }>({
 const [name, user, role, id] = [isText, isText, isText, isText];
 const keys = isKeys;
 
-/** What the calls of `AuthAdmin` take. */
+/** Argument checks for the `AuthAdmin` methods. */
 export const AUTH_CALLS = {
   describe: declareCall("describe", { options }),
   enable: declareCall("enable", { options }),

@@ -1,64 +1,64 @@
 import type { LogId, NodeId, RoleKind } from "@d-engine/core";
 import type { CallOptions, MemberInfo } from "../client-types.js";
 
-/** The members of a cluster, as the node that answers knows them. */
+/** The cluster membership, as seen by the responding node. */
 export interface ClusterMembers {
-  /** The index of the configuration's entry in the log; 0 for the first members. */
+  /** The log index of this configuration, or 0 for the initial members. */
   readonly version: number;
-  /** `undefined` while nobody leads who can serve. */
+  /** The leader's id, or `undefined` if no leader is ready to serve requests. */
   readonly leaderId: NodeId | undefined;
   readonly members: readonly MemberInfo[];
 }
 
-/** The state of a node, as it reports it. */
+/** A node's self-reported status. */
 export interface NodeReport {
   readonly nodeId: NodeId;
   readonly role: RoleKind;
   readonly term: number;
-  /** Whom it follows, or itself. */
+  /** The id of the current leader as known to this node, which may be its own id. */
   readonly leaderId: NodeId | undefined;
-  /** Whether the node leads and can serve. */
+  /** Whether the node is the leader and ready to serve requests. */
   readonly leaderReady: boolean;
   readonly lastLogIndex: number;
   readonly commitIndex: number;
   readonly appliedIndex: number;
-  /** The newest revision of its store. */
+  /** The latest revision of the node's store. */
   readonly revision: number;
   readonly keys: number;
   readonly logBytes: number;
-  /** The size of its newest snapshot, or 0. */
+  /** The size of the node's latest snapshot in bytes, or 0 if it has none. */
   readonly snapshotBytes: number;
   readonly leases: number;
   /** The number of open watches. */
   readonly watches: number;
-  /** The time since it started. */
+  /** Milliseconds since the node started. */
   readonly uptimeMs: number;
-  /** Of d-engine; empty where a node does not tell it. */
+  /** The node's d-engine version, or an empty string if it does not report one. */
   readonly version: string;
-  /** Whether clients need a user. Nodes before version 0.3.0 report `false`. */
+  /** Whether clients must authenticate. Nodes older than 0.3.0 report `false`. */
   readonly authEnabled?: boolean;
   /**
-   * Whether the cluster has several members and this node has no `cluster_secret`. Authentication cannot fully
-   * protect such a cluster. Nodes before version 0.3.0 report `false`.
+   * Whether this node is in a multi-member cluster but has no `cluster_secret`. Authentication
+   * cannot fully protect such a cluster. Nodes older than 0.3.0 report `false`.
    */
   readonly lacksClusterSecret?: boolean;
-  /** What a leader knows about the other nodes. Empty for other nodes. */
+  /** The leader's view of its peers. Empty unless this node is the leader. */
   readonly peers: readonly PeerReport[];
 }
 
-/** What a leader knows about another node. */
+/** The leader's view of one peer. */
 export interface PeerReport {
   readonly id: NodeId;
-  /** The newest entry that the node is known to have on its disk. */
+  /** The highest log index known to be durable on the peer. */
   readonly matchIndex: number;
-  /** The time since its last answer. */
+  /** Milliseconds since the peer last responded. */
   readonly silentMs: number;
 }
 
-/** A node that should join. */
+/** A node to add to the cluster. */
 export interface NewMember {
   readonly id: number;
-  /** The `host:port` at which other nodes and clients reach it. */
+  /** The `host:port` that peers and clients use to reach the node. */
   readonly address: string;
   /**
    * Whether the node becomes a voter once it has caught up (`promotable`) or never votes
@@ -68,17 +68,17 @@ export interface NewMember {
   readonly status?: "promotable" | "readOnly" | undefined;
 }
 
-/** Options of a change of the members. */
+/** Options for a membership change. */
 export interface ChangeOptions extends CallOptions {
   /**
-   * The `version` that the caller has seen: the change is refused with `VERSION_CONFLICT` when the
-   * members are others by now.
+   * The expected membership `version`. The change is rejected with `VERSION_CONFLICT` if the
+   * membership has changed since.
    * @defaultValue not checked
    */
   readonly version?: number | undefined;
 }
 
-/** Options of `replaceMember`. */
+/** Options for `replaceMember`. */
 export interface ReplaceOptions extends CallOptions {
   /**
    * Replaces the member even if it is running.
@@ -86,19 +86,19 @@ export interface ReplaceOptions extends CallOptions {
    */
   readonly force?: boolean | undefined;
   /**
-   * The `host:port` of the machine. Required only if the node is not a member any more.
-   * @defaultValue the address of the member
+   * The `host:port` of the replacement. Required only if the node is no longer a member.
+   * @defaultValue the member's current address
    */
   readonly address?: string | undefined;
 }
 
-/** The result of a change of members. */
+/** The result of a membership change. */
 export interface MembersChanged {
-  /** The version of the configuration that came of it. */
+  /** The version of the new configuration. */
   readonly version: number;
 }
 
-/** Options of what is taken of the state of one node. */
+/** Options for `saveSnapshot` and `downloadSnapshot`. */
 export interface SnapshotOptions extends CallOptions {
   /**
    * `linearizable` includes every write that was acknowledged before the call. `eventual` includes
@@ -108,7 +108,7 @@ export interface SnapshotOptions extends CallOptions {
   readonly consistency?: "linearizable" | "eventual" | undefined;
 }
 
-/** Describes a snapshot. */
+/** Snapshot metadata. */
 export interface SnapshotInfo {
   /** The last log entry that the snapshot includes. */
   readonly lastIncluded: LogId;
@@ -118,9 +118,10 @@ export interface SnapshotInfo {
 }
 
 /**
- * Manages a cluster. It works the same for an engine in this process and for a cluster on the
- * network. Changes go to the leader. If a change rejects with the outcome `unknown`, it may still
- * take effect: check `members`.
+ * Manages a cluster, whether embedded in this process or remote.
+ *
+ * Changes are sent to the leader. A change that rejects with the outcome `unknown` may still take
+ * effect, so check `members` afterwards.
  *
  * @example
  * await using admin = connectAdmin(["127.0.0.1:9081"]);
@@ -129,11 +130,11 @@ export interface SnapshotInfo {
  */
 export interface ClusterAdmin extends AsyncDisposable {
   /**
-   * Lists the members and the leader. Over the network the leader answers if there is one; an
-   * engine in this process always answers itself.
+   * Lists the members and the leader. A remote client asks the leader if there is one; an embedded
+   * engine always reports its own view.
    */
   members(options?: CallOptions): Promise<ClusterMembers>;
-  /** Returns the state of the first node that you named. This needs no user. */
+  /** Returns the status of the first endpoint. Does not require authentication. */
   status(options?: CallOptions): Promise<NodeReport>;
   /**
    * Adds a node as a learner. Resolves when the change is committed. Adding the same id and address
@@ -143,42 +144,41 @@ export interface ClusterAdmin extends AsyncDisposable {
    */
   addMember(member: NewMember, options?: ChangeOptions): Promise<MembersChanged>;
   /**
-   * Removes one or several members, all of them or none.
+   * Removes one or more members atomically.
    *
-   * @throws EngineError `CHANGE_IN_PROGRESS`, `VERSION_CONFLICT`, `INVALID_REQUEST`, and
-   *   `QUORUM_AT_RISK` if no majority of the remaining voters answers
+   * @throws EngineError `CHANGE_IN_PROGRESS`, `VERSION_CONFLICT`, `INVALID_REQUEST`, or
+   *   `QUORUM_AT_RISK` if a majority of the remaining voters is not reachable
    */
   removeMember(ids: number | readonly number[], options?: ChangeOptions): Promise<MembersChanged>;
   /**
-   * Lets a machine with an empty data directory take the place of a member whose directory was lost.
-   * Start the machine with the settings of that member, before or after this call: it joins, and
-   * votes once it has caught up. If the call fails, repeat it.
+   * Replaces a member that lost its data directory with a node that has an empty one. Start the new
+   * node with the old member's settings, before or after this call. It joins the cluster and
+   * becomes a voter once it has caught up. Retry the call if it fails.
    *
-   * @throws EngineError `INVALID_REQUEST` if the member is running, `QUORUM_AT_RISK` if no majority
-   *   of the other voters answers, `CHANGE_IN_PROGRESS`, `VERSION_CONFLICT`; `OUTCOME_UNKNOWN` if the
-   *   member is removed and perhaps not added again
+   * @throws EngineError `INVALID_REQUEST` if the member is running, `QUORUM_AT_RISK` if a majority
+   *   of the other voters is not reachable, `CHANGE_IN_PROGRESS`, `VERSION_CONFLICT`, or
+   *   `OUTCOME_UNKNOWN` if the member was removed but may not have been added back
    */
   replaceMember(id: number, options?: ReplaceOptions): Promise<MembersChanged>;
   /**
-   * Turns one or several learners into voters, all of them or none.
+   * Promotes one or more learners to voters atomically.
    *
    * @throws EngineError `CHANGE_IN_PROGRESS`, `VERSION_CONFLICT`, `LEARNER_NOT_READY`, and
    *   `INVALID_REQUEST` for an unknown or read-only member
    */
   promoteMember(ids: number | readonly number[], options?: ChangeOptions): Promise<MembersChanged>;
   /**
-   * Makes another voter the leader. Resolves when it leads.
+   * Transfers leadership to another voter. Resolves once that voter is the leader.
    *
    * @throws EngineError `INVALID_REQUEST` if the node is not another voter, `CLUSTER_UNAVAILABLE`
    *   if it did not take over in time
    */
   transferLeadership(id: number, options?: CallOptions): Promise<void>;
-  /** Writes a snapshot into the data directory of a node, which can then shorten its log. */
+  /** Saves a snapshot in a node's data directory, which allows the node to compact its log. */
   saveSnapshot(options?: SnapshotOptions): Promise<SnapshotInfo>;
   /**
-   * Downloads a backup in pieces. Write them to one file, which `d-engine snapshot restore`
-   * accepts. The backup is complete only if the iteration ends without an error, because the
-   * checksum comes last.
+   * Streams a backup in chunks. Write them to a single file for `d-engine snapshot restore`. The
+   * checksum comes last, so the backup is complete only if the iteration ends without an error.
    *
    * @throws EngineError `DATA_CORRUPTION` if the bytes differ from the file on the node
    */

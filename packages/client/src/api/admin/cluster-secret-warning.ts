@@ -1,5 +1,5 @@
 /**
- * Logged by nodes and printed by commands when a cluster has users but no secret.
+ * The warning that nodes and the CLI print when auth is enabled without a cluster secret.
  *
  * @internal
  */

@@ -13,7 +13,7 @@ interface Options extends CallOptions {
 
 const fields = { ...CALL_CHECKS, ttlMs: isNumber, keepAlive: isBoolean };
 
-/** The next warning of this process, after `act`. */
+/** Runs `act` and returns the next process warning. */
 async function warningOf(act: () => void): Promise<Error> {
   const warned = once(process, "warning");
   act();
@@ -24,13 +24,13 @@ async function warningOf(act: () => void): Promise<Error> {
 describe("a signal", () => {
   const check = declareOptions<Options>("buy", fields);
 
-  it("may end more than ten calls without a warning of a leak", () => {
+  it("can be shared by more than ten calls without a listener leak warning", () => {
     const { signal } = new AbortController();
     check({ signal });
     expect(getMaxListeners(signal)).toBe(Number.POSITIVE_INFINITY);
   });
 
-  it("keeps a limit that its owner has set", () => {
+  it("keeps a listener limit set by the caller", () => {
     const { signal } = new AbortController();
     setMaxListeners(3, signal);
     check({ signal });
@@ -44,42 +44,42 @@ describe("declareOptions", () => {
   it.each<{ name: string; given: unknown; said: string }>([
     { name: "digits", given: { ttlMs: "10" }, said: 'buy: ttlMs must be a number, got "10"' },
     {
-      name: "text for a choice of two",
+      name: "a string instead of a boolean",
       given: { keepAlive: "false" },
       said: 'buy: keepAlive must be true or false, got "false"',
     },
     {
-      name: "a controller for its signal",
+      name: "an AbortController instead of its signal",
       given: { signal: new AbortController() },
       said: "buy: signal must be an AbortSignal, got an AbortController",
     },
-  ])("refuses $name, and says what was expected", ({ given, said }) => {
+  ])("rejects $name and reports the expected type", ({ given, said }) => {
     const check = declareOptions<Options>("buy", fields);
     expect(() => check(given as Options)).toThrow(
       expect.objectContaining({ code: "INVALID_REQUEST", message: said, outcome: "rejected" }),
     );
   });
 
-  it("takes what is left out, in every way in which it can be", () => {
+  it("accepts omitted, undefined and null options", () => {
     const check = declareOptions<Options>("buy", fields);
     for (const given of [undefined, null, {}, { ttlMs: undefined, signal: null }]) {
       expect(() => check(given as Options)).not.toThrow();
     }
   });
 
-  it("does not compile without a check for each option of the type", () => {
-    // @ts-expect-error: there is none for keepAlive
+  it("fails to compile unless every option has a check", () => {
+    // @ts-expect-error: keepAlive has no check
     const check = declareOptions<Options>("buy", { ...CALL_CHECKS, ttlMs: isNumber });
     expect(check).toBeTypeOf("function");
   });
 
-  it("warns of an option that it does not know, once, and names the one that was meant", async () => {
+  it("warns once about an unknown option and suggests the closest name", async () => {
     const check = declareOptions<Options>("sell", fields);
     const given = { ttl: 10, ttlMs: 5 } as Options;
     expect(await warningOf(() => check(given))).toMatchObject({
       name: "EngineWarning",
       code: "UNKNOWN_OPTION",
-      message: 'sell has no option "ttl", which is ignored; did you mean ttlMs?',
+      message: 'sell: ignoring unknown option "ttl"; did you mean ttlMs?',
     });
     const next = await warningOf(() => {
       check(given);
@@ -87,11 +87,11 @@ describe("declareOptions", () => {
       check({ valueOf: "red" } as Options);
     });
     expect(next.message).toBe(
-      'sell has no option "colour", which is ignored; there are signal, timeoutMs, ttlMs, keepAlive',
+      'sell: ignoring unknown option "colour"; valid options are signal, timeoutMs, ttlMs, keepAlive',
     );
   });
 
-  it("lets `map` hand over a position in the place of options", async () => {
+  it("only warns when `map` passes an index as the options", async () => {
     const check = declareOptions<Options>("lend", fields);
     const { message } = await warningOf(() => check(3 as unknown as Options));
     expect(message).toBe("lend: options must be an object; 3 is ignored");
@@ -99,7 +99,7 @@ describe("declareOptions", () => {
 });
 
 describe("declareCall", () => {
-  it("refuses the first argument that cannot be meant, and shows no secret", () => {
+  it("rejects the first invalid argument without revealing secrets", () => {
     const check = declareCall("buy", {
       keys: isArray,
       right: isOneOf("read", "write"),
@@ -126,7 +126,7 @@ describe("declareCall", () => {
 });
 
 describe("nearest", () => {
-  it("finds the name with the fewest wrong letters, and none for another word", () => {
+  it("returns the closest name, or undefined if none is close", () => {
     expect(nearest("timeoutMS", ["signal", "timeoutMs"])).toBe("timeoutMs");
     expect(nearest("colour", ["signal", "timeoutMs"])).toBeUndefined();
   });

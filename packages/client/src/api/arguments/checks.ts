@@ -4,24 +4,24 @@ import { shownArgument } from "./shown-argument.js";
 import { warnOfNoOptions, warnOfUnknownOption } from "./unknown-option.js";
 
 /**
- * Throws `INVALID_REQUEST` for what cannot be the argument `name` of `call`.
+ * Throws `INVALID_REQUEST` if `value` is not valid for the argument `name` of `call`.
  * @internal
  */
 export type ArgumentCheck = (value: unknown, call: string, name: string) => void;
 
 /**
- * One check for each field that `Options` has, so that a new one cannot be forgotten.
+ * Requires a check for every field of `Options`, so new fields cannot be forgotten.
  * @internal
  */
 export type FieldChecks<Options> = { readonly [Field in keyof Required<Options>]: ArgumentCheck };
 
-/** Throws what a caller is told: what was expected, and what came. */
+/** Throws `INVALID_REQUEST` with the expected and the actual value. */
 export function refuseArgument(call: string, name: string, demand: string, got: string): never {
   throw new EngineError("INVALID_REQUEST", `${call}: ${name} must be ${demand}, got ${got}`);
 }
 
 /**
- * A check of single values.
+ * Builds an argument check from a predicate.
  * @internal
  */
 export function checkOf(demand: string, fits: (value: unknown) => boolean): ArgumentCheck {
@@ -31,48 +31,48 @@ export function checkOf(demand: string, fits: (value: unknown) => boolean): Argu
 }
 
 /**
- * Also `Infinity`: bounds are looked at elsewhere.
+ * Accepts any number, including `Infinity`. Ranges are checked elsewhere.
  * @internal
  */
 export const isNumber = checkOf("a number", (value) => typeof value === "number");
 /**
- * 0 or more.
+ * Accepts a non-negative integer.
  * @internal
  */
 export const isInteger = checkOf("an integer, 0 or more", (value) => {
   return Number.isSafeInteger(value) && Number(value) >= 0;
 });
 /**
- * True or false.
+ * Accepts a boolean.
  * @internal
  */
 export const isBoolean = checkOf("true or false", (value) => typeof value === "boolean");
 /**
- * A string.
+ * Accepts a string.
  * @internal
  */
 export const isText = checkOf("a string", (value) => typeof value === "string");
 /**
- * A function.
+ * Accepts a function.
  * @internal
  */
 export const isFunction = checkOf("a function", (value) => typeof value === "function");
 /**
- * Any object.
+ * Accepts any non-null object.
  * @internal
  */
 export const isObject = checkOf("an object", (value) => {
   return typeof value === "object" && value !== null;
 });
 /**
- * Bytes, or the text that stands for them.
+ * Accepts a string or a `Uint8Array`.
  * @internal
  */
 export const isBytes = checkOf("a string or a Uint8Array", (value) => {
   return typeof value === "string" || value instanceof Uint8Array;
 });
 /**
- * An array.
+ * Accepts an array.
  * @internal
  */
 export const isArray = checkOf("an array", Array.isArray);
@@ -80,8 +80,8 @@ const hasAborted = checkOf("an AbortSignal", (value) => {
   return typeof value === "object" && value !== null && "aborted" in value;
 });
 /**
- * One of another library, or of another realm, is as good. It may end any number of calls: Node.js takes
- * more than ten for a leak, and warns, unless it is told otherwise.
+ * Accepts an `AbortSignal`, even from another library or realm. Also lifts the default listener
+ * limit, because Node.js would warn of a leak once more than ten calls share the signal.
  * @internal
  */
 export const isSignal: ArgumentCheck = (value, call, name) => {
@@ -95,19 +95,19 @@ function listenersMaxOf(target: EventTarget): number {
   try {
     return getMaxListeners(target);
   } catch {
-    // Node.js 20 has no answer for a target that may have any number.
+    // Node.js 20 throws if the target has no listener limit.
     return 0;
   }
 }
 
 /**
- * For what is looked at elsewhere.
+ * Accepts anything. Use it for arguments that are validated elsewhere.
  * @internal
  */
 export const isAnything: ArgumentCheck = () => undefined;
 
 /**
- * A string that no message may show.
+ * Accepts a string, and never includes the value in an error message.
  * @internal
  */
 export const isSecret: ArgumentCheck = (value, call, name) => {
@@ -115,7 +115,7 @@ export const isSecret: ArgumentCheck = (value, call, name) => {
 };
 
 /**
- * One of these strings.
+ * Accepts one of the given strings.
  * @internal
  */
 export function isOneOf(...choices: readonly string[]): ArgumentCheck {
@@ -124,7 +124,7 @@ export function isOneOf(...choices: readonly string[]): ArgumentCheck {
 }
 
 /**
- * The same for what may be left out.
+ * Wraps `check` to also accept `undefined` and `null`.
  * @internal
  */
 export function optional(check: ArgumentCheck): ArgumentCheck {
@@ -134,13 +134,13 @@ export function optional(check: ArgumentCheck): ArgumentCheck {
 }
 
 /**
- * Options with these fields, each of which may be left out, like all of them. What we do not know is
- * warned of and not refused: programs may hand over objects that hold more than is meant for us, or the
- * position that `keys.map(client.get, client)` adds.
+ * Accepts an optional options object whose fields are all optional. Unknown fields and non-objects
+ * only cause a warning: callers may pass objects with extra properties, or the index that
+ * `keys.map(client.get, client)` adds.
  * @internal
  */
 export function isOptions<Options extends object>(fields: FieldChecks<Options>): ArgumentCheck {
-  // A plain object answers twice as fast as a map; what it inherits must not be taken for a field.
+  // A plain object is twice as fast as a Map here, but its inherited properties must be masked.
   const inherited = Object.getOwnPropertyNames(Object.prototype).map((name) => [name, undefined]);
   const checks: Readonly<Record<string, ArgumentCheck | undefined>> = {
     ...Object.fromEntries(inherited),
@@ -157,7 +157,8 @@ export function isOptions<Options extends object>(fields: FieldChecks<Options>):
       if (value === undefined || value === null) continue;
       const check = checks[field];
       if (check !== undefined) check(value, call, field);
-      // What a class brings along, as the `abort` of an AbortController, was not written by the caller.
+      // Ignore inherited properties, such as an AbortController's `abort`: the caller did not set
+      // them.
       else if (Object.hasOwn(given, field)) {
         warnOfUnknownOption(call, field, Object.keys(fields));
       }

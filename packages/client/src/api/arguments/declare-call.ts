@@ -1,8 +1,8 @@
 import { type ArgumentCheck, type FieldChecks, isOptions } from "./checks.js";
 
 /**
- * Declares what a call takes. What it returns is called first thing in the call, with the arguments by
- * name: it throws `INVALID_REQUEST` for the first that cannot be meant.
+ * Declares a method's arguments. Call the returned function first in the method, with the arguments
+ * by name. It throws `INVALID_REQUEST` for the first invalid one.
  *
  * @example
  * const checkWithLock = declareCall("withLock", { name: isText, work: isFunction });
@@ -20,7 +20,7 @@ export function declareCall<Name extends string>(
 }
 
 /**
- * The same for calls whose options alone are looked at, without an object for each call.
+ * Like `declareCall`, but checks only the options, which avoids allocating an object per call.
  *
  * @example
  * const checkPut = declareOptions<PutOptions>("put", { ...CALL_CHECKS, ttlMs: isNumber, lease: isLease });

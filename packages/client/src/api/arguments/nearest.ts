@@ -1,9 +1,9 @@
-/** Longer texts are compared by their beginnings. */
+/** Longer strings are truncated to this length before comparison. */
 const comparedMax = 100;
 
 /**
- * The candidate that `text` was most likely meant to be: the one with the fewest letters added,
- * left out or replaced, if those are few enough. The first of several wins.
+ * Returns the candidate with the smallest edit distance to `text`, or `undefined` if none is close
+ * enough. The first candidate wins a tie.
  * @internal
  */
 export function nearest(text: string, candidates: Iterable<string>): string | undefined {

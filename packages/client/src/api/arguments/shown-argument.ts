@@ -1,8 +1,8 @@
 const shownMax = 60;
 
 /**
- * An argument as messages show it: text in quotes, so that a number and its digits can be told apart,
- * and of objects only what they are.
+ * Formats an argument for an error message. Strings are quoted to distinguish `"10"` from `10`, and
+ * objects are shown only by type.
  * @internal
  */
 export function shownArgument(value: unknown): string {

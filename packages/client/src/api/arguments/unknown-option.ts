@@ -1,26 +1,27 @@
 import { nearest } from "./nearest.js";
 
-/** Of so many people are told; programs that make up names must not fill the memory. */
-const toldMax = 100;
-const told = new Set<string>();
+/** Caps the remembered warnings, so generated option names cannot exhaust memory. */
+const warnedMax = 100;
+const warned = new Set<string>();
 
-/** Tells once in a process that `call` knows no such option, and which one may have been meant. */
+/** Warns once per process about an unknown option, and suggests the closest match. */
 export function warnOfUnknownOption(call: string, name: string, names: readonly string[]): void {
-  if (!isNews(`${call} ${name}`)) return;
-  const meant = meantBy(name, names);
-  const hint = meant === undefined ? `there are ${names.join(", ")}` : `did you mean ${meant}?`;
-  const message = `${call} has no option ${JSON.stringify(name.slice(0, 100))}, which is ignored; ${hint}`;
+  if (!shouldWarn(`${call} ${name}`)) return;
+  const meant = suggestOption(name, names);
+  const hint =
+    meant === undefined ? `valid options are ${names.join(", ")}` : `did you mean ${meant}?`;
+  const message = `${call}: ignoring unknown option ${JSON.stringify(name.slice(0, 100))}; ${hint}`;
   warn(message);
 }
 
-/** Tells once in a process that `call` was given something in the place of its options. */
+/** Warns once per process that the options passed to `call` are not an object. */
 export function warnOfNoOptions(call: string, got: string): void {
-  if (isNews(call)) warn(`${call}: options must be an object; ${got} is ignored`);
+  if (shouldWarn(call)) warn(`${call}: options must be an object; ${got} is ignored`);
 }
 
-function isNews(id: string): boolean {
-  if (told.size >= toldMax || told.has(id)) return false;
-  told.add(id);
+function shouldWarn(id: string): boolean {
+  if (warned.size >= warnedMax || warned.has(id)) return false;
+  warned.add(id);
   return true;
 }
 
@@ -28,8 +29,8 @@ function warn(message: string): void {
   process.emitWarning(message, { type: "EngineWarning", code: "UNKNOWN_OPTION" });
 }
 
-/** `ttl` and `ttlSeconds` mean `ttlMs`: most mistakes are about the unit. */
-function meantBy(name: string, known: readonly string[]): string | undefined {
+/** Suggests `ttlMs` for `ttl` or `ttlSeconds`, since most mistakes are in the unit suffix. */
+function suggestOption(name: string, known: readonly string[]): string | undefined {
   const stem = stemOf(name);
   return known.find((one) => stemOf(one) === stem) ?? nearest(name, known);
 }

@@ -36,8 +36,8 @@ import {
   type KeyRange,
   nextPage,
   type RangeOptions,
-  rangeAnswer,
   rangeQuery,
+  toRangeResult,
 } from "./range.js";
 import { Txn } from "./txn.js";
 
@@ -46,15 +46,15 @@ const checkCompact = declareOptions<CallOptions>("compact", CALL_CHECKS);
 const checkLeases = declareOptions<ReadOptions>("leases", READ_CHECKS);
 
 interface FailingEngine {
-  /** Calls `listener` when the engine fails, unless the returned function was called before. */
+  /** Calls `listener` if the engine fails. Returns a function that unsubscribes. */
   onFailure(listener: (reason: EngineError) => void): () => void;
 }
 
 /**
- * What every client shares: the derived reads, the short names and the store's own operations, all
- * over a few primitives, so that the embedded and the remote client cannot come to differ in them.
+ * Base class of all clients. It builds the derived reads, shorthands and store operations on a few
+ * primitives, so that embedded and remote clients behave the same.
  *
- * A subclass may override `get` where it has a shorter way than a `getMulti` of one key.
+ * A subclass may override `get` if it has a faster path than a single-key `getMulti`.
  * @internal
  */
 export abstract class AbstractKvClient implements EngineClient, KvPort, WritePort {
@@ -85,16 +85,16 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
   abstract openSession(options?: SessionOptions): Promise<ClientSession>;
 
   /**
-   * The clock that `client` lives by, for what is built on clients: a simulated one goes by the time
-   * of its simulation, and so must its pauses and deadlines.
+   * Returns the clock of `client`. Code built on a client must use this clock for delays and
+   * deadlines, so that it also works in simulated time.
    */
   static clockOf(client: object): Clock {
     return client instanceof AbstractKvClient ? client.clock : systemClock;
   }
 
   /**
-   * Makes the leases of `client` end as soon as an engine in this process fails, since they cannot be renewed
-   * then. Another client stands for its own engine, if it has one.
+   * Ends the leases of `client` as soon as the embedded engine fails, since they can no longer be
+   * renewed. If `engine` is another client, that client's engine (if any) is used.
    */
   static endLeasesWith(client: AbstractKvClient, engine: FailingEngine | AbstractKvClient): void {
     client.#engine = engine instanceof AbstractKvClient ? engine.#engine : engine;
@@ -131,7 +131,7 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
     return this.get(key, { ...options, consistency: "eventual" });
   }
 
-  /** The same as `close`. */
+  /** Equivalent to `close`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
@@ -140,7 +140,7 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
     checkRange(given);
     const options = given ?? {};
     const query = rangeQuery(selection, options);
-    return rangeAnswer(query, await this.query(query, options));
+    return toRangeResult(query, await this.query(query, options));
   }
 
   async *pages(selection: KeySelection, given?: RangeOptions): AsyncGenerator<KeyRange, undefined> {
@@ -154,11 +154,11 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
       );
     }
     if ((options.orderBy ?? "key") !== "key") {
-      const message = `pages are always in the order of the keys, not by ${options.orderBy}; use range`;
+      const message = `pages can only be ordered by key, not by ${options.orderBy}; use range`;
       throw new EngineError("INVALID_REQUEST", message);
     }
     while (query !== undefined) {
-      const page = rangeAnswer(query, await this.query(query, options));
+      const page = toRangeResult(query, await this.query(query, options));
       yield page;
       query = nextPage(query, page);
     }
@@ -172,7 +172,7 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
     checkDeleteRange(options);
     const { detail } = await this.execute({ kind: "deleteRange", ...spanOf(selection) }, options);
     if (detail?.kind === "deleted") return detail.deleted;
-    throw new EngineError("INVALID_RESPONSE", "a delete was answered without a count", {
+    throw new EngineError("INVALID_RESPONSE", "deleteRange response has no count", {
       outcome: "unknown",
     });
   }
@@ -180,7 +180,7 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
   async compact(revision: number, options?: CallOptions): Promise<void> {
     checkCompact(options);
     if (!Number.isSafeInteger(revision) || revision < 1) {
-      const what = `the revision must be an integer, 1 or more, got ${revision}`;
+      const what = `revision must be an integer, 1 or more, got ${revision}`;
       throw new EngineError("INVALID_REQUEST", what);
     }
     await this.execute({ kind: "compact", revision }, options);
@@ -190,11 +190,11 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
     checkGrantLease(options);
     const { id = 0, keepAlive = true, ...bounds } = options ?? {};
     if (!Number.isSafeInteger(ttlMs) || ttlMs < 1) {
-      const what = `ttlMs must be an integer of milliseconds, 1 or more, got ${ttlMs}`;
+      const what = `ttlMs must be an integer, 1 or more, got ${ttlMs}`;
       throw new EngineError("INVALID_REQUEST", what);
     }
     if (this.#leases.size >= leasesMax) {
-      const what = `${leasesMax} leases are open in this client; revoke some`;
+      const what = `this client already has ${leasesMax} open leases; revoke some first`;
       throw new EngineError("RATE_LIMITED", what);
     }
     const { clock } = this;
@@ -202,7 +202,7 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
     const command = { kind: "leaseGrant", id, ttlMs, session: false } as const;
     const { detail } = await this.execute(command, bounds);
     if (detail?.kind !== "lease") {
-      throw new EngineError("INVALID_RESPONSE", "a grant was answered without a lease", {
+      throw new EngineError("INVALID_RESPONSE", "lease grant response has no lease", {
         outcome: "unknown",
       });
     }
@@ -232,18 +232,23 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
     checkLeases(options);
     const result = await this.query({ kind: "leaseList" }, options);
     if (result.kind === "leases") return result.ids;
-    throw new EngineError("INVALID_RESPONSE", "the answer to a list of leases is of another kind");
+    throw new EngineError("INVALID_RESPONSE", "unexpected response type for a lease list request");
   }
 
-  /** To be called when the client closes: leases and sessions are kept no longer. */
+  /** Stops renewing all leases and sessions. Call this when the client closes. */
   protected endLeases(): void {
     for (const session of [...this.sessions]) session.abandon();
     for (const lease of [...this.#leases]) {
-      lease.end(new EngineError("CLOSED", `the client of lease ${lease.id} was closed`));
+      lease.end(
+        new EngineError(
+          "CLOSED",
+          `lease ${lease.id} is no longer renewed because its client was closed`,
+        ),
+      );
     }
   }
 
-  /** The put of a key that ends with a lease, for clients that do not encode it by themselves. */
+  /** Puts a key with a lease, for clients that do not encode such puts themselves. */
   protected async putWithLease(
     key: Bytes,
     value: Bytes,
@@ -265,5 +270,5 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
   }
 }
 
-/** Leases that one client keeps at the same time. */
+/** Maximum number of open leases per client. */
 const leasesMax = 10_000;

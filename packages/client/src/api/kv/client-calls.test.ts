@@ -4,6 +4,6 @@ import { CLIENT_CALLS } from "./client-calls.js";
 it.each([
   { options: { consistency: "strong" }, field: "consistency" },
   { options: { consistency: "eventual", timeoutMs: "5" }, field: "timeoutMs" },
-])("refuses a get with a wrong $field", ({ options, field }) => {
+])("rejects a get with an invalid $field", ({ options, field }) => {
   expect(() => CLIENT_CALLS.get(options as never)).toThrow(`get: ${field} must be`);
 });

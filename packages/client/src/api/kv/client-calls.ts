@@ -11,8 +11,11 @@ import { WATCH_CHECKS, type WatchOptions } from "../watch-types.js";
 
 const checkGet = declareOptions<ReadOptions>("get", READ_CHECKS);
 
-/** Whether the options name a known level and nothing else. The full check would add a tenth to a read from memory. */
-function isLevelAlone(options: ReadOptions | undefined): boolean {
+/**
+ * Whether the options hold only a valid `consistency`. This fast path skips the full check, which
+ * would add 10% to an in-memory read.
+ */
+function hasOnlyConsistency(options: ReadOptions | undefined): boolean {
   const level = options?.consistency;
   if (level !== "linearizable" && level !== "lease" && level !== "eventual") return false;
   for (const field in options) if (field !== "consistency") return false;
@@ -20,12 +23,12 @@ function isLevelAlone(options: ReadOptions | undefined): boolean {
 }
 
 /**
- * What those calls take that each client carries out in its own way.
+ * Argument checks for the methods that each client implements itself.
  * @internal
  */
 export const CLIENT_CALLS = {
   get: (options: ReadOptions | undefined): void => {
-    if (!isLevelAlone(options)) checkGet(options);
+    if (!hasOnlyConsistency(options)) checkGet(options);
   },
   keys: declareCall("getMulti", { keys: isArray }),
   getMulti: declareOptions<ReadOptions>("getMulti", READ_CHECKS),

@@ -20,7 +20,7 @@ import { isLease, leaseIdOf } from "./lease.js";
 import { checkKeepLease, checkTtl } from "./ttl.js";
 
 /**
- * What `put` takes, whoever carries it out.
+ * Checks the options of `put` for all clients.
  * @internal
  */
 export const checkPut = declareOptions<PutOptions>("put", {
@@ -33,16 +33,16 @@ const checkDelete = declareOptions<CallOptions>("delete", CALL_CHECKS);
 const checkCompareAndSwap = declareOptions<CallOptions>("compareAndSwap", CALL_CHECKS);
 
 /**
- * The writes of every client that carries them as bytes: encoded once, before the call returns, so
- * that callers may change their arrays right away.
+ * Base class for clients that send writes as bytes. Each write is encoded once, synchronously, so
+ * callers can reuse their arrays immediately.
  * @internal
  */
 export abstract class EncodingClient extends AbstractKvClient {
   protected readonly slab = new Slab();
 
   /**
-   * Carries out one encoded `WriteCommand`, whose bytes nobody changes any more, and resolves with
-   * what `finish` makes of the outcome. Never throws.
+   * Executes an encoded `WriteCommand` and resolves to `finish(outcome)`. The bytes must not be
+   * modified afterwards. Never throws synchronously.
    */
   abstract write<T>(
     command: Uint8Array,
@@ -50,7 +50,7 @@ export abstract class EncodingClient extends AbstractKvClient {
     options?: CallOptions,
   ): Promise<T>;
 
-  /** As `EngineClient.put`. */
+  /** See `EngineClient.put`. */
   put(key: Bytes, value: Bytes, options?: PutOptions): Promise<PutResult> {
     let command: Uint8Array;
     try {
@@ -67,7 +67,7 @@ export abstract class EncodingClient extends AbstractKvClient {
     return this.write(command, putResult, options);
   }
 
-  /** As `EngineClient.delete`. */
+  /** See `EngineClient.delete`. */
   delete(key: Bytes, options?: CallOptions): Promise<boolean> {
     return this.#encoded(
       () => {
@@ -79,7 +79,7 @@ export abstract class EncodingClient extends AbstractKvClient {
     );
   }
 
-  /** As `EngineClient.compareAndSwap`. */
+  /** See `EngineClient.compareAndSwap`. */
   compareAndSwap(
     key: Bytes,
     expected: Bytes | undefined,
@@ -123,7 +123,7 @@ export abstract class EncodingClient extends AbstractKvClient {
   }
 }
 
-/** What cannot be encoded is the caller's to know. */
+/** Converts a `CodecError` to `INVALID_REQUEST`, since it is caused by the caller's arguments. */
 export function encodingFailure(error: unknown): unknown {
   if (!(error instanceof CodecError)) return error;
   return new EngineError("INVALID_REQUEST", error.message, { cause: error });

@@ -7,24 +7,20 @@ import type { GrantOptions, Lease, LeaseStatus, TimeToLiveOptions } from "./leas
 import type { KeyRange, RangeOptions } from "./range.js";
 import type { Txn } from "./txn.js";
 
-/**
- * What the store can do beyond single keys: ranges, older revisions, transactions, leases and
- * watches.
- */
+/** Operations beyond single keys: ranges, historical reads, transactions, leases and watches. */
 export interface KvOperations {
   /**
-   * Reads the selected keys with their revisions and leases, as they are now or as of an older
-   * revision.
+   * Reads the selected keys with their revisions and leases, at the current or an earlier revision.
    *
-   * @throws EngineError `COMPACTED` if the revision is no longer kept, `INVALID_REQUEST` if it does
-   *   not exist yet
+   * @throws EngineError `COMPACTED` if the revision has been compacted, `INVALID_REQUEST` if it
+   *   does not exist yet
    * @example
    * const { entries, count } = await client.range({ prefix: "config/" }, { limit: 10 });
    */
   range(selection: KeySelection, options?: RangeOptions): Promise<KeyRange>;
   /**
-   * Reads a large range in pages of `limit` keys, or of as many as fit into an answer. All pages
-   * show the same revision. Each page is a call with its own deadline.
+   * Reads a large range in pages of `limit` keys, or as many as fit in one response. All pages are
+   * read at the same revision. Each page is a separate call with its own timeout.
    *
    * @example
    * for await (const { entries } of client.pages({ prefix: "user/" }, { limit: 500 })) index(entries);
@@ -32,7 +28,7 @@ export interface KvOperations {
   pages(selection: KeySelection, options?: RangeOptions): AsyncGenerator<KeyRange, undefined>;
   /** Starts a transaction. */
   txn(): Txn;
-  /** Deletes the selected keys at a single revision. Resolves to their number. */
+  /** Deletes the selected keys atomically. Resolves to the number of keys deleted. */
   deleteRange(selection: KeySelection, options?: CallOptions): Promise<number>;
   /**
    * Discards the history before `revision`, which becomes the oldest revision that can be read and
@@ -40,32 +36,32 @@ export interface KvOperations {
    */
   compact(revision: number, options?: CallOptions): Promise<void>;
   /**
-   * Creates a lease of `ttlMs` milliseconds. Keys that are put with it are deleted when it ends.
-   * The client renews it until you revoke it or close the client. If the outcome of this call is
-   * unknown, a lease may be left that ends by itself.
+   * Creates a lease with a TTL of `ttlMs` milliseconds. Keys attached to the lease are deleted when
+   * it ends. The client renews it until you revoke it or close the client. If this call's outcome
+   * is unknown, it may leave behind a lease that expires on its own.
    */
   grantLease(ttlMs: number, options?: GrantOptions): Promise<Lease>;
-  /** Returns the state of any lease, or `undefined` if it does not exist. */
+  /** Returns the status of the lease with this id, or `undefined` if it does not exist. */
   leaseTimeToLive(id: number, options?: TimeToLiveOptions): Promise<LeaseStatus | undefined>;
-  /** The ids of all leases. */
+  /** Returns the ids of all leases. */
   leases(options?: ReadOptions): Promise<readonly number[]>;
   /**
-   * Opens a session, in which every write is applied exactly once: if an answer gets lost, the
-   * client asks again instead of rejecting with `OUTCOME_UNKNOWN`. It stays open until you close
-   * it. If the outcome of this call is unknown, a session may be left that ends by itself.
+   * Opens a session in which every write is applied exactly once. If a response is lost, the client
+   * retries instead of rejecting with `OUTCOME_UNKNOWN`. The session stays open until you close it.
+   * If this call's outcome is unknown, it may leave behind a session that expires on its own.
    *
-   * @throws EngineError `INVALID_REQUEST`, `RATE_LIMITED` if the client has 1,000 sessions,
-   *   `CLUSTER_UNAVAILABLE`, and whatever else a write rejects with
+   * @throws EngineError `INVALID_REQUEST`, `RATE_LIMITED` if the client already has 1,000 sessions,
+   *   `CLUSTER_UNAVAILABLE`, or any other write error
    * @example
    * await using session = await client.openSession({ ttlMs: 30_000 });
    * const isMine = await session.compareAndSwap("seat/12", "free", "me"); // true once, or false
    */
   openSession(options?: SessionOptions): Promise<ClientSession>;
   /**
-   * Reports the changes of the selected keys, from now on or from an older revision on.
+   * Watches the selected keys for changes, starting now or at an earlier revision.
    *
-   * @throws EngineError `CLOSED`, `INVALID_REQUEST` and `RATE_LIMITED` at once; later errors come
-   *   from `Watch.next`
+   * @throws EngineError `CLOSED`, `INVALID_REQUEST` or `RATE_LIMITED` immediately. Later errors are
+   *   thrown by `Watch.next`.
    * @example
    * for await (const { events } of client.watch({ prefix: "config/" }, { signal })) {
    *   for (const event of events) if (event.kind === "put") apply(event.record);

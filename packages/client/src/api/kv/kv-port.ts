@@ -2,19 +2,19 @@ import type { CommandResult, KvCommand, KvQuery, KvQueryResult } from "@d-engine
 import type { CallOptions, ReadOptions } from "../client-types.js";
 
 /**
- * What a command did.
+ * The outcome of a command.
  * @internal
  */
 export interface KvOutcome {
   readonly succeeded: boolean;
-  /** The store revision after it. */
+  /** The store revision after the command. */
   readonly revision: number;
-  /** What there is to say of this kind of command beyond that. */
+  /** The command-specific result, if any. */
   readonly detail: CommandResult | undefined;
 }
 
 /**
- * What any write did.
+ * The outcome of a write of any kind.
  * @internal
  */
 export interface KvWriteOutcome extends KvOutcome {
@@ -23,21 +23,21 @@ export interface KvWriteOutcome extends KvOutcome {
 }
 
 /**
- * The store's own commands and queries as values: what the typed operations stand on.
+ * The low-level command and query interface that the typed operations are built on.
  * @internal
  */
 export interface KvPort {
-  /** Carries one command out: a write, in every respect. Its bytes are not changed meanwhile. */
+  /** Executes a command as a write. Its bytes must not be modified until the call settles. */
   execute(command: KvCommand, options?: CallOptions): Promise<KvOutcome>;
-  /** Asks one node. Bytes of the result may be views of the answer. */
+  /** Runs a query on one node. Byte arrays in the result may be views into the response. */
   query(query: KvQuery, options?: ReadOptions): Promise<KvQueryResult>;
 }
 
-/** Any write as bytes: what sessions stand on. */
+/** The interface for encoded writes that sessions are built on. */
 export interface WritePort {
   /**
-   * Carries out one encoded `WriteCommand`, whose bytes nobody changes any more. Sends it again only
-   * where it surely had no effect.
+   * Executes an encoded `WriteCommand`, retrying only attempts that definitely had no effect. The
+   * bytes must not be modified afterwards.
    */
   carry(command: Uint8Array, options?: CallOptions): Promise<KvWriteOutcome>;
 }

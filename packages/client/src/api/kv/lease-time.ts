@@ -1,17 +1,19 @@
 import { type Clock, ClockWatch, type Timer } from "@d-engine/core";
 
-/** How often it is looked whether the machine has slept, while somebody wants to know. */
-const lookEveryMs = 250;
-/** A smaller difference between the clocks is not told from the correction of one of them. */
+/** How often to check for a system suspend while there are listeners. */
+const pollIntervalMs = 250;
+/** Smaller clock jumps cannot be distinguished from ordinary clock corrections. */
 const sleepMsMin = 100;
 
-const ofClock = new WeakMap<Clock, LeaseTime>();
+const byClock = new WeakMap<Clock, LeaseTime>();
 
 /**
- * The time of a clock and of the sleep of its machine: what the cluster has seen pass. A monotonic clock may
- * stand still while the machine is suspended, and whoever went by it would believe in a lease that
- * is another's by now. Sleep shows in the wall clock, which is set right when the machine wakes; one that
- * somebody sets ahead counts as sleep, too, and so ends leases early, never late.
+ * Monotonic time plus time spent in system suspend, which approximates the time that has passed for
+ * the cluster. A monotonic clock may stop during suspend, so a holder relying on it could keep
+ * trusting an expired lease.
+ *
+ * A suspend is detected as a forward jump of the wall clock. Setting the clock ahead counts too,
+ * which can only end leases early, never late.
  * @internal
  */
 export class LeaseTime {
@@ -26,14 +28,14 @@ export class LeaseTime {
     this.#watch = new ClockWatch(clock, sleepMsMin);
   }
 
-  /** The same for all that go by one clock. */
+  /** Returns the shared instance for `clock`. */
   static of(clock: Clock): LeaseTime {
-    const known = ofClock.get(clock) ?? new LeaseTime(clock);
-    ofClock.set(clock, known);
+    const known = byClock.get(clock) ?? new LeaseTime(clock);
+    byClock.set(clock, known);
     return known;
   }
 
-  /** Milliseconds, which never go back. */
+  /** Returns the time in milliseconds. Never decreases. */
   nowMs(): number {
     const jumpMs = this.#watch.jumpMs();
     if (jumpMs > 0) {
@@ -45,12 +47,14 @@ export class LeaseTime {
     return this.#clock.nowMs() + this.#sleptMs;
   }
 
-  /** Calls `listener` soon after each sleep; the returned function takes that back. */
+  /**
+   * Calls `listener` shortly after each resume from suspend. Returns a function that unsubscribes.
+   */
   onWake(listener: () => void): () => void {
-    // What went before is nothing that it would have to be told.
+    // Consume any earlier clock jump, which does not concern the new listener.
     this.nowMs();
     this.#listeners.add(listener);
-    this.#timer ??= this.#clock.setTimer(lookEveryMs, () => this.#look());
+    this.#timer ??= this.#clock.setTimer(pollIntervalMs, () => this.#poll());
     return () => {
       this.#listeners.delete(listener);
       if (this.#listeners.size > 0) return;
@@ -59,8 +63,8 @@ export class LeaseTime {
     };
   }
 
-  #look(): void {
-    this.#timer = this.#clock.setTimer(lookEveryMs, () => this.#look());
+  #poll(): void {
+    this.#timer = this.#clock.setTimer(pollIntervalMs, () => this.#poll());
     this.nowMs();
   }
 }

@@ -6,21 +6,21 @@ import type { KvPort } from "./kv-port.js";
 import { LeaseTime } from "./lease-time.js";
 import { RELEASE_TIMEOUT_MS } from "./release.js";
 
-/** The state of a lease. */
+/** The status of a lease. */
 export interface LeaseStatus {
   readonly id: number;
-  /** How many milliseconds the lease lives after each renewal. */
+  /** The lease's TTL in milliseconds, counted from each renewal. */
   readonly ttlMs: number;
-  /** How many milliseconds are left, by the time of the cluster. */
+  /** The remaining TTL in milliseconds of cluster time. */
   readonly remainingMs: number;
-  /** The keys of the lease. Empty unless you asked for them. */
+  /** The keys attached to the lease. Empty unless requested with the `keys` option. */
   readonly keys: readonly Uint8Array[];
 }
 
-/** Options of `grantLease`. */
+/** Options for `grantLease`. */
 export interface GrantOptions extends CallOptions {
   /**
-   * The id of the new lease. Rejects with `LEASE_EXISTS` if it is taken.
+   * The id for the new lease. The call rejects with `LEASE_EXISTS` if the id is in use.
    * @defaultValue chosen by the store
    */
   readonly id?: number;
@@ -31,10 +31,10 @@ export interface GrantOptions extends CallOptions {
   readonly keepAlive?: boolean;
 }
 
-/** Options of `timeToLive`. */
+/** Options for `timeToLive`. */
 export interface TimeToLiveOptions extends ReadOptions {
   /**
-   * Whether to list the keys, too.
+   * Whether to also list the attached keys.
    * @defaultValue false
    */
   readonly keys?: boolean;
@@ -52,34 +52,34 @@ const checkTimeToLive = declareOptions<TimeToLiveOptions>("leaseTimeToLive", {
 });
 const checkRevoke = declareOptions<CallOptions>("revoke", CALL_CHECKS);
 
-/** Ends of a lease that nobody renews come this much of its time too early, for its holder. */
-const safetyShare = 0.1;
-/** The signal comes this much of the time before that, so that the work can end in time. */
-const warningShare = 0.02;
-/** A lease is renewed after this share of its time, */
-const renewShare = 1 / 3;
-/** and a renewal that failed is repeated after this one. */
-const repeatShare = 1 / 20;
+/** The holder treats an unrenewed lease as expired this fraction of the TTL early. */
+const safetyFraction = 0.1;
+/** `lost` aborts this fraction of the TTL before the deadline, so that work can stop in time. */
+const warningFraction = 0.02;
+/** A lease is renewed after this fraction of its TTL. */
+const renewFraction = 1 / 3;
+/** A failed renewal is retried after this fraction of the TTL. */
+const retryFraction = 1 / 20;
 
 export interface LeaseSetup {
   readonly port: KvPort;
   readonly clock: Clock;
   readonly id: number;
   readonly ttlMs: number;
-  /** When the grant was sent, by the `LeaseTime` of the clock. */
+  /** When the grant request was sent, according to `LeaseTime`. */
   readonly sentMs: number;
   readonly keepAlive: boolean;
-  /** It needs no keeping any more. */
+  /** Called once the client stops renewing the lease. */
   readonly onEnd: (lease: Lease) => void;
 }
 
 /**
- * A lease that this client keeps alive. Keys that are put with it are deleted when it ends, because
- * it was revoked or not renewed for `ttlMs`.
+ * A lease that this client keeps alive. Keys attached to it are deleted when it is revoked or goes
+ * `ttlMs` without a renewal.
  *
- * The holder gives it up a tenth of `ttlMs` early, counted from when the last successful renewal
- * was *sent*, by its own clock and including the time in which its machine slept. So neither delays
- * nor other clocks can make it believe in the lease for too long (rule R18).
+ * The client considers the lease lost after 90% of `ttlMs`, measured from when the last successful
+ * renewal was *sent*. It uses its own clock and counts time spent in system suspend, so neither
+ * network delays nor clock skew can make it trust the lease for too long.
  *
  * @example
  * await using lease = await client.grantLease(10_000);
@@ -103,27 +103,27 @@ export class Lease implements AsyncDisposable {
     this.ttlMs = setup.ttlMs;
     this.#time = LeaseTime.of(setup.clock);
     this.#deadlineMs = this.#deadlineOf(setup.sentMs);
-    this.#forgetWake = this.#time.onWake(() => this.#woke());
-    this.#setEnd();
-    if (setup.keepAlive) this.#renewAfter(this.ttlMs * renewShare);
+    this.#forgetWake = this.#time.onWake(() => this.#onWake());
+    this.#scheduleExpiry();
+    if (setup.keepAlive) this.#renewAfter(this.ttlMs * renewFraction);
   }
 
   /**
-   * Aborts shortly before the lease may end, or as soon as this process runs again if it was
-   * frozen. The reason says why.
+   * Aborts shortly before the lease could expire or, if the process was frozen, as soon as it
+   * resumes. The abort reason gives the cause.
    */
   get lost(): AbortSignal {
     return this.#lost.signal;
   }
 
-  /** Whether the lease is certainly held at this moment. */
+  /** Whether the lease is guaranteed to be held right now. */
   get isHeld(): boolean {
     return !this.#lost.signal.aborted && this.#time.nowMs() < this.#deadlineMs;
   }
 
   /**
-   * Throws `LEASE_NOT_FOUND` unless the lease is certainly held. This works even before `lost` had
-   * a chance to abort.
+   * Throws `LEASE_NOT_FOUND` unless the lease is guaranteed to be held. Works even if `lost` has
+   * not fired yet.
    */
   assertHeld(): void {
     if (this.isHeld) return;
@@ -131,12 +131,14 @@ export class Lease implements AsyncDisposable {
     throw this.#lost.signal.reason;
   }
 
-  /** Asks the cluster for the state of the lease, which is `undefined` if it has ended. */
+  /**
+   * Fetches the lease's status from the cluster. Resolves to `undefined` if the lease has ended.
+   */
   timeToLive(options?: TimeToLiveOptions): Promise<LeaseStatus | undefined> {
     return timeToLive(this.#setup.port, this.id, options);
   }
 
-  /** Ends the lease and deletes its keys. Also resolves if it had ended before. */
+  /** Revokes the lease and deletes its keys. Succeeds even if the lease has already ended. */
   async revoke(options?: CallOptions): Promise<void> {
     checkRevoke(options);
     this.end(new EngineError("LEASE_NOT_FOUND", `lease ${this.id} was revoked by its holder`));
@@ -148,30 +150,30 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * Like `revoke`, but gives up after a second or two and never rejects. The lease then ends by
-   * itself.
+   * Like `revoke`, but times out after 1.5 seconds and never rejects. If revoking fails, the lease
+   * expires on its own.
    */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.revoke({ timeoutMs: RELEASE_TIMEOUT_MS }).catch(() => undefined);
   }
 
-  /** Keeps it no longer; it ends by itself. */
+  /** Stops renewing the lease and lets it expire. */
   end(reason: EngineError): void {
     this.#lose(reason);
   }
 
-  #setEnd(): void {
+  #scheduleExpiry(): void {
     this.#endTimer?.cancel();
-    const warnedMs = this.#deadlineMs - this.ttlMs * warningShare;
+    const warnedMs = this.#deadlineMs - this.ttlMs * warningFraction;
     const delayMs = Math.max(0, warnedMs - this.#time.nowMs());
     this.#endTimer = this.#setup.clock.setTimer(delayMs, () => this.#lose(this.#expired()));
   }
 
-  /** Its timers stood still while the machine slept. */
-  #woke(): void {
+  /** Handles a resume from system suspend, during which the lease's timers did not advance. */
+  #onWake(): void {
     if (!this.isHeld) this.#lose(this.#expired());
     if (this.#lost.signal.aborted) return;
-    this.#setEnd();
+    this.#scheduleExpiry();
     if (this.#renewTimer === undefined) return;
     this.#renewTimer.cancel();
     void this.#renew();
@@ -183,33 +185,33 @@ export class Lease implements AsyncDisposable {
 
   async #renew(): Promise<void> {
     this.#renewTimer = undefined;
-    // After a stall this may run before the timer of the end.
+    // After a stall, this may run before the expiry timer.
     if (!this.isHeld) this.#lose(this.#expired());
     if (this.#lost.signal.aborted) return;
     const { port } = this.#setup;
     const sentMs = this.#time.nowMs();
-    // No renewal takes longer than the time between two: another attempt may find a better node.
-    const timeoutMs = Math.max(1, this.ttlMs * renewShare);
+    // Time out after one renewal interval, because a retry may reach a healthier node.
+    const timeoutMs = Math.max(1, this.ttlMs * renewFraction);
     const signal = this.#lost.signal;
     try {
       await port.execute({ kind: "leaseKeepAlive", id: this.id }, { timeoutMs, signal });
       this.#renewed(sentMs);
     } catch (error) {
       if (isEngineError(error, "LEASE_NOT_FOUND")) this.#lose(error);
-      if (!this.#lost.signal.aborted) this.#renewAfter(this.ttlMs * repeatShare);
+      if (!this.#lost.signal.aborted) this.#renewAfter(this.ttlMs * retryFraction);
     }
   }
 
   #renewed(sentMs: number): void {
     if (this.#lost.signal.aborted) return;
-    // The answer may have waited out a stall: what was lost meanwhile stays lost.
+    // The response may have been delayed by a stall. A lease that expired meanwhile stays lost.
     this.#deadlineMs = this.#deadlineOf(sentMs);
     if (!this.isHeld) {
       this.#lose(this.#expired());
       return;
     }
-    this.#setEnd();
-    const nextMs = sentMs + this.ttlMs * renewShare - this.#time.nowMs();
+    this.#scheduleExpiry();
+    const nextMs = sentMs + this.ttlMs * renewFraction - this.#time.nowMs();
     this.#renewAfter(Math.max(0, nextMs));
   }
 
@@ -223,36 +225,36 @@ export class Lease implements AsyncDisposable {
   }
 
   #deadlineOf(sentMs: number): number {
-    return sentMs + this.ttlMs * (1 - safetyShare);
+    return sentMs + this.ttlMs * (1 - safetyFraction);
   }
 
   #expired(): EngineError {
-    const why = `lease ${this.id} was not renewed in time; somebody else may own what it protects by now`;
+    const why = `lease ${this.id} was not renewed in time; another client may now own what it protects`;
     return new EngineError("LEASE_NOT_FOUND", why);
   }
 }
 
-/** What a put may name as its lease. */
+/** Accepts a `Lease` or a lease id. */
 export const isLease = checkOf("a lease or its id", (value) => {
-  // Not `instanceof`: a program may have two copies of this package.
+  // Avoid `instanceof`, because a program may load two copies of this package.
   return typeof value === "number" || (typeof value === "object" && "assertHeld" in (value ?? {}));
 });
 
 /**
- * The lease that a put names. Throws `INVALID_REQUEST` where the key has a time to live too, and
- * `LEASE_NOT_FOUND` for a lease that may not be held any more.
+ * Returns the lease id for a put. Throws `INVALID_REQUEST` if `ttlMs` is also set, and
+ * `LEASE_NOT_FOUND` if the lease may have expired.
  */
 export function leaseIdOf(lease: Lease | number, ttlMs: number | undefined): number {
   if (ttlMs !== undefined) {
-    throw new EngineError("INVALID_REQUEST", "give a key either a lease or ttlMs, not both");
+    throw new EngineError("INVALID_REQUEST", "lease and ttlMs cannot be combined");
   }
   if (typeof lease !== "object") return lease;
-  // After a stall the local clock knows that it is too late before anybody else does (R18).
+  // After a stall, the local clock detects expiry before the cluster does (rule: lock-fencing).
   lease.assertHeld();
   return lease.id;
 }
 
-/** What the cluster knows of a lease; `undefined` when there is none of this id. */
+/** Fetches the status of a lease, or `undefined` if it does not exist. */
 export async function timeToLive(
   port: KvPort,
   id: number,
@@ -261,15 +263,12 @@ export async function timeToLive(
   checkTimeToLive(given);
   const { keys = false, ...options } = given ?? {};
   if (!Number.isSafeInteger(id) || id < 1) {
-    const what = `the id of a lease is an integer, 1 or more, got ${id}`;
+    const what = `lease id must be an integer, 1 or more, got ${id}`;
     throw new EngineError("INVALID_REQUEST", what);
   }
   const result = await port.query({ kind: "leaseTimeToLive", id, keys }, options);
   if (result.kind !== "lease") {
-    throw new EngineError(
-      "INVALID_RESPONSE",
-      "the answer to a call about a lease is of another kind",
-    );
+    throw new EngineError("INVALID_RESPONSE", "unexpected response type for a lease TTL request");
   }
   if (result.ttlMs === 0) return undefined;
   const { ttlMs, remainingMs } = result;

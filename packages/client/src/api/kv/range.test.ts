@@ -1,11 +1,11 @@
 import { describe, expect, it } from "vitest";
-import { type RangeOptions, rangeAnswer, rangeQuery } from "./range.js";
+import { type RangeOptions, rangeQuery, toRangeResult } from "./range.js";
 
 const prefix = { prefix: "a/" };
 const answer = { kind: "range", entries: [], count: 3, more: false, revision: 7 } as const;
 
 describe("rangeQuery", () => {
-  it("asks older nodes for nothing that they do not know, unless it is wanted", () => {
+  it("omits the selection field, which older nodes do not support, unless it is needed", () => {
     expect(rangeQuery(prefix, { limit: 2, orderBy: "key" })).not.toHaveProperty("selection");
     const options = { orderBy: "createRevision", maxCreateRevision: 0 } as const;
     expect(rangeQuery(prefix, options).selection).toEqual({
@@ -19,19 +19,19 @@ describe("rangeQuery", () => {
   });
 
   it.each([
-    { name: "an order that is none", options: { orderBy: "size" } as unknown as RangeOptions },
-    { name: "a bound below 0", options: { minCreateRevision: -1 } },
-    { name: "a bound that is no revision", options: { maxModRevision: 1.5 } },
-  ])("refuses $name", ({ options }) => {
-    expect(() => rangeQuery(prefix, options)).toThrow(/must be an integer|is one of/);
+    { name: "an unknown sort order", options: { orderBy: "size" } as unknown as RangeOptions },
+    { name: "a negative revision filter", options: { minCreateRevision: -1 } },
+    { name: "a fractional revision filter", options: { maxModRevision: 1.5 } },
+  ])("rejects $name", ({ options }) => {
+    expect(() => rangeQuery(prefix, options)).toThrow(/must be an integer|must be one of/);
   });
 });
 
-describe("rangeAnswer", () => {
-  it("is no answer when a node has passed over the order or the bounds", () => {
+describe("toRangeResult", () => {
+  it("throws if the node ignored the sort order or revision filters", () => {
     const query = rangeQuery(prefix, { minModRevision: 5 });
-    expect(() => rangeAnswer(query, answer)).toThrow(/upgrade it/);
-    expect(rangeAnswer(query, { ...answer, selected: true })).toMatchObject({ count: 3 });
-    expect(rangeAnswer(rangeQuery(prefix), answer)).toMatchObject({ revision: 7 });
+    expect(() => toRangeResult(query, answer)).toThrow(/upgrade it/);
+    expect(toRangeResult(query, { ...answer, selected: true })).toMatchObject({ count: 3 });
+    expect(toRangeResult(rangeQuery(prefix), answer)).toMatchObject({ revision: 7 });
   });
 });

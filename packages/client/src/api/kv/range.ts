@@ -13,17 +13,17 @@ import { type KeySelection, spanOf } from "../key-selection.js";
 import type { KeyRecord } from "../watch-types.js";
 
 /**
- * Which part of the selected keys a range read wants, and what of them.
+ * Options that control which keys and fields a range read returns.
  * @internal
  */
 export interface RangeShape {
   /**
-   * The largest number of keys to return. The answer says whether there are `more`.
-   * @defaultValue as many as fit into an answer
+   * The maximum number of keys to return. `more` in the result says whether any were left out.
+   * @defaultValue as many as fit in one response
    */
   readonly limit?: number;
   /**
-   * The direction in which the keys are sorted.
+   * The sort direction.
    * @defaultValue "ascending"
    */
   readonly order?: "ascending" | "descending";
@@ -33,26 +33,25 @@ export interface RangeShape {
   readonly countOnly?: boolean;
 }
 
-/** Options of `range`. */
+/** Options for `range`. */
 export interface RangeOptions extends RangeShape, ReadOptions {
   /**
-   * Reads the store as it was at this revision. Rejects with `COMPACTED` if that is no longer kept.
-   * @defaultValue the newest revision
+   * Reads the store at this revision. Rejects with `COMPACTED` if the revision has been compacted.
+   * @defaultValue the latest revision
    */
   readonly revision?: number;
   /**
-   * What the result is sorted by, which also decides which keys `limit` leaves out. `pages`
-   * supports only `key`.
+   * The field to sort by. Sorting happens before `limit` is applied. `pages` supports only `key`.
    * @defaultValue "key"
    */
   readonly orderBy?: "key" | "version" | "createRevision" | "modRevision" | "value";
   /**
-   * Only returns keys that were created at this revision or later. The other limits work the same
-   * way.
+   * Returns only keys created at or after this revision. The other revision filters are inclusive
+   * too.
    */
   readonly minCreateRevision?: number;
   readonly maxCreateRevision?: number;
-  /** Only returns keys that were last written at this revision or later. */
+  /** Returns only keys last modified at or after this revision. */
   readonly minModRevision?: number;
   readonly maxModRevision?: number;
 }
@@ -77,25 +76,25 @@ export const checkRange = declareOptions<RangeOptions>("range", {
   maxModRevision: isInteger,
 });
 
-/** The result of a range read, all as of one revision. */
+/** The result of a range read, at a single revision. */
 export interface KeyRange {
   readonly entries: readonly KeyRecord[];
-  /** The number of selected keys, regardless of `limit` and of limits on revisions. */
+  /** The number of keys in the range, ignoring `limit` and revision filters. */
   readonly count: number;
   /** Whether there are more keys than were returned. */
   readonly more: boolean;
-  /** The revision of the result. */
+  /** The revision at which the range was read. */
   readonly revision: number;
 }
 
-/** @throws EngineError `INVALID_REQUEST` for a limit or revision that is none */
+/** @throws EngineError `INVALID_REQUEST` if the limit or revision is invalid */
 export function rangeQuery(
   selection: KeySelection,
   options: RangeOptions = {},
 ): SelectiveRangeQuery {
   const { limit, revision, order = "ascending", keysOnly = false, countOnly = false } = options;
   if (order !== "ascending" && order !== "descending") {
-    throw new EngineError("INVALID_REQUEST", `order is ascending or descending, got ${order}`);
+    throw new EngineError("INVALID_REQUEST", `order must be ascending or descending, got ${order}`);
   }
   return {
     kind: "range",
@@ -117,11 +116,11 @@ const revisionBounds = [
   "maxModRevision",
 ] as const;
 
-/** Nothing where nothing is asked for that older nodes do not know. */
+/** Omits `selection`, which older nodes do not support, unless the options need it. */
 function selectionOf(options: RangeOptions): { readonly selection?: RangeSelection } {
   const { orderBy = "key" } = options;
   if (!orders.includes(orderBy)) {
-    const message = `orderBy is one of ${orders.join(", ")}, got ${orderBy}`;
+    const message = `orderBy must be one of ${orders.join(", ")}, got ${orderBy}`;
     throw new EngineError("INVALID_REQUEST", message);
   }
   const given = revisionBounds.filter((name) => options[name] !== undefined);
@@ -135,7 +134,7 @@ function notNegative(given: unknown, name: string): number {
   throw new EngineError("INVALID_REQUEST", `${name} must be an integer, 0 or more, got ${given}`);
 }
 
-/** A number of its own sense, or 0 for none. */
+/** Validates a positive integer. Returns 0 if it is omitted. */
 function atLeastOne(given: number | undefined, name: string): number {
   if (given === undefined) return 0;
   if (Number.isSafeInteger(given) && given >= 1) return given;
@@ -143,21 +142,20 @@ function atLeastOne(given: number | undefined, name: string): number {
 }
 
 /**
- * The answer to `query`.
+ * Converts the response to `query` into a `KeyRange`.
  *
- * @throws EngineError `UNIMPLEMENTED` when a node of an older version has passed over what was asked for
+ * @throws EngineError `UNIMPLEMENTED` if an older node ignored the sort order or revision filters
  */
-export function rangeAnswer(query: SelectiveRangeQuery, result: KvQueryResult): KeyRange {
+export function toRangeResult(query: SelectiveRangeQuery, result: KvQueryResult): KeyRange {
   if (result.kind !== "range") {
-    throw new EngineError("INVALID_RESPONSE", "the answer to a range read is of another kind");
+    throw new EngineError("INVALID_RESPONSE", "unexpected response type for a range request");
   }
   if (query.selection === undefined || result.selected) return keyRangeOf(result);
-  const message =
-    "the node that answered does not support orderBy and bounds of revisions yet; upgrade it";
+  const message = "the responding node does not support orderBy or revision filters; upgrade it";
   throw new EngineError("UNIMPLEMENTED", message);
 }
 
-/** What was read, in bytes that belong to the caller. */
+/** Copies a range result, so that the caller owns its bytes. */
 export function keyRangeOf({ entries, count, more, revision }: RangeResult): KeyRange {
   return { entries: entries.map(recordOf), count, more, revision };
 }
@@ -166,9 +164,7 @@ function recordOf(pair: KvPair): KeyRecord {
   return { ...pair, key: new Uint8Array(pair.key), value: new Uint8Array(pair.value) };
 }
 
-/**
- * The question for what follows `page`, on the revision of that; `undefined` when nothing does.
- */
+/** Returns the query for the next page at the same revision, or `undefined` after the last page. */
 export function nextPage(
   query: SelectiveRangeQuery,
   page: KeyRange,
@@ -177,7 +173,7 @@ export function nextPage(
   if (!page.more || last === undefined) return undefined;
   const { revision } = page;
   if (query.descending) return { ...query, rangeEnd: last.key, revision };
-  const key = new Uint8Array(last.key.length + 1); // the next key there can be
+  const key = new Uint8Array(last.key.length + 1); // the smallest key after `last.key`
   key.set(last.key);
   return { ...query, key, revision };
 }

@@ -1,6 +1,6 @@
 /**
- * Milliseconds that `close` and its kin try to give something back to the cluster. When no node answers,
- * its lease ends by itself.
+ * How long `close` and similar methods try to release a resource. If no node responds in time, its
+ * lease expires on its own.
  * @internal
  */
 export const RELEASE_TIMEOUT_MS = 1_500;

@@ -2,20 +2,17 @@ import { EngineError } from "@d-engine/core";
 import type { Lease } from "./lease.js";
 
 /**
- * A time to live as it was given. Throws `INVALID_REQUEST` for what is none.
+ * Validates an optional TTL. Throws `INVALID_REQUEST` unless it is a positive integer.
  * @internal
  */
 export function checkTtl(ttlMs: number | undefined): number | undefined {
   if (ttlMs === undefined || (Number.isSafeInteger(ttlMs) && ttlMs >= 1)) return ttlMs;
-  throw new EngineError(
-    "INVALID_REQUEST",
-    `ttlMs must be an integer of milliseconds, 1 or more, got ${ttlMs}`,
-  );
+  throw new EngineError("INVALID_REQUEST", `ttlMs must be an integer, 1 or more, got ${ttlMs}`);
 }
 
 /**
- * Whether a put is to keep the lease of its key. Throws `INVALID_REQUEST` where it also names what the
- * key is to end with.
+ * Returns the `keepLease` option of a put. Throws `INVALID_REQUEST` if it is combined with `lease`
+ * or `ttlMs`.
  * @internal
  */
 export function checkKeepLease(put: {
@@ -26,7 +23,7 @@ export function checkKeepLease(put: {
   const { keepLease = false, lease, ttlMs } = put;
   if (keepLease && (lease !== undefined || ttlMs !== undefined)) {
     const other = lease === undefined ? "ttlMs" : "lease";
-    const message = `a key keeps the lease that it has (keepLease) or gets another one (${other}), not both`;
+    const message = `keepLease and ${other} cannot be combined`;
     throw new EngineError("INVALID_REQUEST", message);
   }
   return keepLease;

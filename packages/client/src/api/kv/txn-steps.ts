@@ -15,7 +15,7 @@ import { toBytes } from "../to-bytes.js";
 import { type KeyRange, keyRangeOf, type RangeShape, rangeQuery, SHAPE_CHECKS } from "./range.js";
 import { checkKeepLease, checkTtl } from "./ttl.js";
 
-/** Equal to what is given, or as it says. */
+/** A comparison in a transaction condition. A plain value tests for equality. */
 export type Test<Value> =
   | Value
   | { readonly equal: Value }
@@ -24,8 +24,8 @@ export type Test<Value> =
   | { readonly less: Value };
 
 /**
- * What must be true of a key, or of each key in a selection. For a key that does not exist, all
- * numbers are 0 and no test of its value holds.
+ * A condition on one key, or on every key in a selection. For a missing key, all numeric fields are
+ * 0 and every value comparison fails.
  */
 export type TxnCondition = { readonly key: KeySelection } & (
   | { readonly exists: boolean }
@@ -42,13 +42,14 @@ export type TxnStep =
       readonly kind: "put";
       readonly key: Bytes;
       readonly value: Bytes;
-      /** The lease that the key ends with. */
+      /** The id of the lease to attach the key to. */
       readonly lease?: number;
-      /** Milliseconds until the key ends. Not together with `lease`. */
+      /** The key's TTL in milliseconds. Cannot be combined with `lease`. */
       readonly ttlMs?: number;
       /**
-       * The key keeps the lease or the time to live that it has. `KEY_NOT_FOUND` for the whole
-       * transaction when there is no such key: test for that with `exists`. Not together with the others.
+       * Keeps the key's current lease or TTL. Cannot be combined with `lease` or `ttlMs`. If the
+       * key does not exist, the whole transaction fails with `KEY_NOT_FOUND`, so guard the put with
+       * an `exists` condition.
        */
       readonly keepLease?: boolean;
     }
@@ -73,7 +74,7 @@ const checkRangeStep = declareOptions<StepOf<"range">>("a range in a transaction
 });
 
 /**
- * The three parts of a transaction.
+ * The conditions and the two branches of a transaction.
  * @internal
  */
 export interface TxnParts {
@@ -89,16 +90,14 @@ export type TxnStepResult =
   | ({ readonly kind: "range" } & KeyRange)
   | ({ readonly kind: "txn" } & TxnBranch);
 
-/** The steps that ran, and their results in order. */
+/** Which branch of a transaction ran, and the results of its steps in order. */
 export interface TxnBranch {
-  /**
-   * Whether all conditions held, so that the steps of `then` ran. Otherwise those of `else` did.
-   */
+  /** True if all conditions held and the `then` steps ran; false if the `else` steps ran. */
   readonly succeeded: boolean;
   readonly results: readonly TxnStepResult[];
 }
 
-/** @throws EngineError `INVALID_REQUEST` naming the first condition or step that is none */
+/** @throws EngineError `INVALID_REQUEST` for the first invalid condition or step */
 export function txnCommand(parts: TxnParts): TxnCommand {
   return {
     kind: "txn",
@@ -133,19 +132,20 @@ const targets = ["value", "version", "createRevision", "modRevision", "lease"] a
 
 function compareOf(condition: TxnCondition, at: number): Compare {
   const where = `condition ${at + 1}`;
-  if (typeof condition !== "object" || condition === null) throw bad(where, "is no object");
+  if (typeof condition !== "object" || condition === null)
+    throw invalidTxn(where, "must be an object");
   const span = spanOf(condition.key);
   const given = Object.entries(condition).filter(([name, test]) => {
     return name !== "key" && test !== undefined;
   });
   const [name, test] = given[0] ?? [];
-  if (given.length !== 1) throw bad(where, "must test exactly one property of its key");
+  if (given.length !== 1) throw invalidTxn(where, "must test exactly one property of its key");
   if (name === "exists") {
     const result = test === true ? "notEqual" : "equal";
     return { ...span, target: "createRevision", result, number: 0, value: noValue };
   }
   const target = targets.find((one) => one === name);
-  if (target === undefined) throw bad(where, `cannot test ${name}`);
+  if (target === undefined) throw invalidTxn(where, `cannot test ${name}`);
   return { ...span, target, ...operandOf(target, test, where) };
 }
 
@@ -159,14 +159,15 @@ function operandOf(
   const isPlain = typeof test !== "object" || test === null || test instanceof Uint8Array;
   const [name, operand] = isPlain ? ["equal", test] : (Object.entries(test)[0] ?? []);
   const result = results.find((one) => one === name);
-  if (result === undefined) throw bad(where, `compares by ${results.join(", ")}, got ${name}`);
+  if (result === undefined)
+    throw invalidTxn(where, `must compare with one of ${results.join(", ")}, got ${name}`);
   if (target === "value") {
     return { result, number: 0, value: copyOf(operand as Bytes, `${where}: value`) };
   }
   if (Number.isSafeInteger(operand) && Number(operand) >= 0) {
     return { result, number: Number(operand), value: noValue };
   }
-  throw bad(where, `${target} is compared with an integer from 0 on, got ${operand}`);
+  throw invalidTxn(where, `must compare ${target} with a non-negative integer, got ${operand}`);
 }
 
 function operationOf(step: TxnStep, at: number): TxnOperation {
@@ -191,8 +192,11 @@ function operationOf(step: TxnStep, at: number): TxnOperation {
     case "txn":
       return txnCommand(step);
     default:
-      // Reached by `await` on a builder, too: it takes everything with a `then` for a promise.
-      throw bad(`step ${at + 1}`, "is none of put, delete, range, txn; end with commit()");
+      // Awaiting a builder also ends up here, because `await` calls `then` with callbacks.
+      throw invalidTxn(
+        `step ${at + 1}`,
+        "must be a put, delete, range or txn; did you forget to call commit()?",
+      );
   }
 }
 
@@ -200,6 +204,6 @@ function copyOf(bytes: Bytes, what: string): Uint8Array {
   return new Uint8Array(toBytes(bytes, what));
 }
 
-function bad(where: string, what: string): EngineError {
+function invalidTxn(where: string, what: string): EngineError {
   return new EngineError("INVALID_REQUEST", `a transaction's ${where} ${what}`);
 }

@@ -15,13 +15,13 @@ const checkCommit = declareOptions<CallOptions>("commit", CALL_CHECKS);
 
 /** The result of a transaction. */
 export interface TxnResult extends TxnBranch {
-  /** The revision of the store after the transaction. All of its changes share one revision. */
+  /** The store revision after the transaction. All of its changes share one revision. */
   readonly revision: number;
 }
 
 /**
- * A transaction that you are putting together. Each method returns a new one, and nothing is sent
- * before `commit`. Everything in it happens at one point in time, or nothing does.
+ * An immutable transaction builder. Each method returns a new builder, and nothing is sent until
+ * `commit`. The transaction is applied atomically.
  *
  * @example
  * const { succeeded } = await client
@@ -37,7 +37,7 @@ export class Txn {
 
   constructor(port: KvPort, parts: TxnParts = {}) {
     this.#port = port;
-    // biome-ignore lint/suspicious/noThenProperty: data, and the name of a transaction's part
+    // biome-ignore lint/suspicious/noThenProperty: plain data, named after the transaction branch
     this.#parts = { if: parts.if ?? [], then: parts.then ?? [], else: parts.else ?? [] };
   }
 
@@ -46,10 +46,10 @@ export class Txn {
     return this.#with({ if: [...this.#parts.if, ...conditions] });
   }
 
-  /** More steps for when all conditions hold. */
-  // biome-ignore lint/suspicious/noThenProperty: the name that transactions have everywhere
+  /** Adds steps that run if all conditions hold. */
+  // biome-ignore lint/suspicious/noThenProperty: matches the transaction API of etcd
   then(...steps: readonly TxnStep[]): Txn {
-    // biome-ignore lint/suspicious/noThenProperty: as above
+    // biome-ignore lint/suspicious/noThenProperty: plain data, named after the transaction branch
     return this.#with({ then: [...this.#parts.then, ...steps] });
   }
 
@@ -66,14 +66,15 @@ export class Txn {
     checkCommit(options);
     const { revision, detail } = await this.#port.execute(txnCommand(this.#parts), options);
     if (detail?.kind === "txn") return { ...txnBranchOf(detail), revision };
-    throw new EngineError("INVALID_RESPONSE", "the answer to a transaction lacks its result", {
+    throw new EngineError("INVALID_RESPONSE", "transaction response has no result", {
       outcome: "unknown",
     });
   }
 
   #with(parts: TxnParts): Txn {
     const next = new Txn(this.#port, { ...this.#parts, ...parts });
-    // Checked where it is written, and so that `await` on a builder says what is missing.
+    // Validate early, so that errors point at the caller and awaiting a builder gives a useful
+    // error.
     txnCommand(parts);
     return next;
   }

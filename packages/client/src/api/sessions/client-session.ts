@@ -34,29 +34,29 @@ export interface ClientSessionSetup {
   readonly clock: Clock;
   readonly id: number;
   readonly ttlMs: number;
-  /** It needs no keeping any more. */
+  /** Called once the client stops renewing the session. */
   readonly onEnd: (session: ClientSession) => void;
 }
 
 /**
- * A client whose writes are applied exactly once (rule R17), with all operations of `EngineClient`.
- * If an answer gets lost, the write is sent again until there is one, and you get the result of its
- * first application. For example, a compare-and-swap that succeeded reports success even if the
- * value has changed since.
+ * An `EngineClient` whose writes are applied exactly once. If a response is lost, the write is
+ * resent until one arrives, and you get the original result. For example, a compare-and-swap that
+ * succeeded reports success even if the value has changed since.
  *
- * A write rejects with the outcome `unknown` only
- * - with `OUTCOME_UNKNOWN`, if its `timeoutMs` is over (by default the `ttlMs` of the session).
- *   Once a later write of the session was answered, for which `settle` is enough, it has taken
- *   effect or never will, and a read tells you which;
- * - with `SESSION_EXPIRED` or `CLOSED`, if the session or the client ended in the meantime. Read
- *   before you go on.
+ * A write rejects with the outcome `unknown` in only two cases:
+ * - `OUTCOME_UNKNOWN`: its `timeoutMs` (by default the session's `ttlMs`) elapsed. Once `settle` or
+ *   any later write in the session completes, the write has either taken effect or never will, and
+ *   a read shows which.
+ * - `SESSION_EXPIRED` or `CLOSED`: the session or the client ended first. Read the current state
+ *   before continuing.
  *
- * Writes that you start at the same time may be applied in any order, so await one before the next
- * where that matters. Up to 1,024 writes are sent at a time and 10,000 more wait; others reject
- * with `RATE_LIMITED`. A session is also a lease: keys that are put with its `id` end with it.
+ * Concurrent writes may be applied in any order, so await each one if order matters. Up to 1,024
+ * writes can be in flight and 10,000 more queued; further writes reject with `RATE_LIMITED`.
+ *
+ * A session is also a lease: keys attached to its `id` are deleted when it ends.
  */
 export class ClientSession extends EncodingClient implements EngineClient {
-  /** The id of the session, and of its lease. */
+  /** The session id, which is also its lease id. */
   readonly id: number;
   readonly ttlMs: number;
   protected readonly clock: Clock;
@@ -65,11 +65,11 @@ export class ClientSession extends EncodingClient implements EngineClient {
   readonly #window: SessionWindow;
   readonly #keeper: SessionKeeper;
   #closed: Promise<void> | undefined;
-  /** Its client was closed. */
+  /** True once the owning client has been closed. */
   #abandoned = false;
   #onIdle: (() => void) | undefined;
-  /** Aborts when writes under way have no chance any more, and the session is to close. */
-  readonly #givenUp = new AbortController();
+  /** Aborts when a closing session stops waiting for its in-flight writes. */
+  readonly #writesAborted = new AbortController();
 
   constructor(setup: ClientSessionSetup) {
     super();
@@ -86,15 +86,15 @@ export class ClientSession extends EncodingClient implements EngineClient {
   }
 
   /**
-   * Aborts when the cluster has ended the session, with a `SESSION_EXPIRED` error as its reason.
-   * Later writes reject with it.
+   * Aborts with a `SESSION_EXPIRED` error when the cluster has ended the session. Later writes
+   * reject with the same error.
    */
   get expired(): AbortSignal {
     return this.#keeper.expired;
   }
 
   /**
-   * Resolves when every write that was given up has taken effect or never will.
+   * Resolves once every timed-out or canceled write has either taken effect or never will.
    *
    * @example
    * const swapped = await session.compareAndSwap("seat", "free", "me").catch(async (error) => {
@@ -121,15 +121,17 @@ export class ClientSession extends EncodingClient implements EngineClient {
     try {
       const sequence = this.#window.take() ?? (await this.#window.wait({ timeoutMs, signal }));
       try {
-        const over = this.#givenUp.signal;
+        const over = this.#writesAborted.signal;
         const attempt = (ms: number, count: number): Promise<KvWriteOutcome> => {
-          // Nearly every write needs one attempt, which is short: it is not worth a signal of its own.
+          // Most writes finish in one short attempt, so skip the cost of a combined signal for the
+          // first.
           const ended = count === 0 ? signal : AbortSignal.any(signal ? [signal, over] : [over]);
           return this.#attempt(command, sequence, ms, ended);
         };
         return finish(await repeat(attempt, { clock: this.clock, deadlineMs, signal, over }));
       } finally {
-        // Answered, or not wanted any more: what comes of it later is refused by the next mark.
+        // The write is complete or abandoned. Once a later write acknowledges it, late copies are
+        // rejected.
         this.#window.giveBack(sequence);
       }
     } finally {
@@ -172,15 +174,17 @@ export class ClientSession extends EncodingClient implements EngineClient {
     return this.#client.watchMembership(options);
   }
 
-  /** Opens another session of the same client. */
+  /** Opens another session on the same client. */
   openSession(options?: SessionOptions): Promise<ClientSession> {
     return this.#client.openSession(options);
   }
 
   /**
-   * Waits for the writes in progress, then ends the session and deletes the keys that belong to it.
-   * The client stays open. Never rejects. If no node can write, it gives up after some seconds: the
-   * writes in progress reject with `OUTCOME_UNKNOWN`, and the session ends by itself.
+   * Waits for in-flight writes, then ends the session and deletes its keys. The client stays open.
+   * Never rejects.
+   *
+   * If the cluster cannot accept writes, this stops waiting after a few seconds. In-flight writes
+   * then reject with `OUTCOME_UNKNOWN`, and the session expires on its own.
    */
   close(): Promise<void> {
     this.#closed ??= this.#close();
@@ -188,16 +192,16 @@ export class ClientSession extends EncodingClient implements EngineClient {
   }
 
   /**
-   * Nobody can answer: writes under way are not tried again, and no end is told to the cluster.
+   * Stops retrying in-flight writes and skips the revoke on close. Used when no node responds.
    * @internal
    */
   giveUp(): void {
-    const message = `session ${this.id} was closed before the answer to a write arrived`;
-    this.#givenUp.abort(new EngineError("OUTCOME_UNKNOWN", message));
+    const message = `session ${this.id} was closed while a write was still in flight`;
+    this.#writesAborted.abort(new EngineError("OUTCOME_UNKNOWN", message));
   }
 
   /**
-   * Its client was closed: it is kept no longer, and ends by itself.
+   * Stops renewing the session and lets it expire. Called when the owning client closes.
    * @internal
    */
   abandon(): void {
@@ -230,17 +234,17 @@ export class ClientSession extends EncodingClient implements EngineClient {
     this.endLeases();
     this.#keeper.stop();
     this.#setup.onEnd(this);
-    if (this.#abandoned || this.expired.aborted || this.#givenUp.signal.aborted) return;
+    if (this.#abandoned || this.expired.aborted || this.#writesAborted.signal.aborted) return;
     const bounds = { timeoutMs: Math.min(this.ttlMs, RELEASE_TIMEOUT_MS) };
-    // Of a failure there is nothing to be done: it ends by itself then.
+    // Ignore failures: the session then expires on its own.
     await this.#client.execute({ kind: "leaseRevoke", id: this.id }, bounds).catch(() => undefined);
   }
 
-  /** Resolves when no write is under way; those that nobody can answer are given up. */
+  /** Waits for in-flight writes, and abandons them if the cluster does not respond. */
   async #endWrites(): Promise<void> {
     const idle = new AbortController();
     this.#onIdle = () => idle.abort();
-    if (this.#window.size === 0 || this.#givenUp.signal.aborted) return;
+    if (this.#window.size === 0 || this.#writesAborted.signal.aborted) return;
     if (await endsWhileAnswered(this.#client, this.clock, idle.signal)) return;
     this.giveUp();
     await sleep(this.clock, RELEASE_TIMEOUT_MS, { signal: idle.signal }).catch(() => undefined);

@@ -2,10 +2,10 @@ import { type Clock, type EngineErrorCode, isEngineError, sleep } from "@d-engin
 import type { EngineClient } from "../engine-client.js";
 import { RELEASE_TIMEOUT_MS } from "../kv/release.js";
 
-/** How long work under way may take when what it belongs to is closed, */
+/** How long `close` waits for in-flight work. */
 const endMsMax = 5_000;
-/** and how often it is looked whether any node can still answer it. */
-const lookEveryMs = 500;
+/** How often to check that a node is still reachable during that wait. */
+const pollIntervalMs = 500;
 
 const silent: ReadonlySet<EngineErrorCode> = new Set([
   "CONNECTION_TIMEOUT",
@@ -14,8 +14,8 @@ const silent: ReadonlySet<EngineErrorCode> = new Set([
 ]);
 
 /**
- * Waits for `idle` to abort, for five seconds at most, and as long as any node answers. Resolves to
- * whether it did.
+ * Waits up to five seconds for `idle` to abort, but stops early if no node responds. Resolves to
+ * whether `idle` aborted.
  * @internal
  */
 export async function endsWhileAnswered(
@@ -25,19 +25,19 @@ export async function endsWhileAnswered(
 ): Promise<boolean> {
   const untilMs = clock.nowMs() + endMsMax;
   for (;;) {
-    await sleep(clock, lookEveryMs, { signal: idle }).catch(() => undefined);
+    await sleep(clock, pollIntervalMs, { signal: idle }).catch(() => undefined);
     if (idle.aborted) return true;
-    if (clock.nowMs() >= untilMs || !(await isAnswered(client))) return idle.aborted;
+    if (clock.nowMs() >= untilMs || !(await isReachable(client))) return idle.aborted;
   }
 }
 
-/** Whether a node can be reached, also one that knows no leader. */
-async function isAnswered(client: EngineClient): Promise<boolean> {
+/** Whether any node is reachable, with or without a leader. */
+async function isReachable(client: EngineClient): Promise<boolean> {
   try {
     await client.leaseTimeToLive(1, { consistency: "eventual", timeoutMs: RELEASE_TIMEOUT_MS });
     return true;
   } catch (error) {
-    // Whoever refuses a read is there.
+    // An error response still proves that a node is reachable.
     return isEngineError(error) && !silent.has(error.code);
   }
 }

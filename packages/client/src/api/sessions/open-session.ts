@@ -5,19 +5,19 @@ import { ClientSession } from "./client-session.js";
 import { repeat } from "./repeat.js";
 import { checkOpenSession, SESSION_DEFAULTS, type SessionOptions } from "./session-options.js";
 
-/** Sessions that one client keeps at the same time. */
+/** Maximum number of open sessions per client. */
 const sessionsMax = 1_000;
 
-/** What opening a session needs of its client. */
+/** The parts of a client that `openSession` needs. */
 export interface SessionHost {
   readonly client: AbstractKvClient;
   readonly clock: Clock;
-  /** Those of the client. */
+  /** The client's open sessions. */
   readonly sessions: Set<{ abandon(): void }>;
 }
 
 /**
- * A session whose grant was not answered is none: another one is asked for, that one expires.
+ * Opens a session. If a grant response is lost, requests a new session and lets the first expire.
  * @internal
  */
 export async function openSession(
@@ -31,7 +31,7 @@ export async function openSession(
   const deadlineMs = clock.nowMs() + checkTimeout(options.timeoutMs ?? asked);
   signal?.throwIfAborted();
   if (sessions.size >= sessionsMax) {
-    const message = `${sessionsMax} sessions are open in this client; close some`;
+    const message = `this client already has ${sessionsMax} open sessions; close some first`;
     throw new EngineError("RATE_LIMITED", message);
   }
   const grant = { kind: "leaseGrant", id: 0, ttlMs: asked, session: true } as const;
@@ -40,7 +40,7 @@ export async function openSession(
     { clock, deadlineMs, signal },
   );
   if (detail?.kind !== "lease") {
-    const message = "a grant was answered without a lease";
+    const message = "lease grant response has no lease";
     throw new EngineError("INVALID_RESPONSE", message, { outcome: "unknown" });
   }
   const { id, ttlMs } = detail;

@@ -11,18 +11,21 @@ export interface RepeatOptions {
   readonly clock: Clock;
   readonly deadlineMs: number;
   readonly signal: AbortSignal | undefined;
-  /** Aborts when nobody will wait for another attempt. */
+  /** Stops further retries when aborted. */
   readonly over?: AbortSignal;
 }
 
 /**
- * The first attempt takes no longer, each later one twice as long as the one before: to wait for a
- * slow disk is better than to add one more entry to the log.
+ * Timeout of the first attempt. It doubles on each retry, because waiting for a slow disk is better
+ * than appending another log entry.
  */
 const attemptTimeoutMs = 1_000;
 
-/** Said when the command was applied: an earlier attempt was not, or said the same (R17). */
-const settling: ReadonlySet<EngineErrorCode> = new Set([
+/**
+ * Errors from the state machine. They are final, because any earlier attempt either was not applied
+ * or got the same result (rule: exactly-once-sessions).
+ */
+const finalCodes: ReadonlySet<EngineErrorCode> = new Set([
   "KEY_NOT_FOUND",
   "LEASE_NOT_FOUND",
   "LEASE_EXISTS",
@@ -30,14 +33,16 @@ const settling: ReadonlySet<EngineErrorCode> = new Set([
 ]);
 
 /**
- * After these another attempt is only worth it for the sake of an earlier one whose answer was lost.
+ * Errors that are retried only to learn the outcome of an earlier attempt whose response was lost.
  */
-const worthItInDoubt: ReadonlySet<EngineErrorCode> = new Set(["DISK_FULL", "INVALID_RESPONSE"]);
+const retryableWhenInDoubt: ReadonlySet<EngineErrorCode> = new Set([
+  "DISK_FULL",
+  "INVALID_RESPONSE",
+]);
 
 /**
- * Carries out what may be sent any number of times, until it is answered. Where an attempt has had
- * no answer, what a later one says does not count unless it was said by the state machine: the
- * outcome stays unknown (C2).
+ * Retries an idempotent request until it gets a result. Once a response has been lost, the outcome
+ * stays unknown unless a later result comes from the state machine itself.
  */
 export async function repeat<T>(
   attempt: (timeoutMs: number, count: number) => Promise<T>,
@@ -51,14 +56,15 @@ export async function repeat<T>(
       return await attempt(timeoutMs, count);
     } catch (error) {
       signal?.throwIfAborted();
-      if (!isEngineError(error) || settling.has(error.code)) throw error;
+      if (!isEngineError(error) || finalCodes.has(error.code)) throw error;
       inDoubt ||= error.outcome === "unknown";
-      const isWorthIt = retriesAfter(error.code) || (inDoubt && worthItInDoubt.has(error.code));
+      const isRetryable =
+        retriesAfter(error.code) || (inDoubt && retryableWhenInDoubt.has(error.code));
       const pauseMs = Math.max(
         error.retryAfterMs ?? 0,
         Math.min(RETRY_PAUSE_MAX_MS, RETRY_PAUSE_FIRST_MS * doublings(count)),
       );
-      if (!isWorthIt || over?.aborted || clock.nowMs() + pauseMs >= deadlineMs) {
+      if (!isRetryable || over?.aborted || clock.nowMs() + pauseMs >= deadlineMs) {
         throw inDoubt ? unknownAfter(error, count + 1) : error;
       }
       await sleep(clock, pauseMs, { signal });
@@ -71,11 +77,11 @@ function doublings(count: number): number {
 }
 
 function unknownAfter(error: EngineError, attempts: number): EngineError {
-  // What ends the session or the client is told by its own name, everything else is a lost answer.
+  // Keep the code if the session or client ended. Report anything else as a lost response.
   const isEnd = error.code === "SESSION_EXPIRED" || error.code === "CLOSED";
   return new EngineError(
     isEnd ? error.code : "OUTCOME_UNKNOWN",
-    `${error.message}; sent ${attempts} times, and an answer may have been lost: the write may or may not have taken effect`,
+    `${error.message}; sent ${attempts} times and a response may have been lost, so the write may or may not have taken effect`,
     { cause: error, outcome: "unknown" },
   );
 }

@@ -9,15 +9,15 @@ export interface SessionKeeperSetup {
   readonly ttlMs: number;
 }
 
-/** A session is renewed after this share of its time, */
-const renewShare = 1 / 3;
-/** and a renewal that failed is repeated after this one. */
-const repeatShare = 1 / 20;
+/** A session is renewed after this fraction of its TTL. */
+const renewFraction = 1 / 3;
+/** A failed renewal is retried after this fraction of the TTL. */
+const retryFraction = 1 / 20;
 
 /**
- * Keeps the lease of a session alive until the cluster says that it has ended. Unlike the holder of a
- * lock, a session never ends by the clock of this process: as long as the cluster has it, it can
- * still tell what became of a write.
+ * Renews a session's lease until the cluster reports that it has ended. Unlike a lock, a session
+ * never expires by the local clock: as long as the cluster has it, it can still report the outcome
+ * of a write.
  */
 export class SessionKeeper {
   readonly #setup: SessionKeeperSetup;
@@ -28,22 +28,22 @@ export class SessionKeeper {
 
   constructor(setup: SessionKeeperSetup) {
     this.#setup = setup;
-    // The timer stood still while the machine slept.
+    // Renew right after a system suspend, during which the timer did not advance.
     this.#forgetWake = LeaseTime.of(setup.clock).onWake(() => this.#renewAfter(0));
-    this.#renewAfter(setup.ttlMs * renewShare);
+    this.#renewAfter(setup.ttlMs * renewFraction);
   }
 
   get expired(): AbortSignal {
     return this.#expired.signal;
   }
 
-  /** The cluster has said so, or the session was closed. */
+  /** Marks the session as expired or closed. */
   end(error: EngineError): void {
     this.stop();
     if (!this.#expired.signal.aborted) this.#expired.abort(error);
   }
 
-  /** Renews it no longer. */
+  /** Stops renewing the session. */
   stop(): void {
     this.#stopped = true;
     this.#timer?.cancel();
@@ -57,12 +57,12 @@ export class SessionKeeper {
 
   async #renew(): Promise<void> {
     const { port, id, ttlMs } = this.#setup;
-    const bounds = { timeoutMs: Math.max(1, ttlMs * renewShare) };
-    let nextMs = ttlMs * renewShare;
+    const bounds = { timeoutMs: Math.max(1, ttlMs * renewFraction) };
+    let nextMs = ttlMs * renewFraction;
     try {
       await port.execute({ kind: "leaseKeepAlive", id }, bounds);
     } catch (error) {
-      nextMs = ttlMs * repeatShare;
+      nextMs = ttlMs * retryFraction;
       if (isEngineError(error, "LEASE_NOT_FOUND")) this.end(sessionExpired(id, error));
     }
     if (!this.#stopped) this.#renewAfter(nextMs);
@@ -70,6 +70,6 @@ export class SessionKeeper {
 }
 
 export function sessionExpired(id: number, cause: EngineError): EngineError {
-  const message = `session ${id} has ended: it was not renewed in time, or it was revoked; open another one`;
+  const message = `session ${id} has expired or was revoked; open a new session`;
   return new EngineError("SESSION_EXPIRED", message, { cause });
 }

@@ -2,13 +2,12 @@ import { isNumber } from "../arguments/checks.js";
 import { declareOptions } from "../arguments/declare-call.js";
 import { CALL_CHECKS, type CallOptions } from "../client-types.js";
 
-/** Options of `openSession`. `timeoutMs` and `signal` limit the opening. */
+/** Options for `openSession`. `timeoutMs` and `signal` apply only to opening the session. */
 export interface SessionOptions extends CallOptions {
   /**
-   * How many milliseconds after the last sign of life from this process the cluster ends the
-   * session. Writes without a timeout of their own wait this long for an answer. If it is too
-   * short, a pause of your process ends the session; if it is too long, the keys of a dead process
-   * stay for longer.
+   * The session's TTL in milliseconds, counted from the last renewal. Also the default timeout for
+   * its writes. If it is too short, a pause in your process ends the session. If it is too long,
+   * the keys of a crashed process linger.
    * @defaultValue 30000
    */
   readonly ttlMs?: number;
@@ -20,5 +19,5 @@ export const checkOpenSession = declareOptions<SessionOptions>("openSession", {
   ttlMs: isNumber,
 });
 
-/** What holds where `SessionOptions` says nothing. */
+/** Default values for `SessionOptions`. */
 export const SESSION_DEFAULTS = Object.freeze({ ttlMs: 30_000 });

@@ -1,14 +1,16 @@
 import { type Clock, EngineError } from "@d-engine/core";
 
 /**
- * Sequences of one session that may be unanswered at a time: as many results as the store keeps for
- * it (rule R17).
+ * Maximum number of unacknowledged writes per session, which is how many results the store keeps
+ * (rule: exactly-once-sessions).
  */
 export const sessionWindowMax = 1_024;
-/** Writes that may wait for their sequence; more are refused with `RATE_LIMITED`. */
+/**
+ * Maximum number of writes waiting for a sequence number. More are rejected with `RATE_LIMITED`.
+ */
 export const sessionWaitingMax = 10_000;
 
-/** How long a write may wait for its sequence. */
+/** Limits how long a write waits for a sequence number. */
 export interface WindowWait {
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
@@ -21,16 +23,15 @@ interface Waiting {
 }
 
 /**
- * Gives the writes of a session their sequences, and knows up to where the results of all are
- * there, or are no longer wanted. A write whose sequence would lie too far above that waits, first
- * come, first served. A write that was given up counts as no longer wanted: left open, its sequence
- * could take effect for as long as the session lives, and would fill the window.
+ * Assigns sequence numbers to a session's writes and tracks which results are no longer needed.
+ * Writes that do not fit in the window wait in FIFO order. An abandoned write is acknowledged too;
+ * otherwise it would block the window and could take effect at any time during the session.
  *
- * Invariant: the last sequence given lies at most `sessionWindowMax` above `acknowledged`.
+ * Invariant: the last sequence number assigned is at most `acknowledged + sessionWindowMax`.
  */
 export class SessionWindow {
   readonly #clock: Clock;
-  /** Given and not given back, in ascending order, as a set keeps the order of its additions. */
+  /** Outstanding sequence numbers. Sets keep insertion order, so these are ascending. */
   readonly #open = new Set<number>();
   readonly #waiting = new Set<Waiting>();
   #last = 0;
@@ -39,7 +40,7 @@ export class SessionWindow {
     this.#clock = clock;
   }
 
-  /** Every sequence up to this one was given back. */
+  /** All sequence numbers up to this one have been released. */
   get acknowledged(): number {
     for (const lowest of this.#open) return lowest - 1;
     return this.#last;
@@ -49,21 +50,23 @@ export class SessionWindow {
     return this.#open.size + this.#waiting.size;
   }
 
-  /** The next sequence, if there is one and nobody waits for it. Whoever gets it gives it back. */
+  /**
+   * Returns the next sequence number, unless the window is full or has waiters. The caller must
+   * release it with `giveBack`.
+   */
   take(): number | undefined {
     return this.#waiting.size === 0 && !this.#isFull ? this.#next() : undefined;
   }
 
   /**
-   * The next sequence, as soon as there is one.
+   * Waits for the next sequence number.
    *
-   * @throws EngineError `RATE_LIMITED` when it takes longer than allowed, or too many wait already;
-   *   the signal's reason
+   * @throws EngineError `RATE_LIMITED` on timeout or if the queue is full, or the signal's reason
    */
   async wait({ timeoutMs, signal }: WindowWait): Promise<number> {
     signal?.throwIfAborted();
     if (this.#waiting.size >= sessionWaitingMax) {
-      throw rateLimited(`${sessionWaitingMax} more are waiting for one of them; await some first`);
+      throw rateLimited(`${sessionWaitingMax} more are queued; await some first`);
     }
     return await new Promise((resolve, reject) => {
       const end = (settle: () => void): void => {
@@ -76,8 +79,7 @@ export class SessionWindow {
       const waiting: Waiting = {
         deadlineMs: this.#clock.nowMs() + timeoutMs,
         wake: (sequence) => end(() => resolve(sequence)),
-        refuse: () =>
-          end(() => reject(rateLimited(`none of them was answered within ${timeoutMs} ms`))),
+        refuse: () => end(() => reject(rateLimited(`no slot became free within ${timeoutMs} ms`))),
       };
       const timer = this.#clock.setTimer(timeoutMs, waiting.refuse);
       this.#waiting.add(waiting);
@@ -85,12 +87,12 @@ export class SessionWindow {
     });
   }
 
-  /** The result of this one is there, or not wanted any more. */
+  /** Releases a sequence number whose result has arrived or is no longer needed. */
   giveBack(sequence: number): void {
     this.#open.delete(sequence);
     for (const waiting of this.#waiting) {
       if (this.#isFull) return;
-      // What was waited for until the deadline could only be sent to be given up.
+      // Do not send a write whose deadline has already passed.
       if (this.#clock.nowMs() >= waiting.deadlineMs) waiting.refuse();
       else waiting.wake(this.#next());
     }
@@ -108,6 +110,6 @@ export class SessionWindow {
 }
 
 function rateLimited(why: string): EngineError {
-  const what = `${sessionWindowMax} writes of this session are on their way, and ${why}`;
+  const what = `this session has ${sessionWindowMax} writes in flight, and ${why}`;
   return new EngineError("RATE_LIMITED", what);
 }

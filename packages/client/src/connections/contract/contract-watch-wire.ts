@@ -4,19 +4,22 @@ import { afterPrefix, compareBytes } from "../../api/key-selection.js";
 import type { KeyRecord, WatchEvent } from "../../api/watch-types.js";
 import type { WatchInput } from "../../protocol/watch-messages.js";
 import { safeNumber } from "../../protocol/wire-messages.js";
-import { notSaid } from "./not-said.js";
+import { unreported } from "./not-said.js";
 
 type Creation = WatchInput & { readonly kind: "create" };
 
-/** What one message of the contract's `Watch` says. */
+/** A decoded message from the common contract's `Watch` RPC. */
 export type ContractEvent =
   | { readonly kind: "event"; readonly event: WatchEvent }
-  /** The node is there; how far its watches have come it does not know for certain. */
+  /** A heartbeat. Its revision is not a reliable progress marker. */
   | { readonly kind: "alive" }
-  /** Events were left out, and none follow. */
+  /** The server dropped events and will send no more. */
   | { readonly kind: "lost" };
 
-/** `undefined` for a range that is neither a key nor a prefix, which the contract cannot name. */
+/**
+ * Returns `undefined` for a range other than a key or prefix, which the common contract cannot
+ * express.
+ */
 export function encodeWatchRequest(creation: Creation): Uint8Array | undefined {
   const { rangeEnd, previous } = creation;
   let { key } = creation;
@@ -32,7 +35,7 @@ export function encodeWatchRequest(creation: Creation): Uint8Array | undefined {
   );
 }
 
-/** Throws `INVALID_RESPONSE` for what cannot be read. */
+/** Throws `INVALID_RESPONSE` for a malformed message. */
 export function decodeWatchResponse(body: Uint8Array, previous: boolean): ContractEvent {
   const { key, value, eventType, error, revision: sent, prevValue } = decode(body);
   const { PUT, DELETE, PROGRESS } = client.WatchEventType;
@@ -40,7 +43,7 @@ export function decodeWatchResponse(body: Uint8Array, previous: boolean): Contra
   if (eventType === PROGRESS) return { kind: "alive" };
   if (eventType !== PUT && eventType !== DELETE) return { kind: "lost" };
   const revision = safeNumber(sent, "revision");
-  // An empty value is also what stands there when there was no key.
+  // On the wire, a missing previous key looks the same as an empty value.
   const before = previous && prevValue.length > 0 ? recordOf(key, prevValue) : undefined;
   const event: WatchEvent =
     eventType === PUT
@@ -51,12 +54,12 @@ export function decodeWatchResponse(body: Uint8Array, previous: boolean): Contra
 
 function recordOf(key: Uint8Array, value: Uint8Array, modRevision?: number): KeyRecord {
   return {
-    // Views of the message would keep all of it.
+    // Copy the bytes, because views would retain the whole message.
     key: new Uint8Array(key),
     value: new Uint8Array(value),
-    createRevision: notSaid(),
-    modRevision: modRevision ?? notSaid(),
-    version: notSaid(),
+    createRevision: unreported(),
+    modRevision: modRevision ?? unreported(),
+    version: unreported(),
     lease: 0,
   };
 }
@@ -65,7 +68,7 @@ function decode(body: Uint8Array): client.WatchResponse {
   try {
     return fromBinary(client.WatchResponseSchema, body);
   } catch (cause) {
-    const message = `${body.length} bytes are no event of a watch`;
+    const message = `cannot decode a watch event (${body.length} bytes)`;
     throw new EngineError("INVALID_RESPONSE", message, { cause });
   }
 }

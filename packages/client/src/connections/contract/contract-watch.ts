@@ -4,25 +4,25 @@ import { pathOf } from "@d-engine/rpc";
 import type { WatchInput, WatchOutput } from "../../protocol/watch-messages.js";
 import { sessionNumberOf } from "../../protocol/wire-errors.js";
 import { decodeWatchResponse, encodeWatchRequest } from "./contract-watch-wire.js";
-import type { NodeWay } from "./own-services.js";
+import type { CallTarget } from "./own-services.js";
 
 export type WatchCreation = WatchInput & { readonly kind: "create" };
 
-export interface ContractWatchSetup extends Omit<NodeWay, "clock"> {
+export interface ContractWatchSetup extends Omit<CallTarget, "clock"> {
   readonly revisionNow: () => Promise<number>;
   readonly paused: boolean;
   readonly received: (output: WatchOutput, bytes: number) => void;
-  /** It cannot go on, for this error. */
+  /** Called when the watch fails with an error. */
   readonly failed: (error: unknown) => void;
-  /** The node has ended it. */
+  /** Called when the node ends the call. */
   readonly ended: (end: CallEnd) => void;
 }
 
 const watchPath = pathOf(client.RaftClientService.method.watch);
 
 /**
- * One watch, as one call of the contract's `Watch`. The node answers with headers once it has the watch; the
- * cluster is asked for its revision after that, so that no later write can be missing.
+ * One watch, run as a call to the common contract's `Watch` RPC. The node sends headers once the
+ * watch is registered. Only then do we fetch the cluster revision, so no later write can be missed.
  */
 export class ContractWatch {
   readonly #creation: WatchCreation;
@@ -30,7 +30,7 @@ export class ContractWatch {
   readonly #request: Uint8Array | undefined;
   #call: OpenCall | undefined;
   #paused: boolean;
-  /** What came before it was known where the watch begins; `undefined`: that is known. */
+  /** Messages received before the start revision is known; `undefined` afterwards. */
   #early: Uint8Array[] | undefined = [];
   #isOver = false;
 
@@ -41,7 +41,7 @@ export class ContractWatch {
     this.#request = encodeWatchRequest(creation);
   }
 
-  /** Whether the contract has a name for the selected keys. */
+  /** Whether the common contract can express the key selection. */
   get isPossible(): boolean {
     return this.#request !== undefined;
   }
@@ -78,7 +78,7 @@ export class ContractWatch {
   }
 
   async #begin(): Promise<void> {
-    // What follows stays with the node until it is known where the watch begins.
+    // Pause the stream until the start revision is known.
     this.#call?.pause();
     let revision: number;
     try {
@@ -93,8 +93,8 @@ export class ContractWatch {
     if (startRevision > 0 && revision > reached) {
       const { address } = this.#setup;
       const message =
-        `what was written after revision ${reached} may be missing, as ${address} has no history for ` +
-        "watches; read the keys again, and open another watch";
+        `writes after revision ${reached} may have been missed because ${address} keeps no ` +
+        "watch history; read the keys again and open a new watch";
       this.#cancelWith("COMPACTED", message);
       return;
     }
@@ -113,7 +113,7 @@ export class ContractWatch {
       const said = decodeWatchResponse(body, previous);
       if (said.kind === "alive") received({ kind: "progress", id, revision: 0 }, 0);
       else if (said.kind === "lost") {
-        this.#cancelWith("WATCH_BUFFER_OVERFLOW", `${address}: events were left out`);
+        this.#cancelWith("WATCH_BUFFER_OVERFLOW", `${address}: the server dropped watch events`);
       } else {
         const { event } = said;
         const { revision } = event;

@@ -63,7 +63,7 @@ const open = (id: number, startRevision = 0): Call => {
   return calls.at(-1) as Call;
 };
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
-const greeted = async (call: Call): Promise<void> => {
+const sendHeaders = async (call: Call): Promise<void> => {
   call.start.greeted?.(metadata);
   await turn();
 };
@@ -75,7 +75,7 @@ const say = (call: Call, eventType: client.WatchEventType, revision: number, err
 };
 
 describe("ContractWatches", () => {
-  it("holds back what comes before it is known where the watch begins", async () => {
+  it("buffers events until the start revision is known", async () => {
     const call = open(1);
     call.start.greeted?.(metadata);
     expect(call.state).toBe("paused");
@@ -89,9 +89,9 @@ describe("ContractWatches", () => {
     expect(call.state).toBe("reading");
   });
 
-  it("goes on behind what was received only when nothing was written since", async () => {
-    await greeted(open(1, 11));
-    await greeted(open(2, 10));
+  it("resumes a watch only if nothing was written in the meantime", async () => {
+    await sendHeaders(open(1, 11));
+    await sendHeaders(open(2, 10));
     expect(said).toMatchObject([
       { kind: "created", id: 1, revision: 10 },
       { kind: "canceled", id: 2, code: sessionNumberOf("COMPACTED") },
@@ -99,9 +99,9 @@ describe("ContractWatches", () => {
     expect(calls.map(({ state }) => state)).toEqual(["reading", "canceled"]);
   });
 
-  it("takes no progress for a promise, and tells what was left out", async () => {
+  it("ignores the revision of progress messages and reports dropped events", async () => {
     const call = open(1);
-    await greeted(call);
+    await sendHeaders(call);
     say(call, PROGRESS, 99);
     say(call, CANCELED, 0);
     const code = sessionNumberOf("WATCH_BUFFER_OVERFLOW");
@@ -110,20 +110,20 @@ describe("ContractWatches", () => {
       { kind: "canceled", code },
     ]);
     const other = open(2);
-    await greeted(other);
+    await sendHeaders(other);
     say(other, PUT, 12, 5001);
     expect(said.at(-1)).toMatchObject({ kind: "canceled", id: 2, code });
   });
 
-  it("asks a silent node whether it is there", async () => {
-    await greeted(open(1));
+  it("probes a silent node for liveness", async () => {
+    await sendHeaders(open(1));
     watches.send({ kind: "progress", id: 1 });
     await turn();
     expect(asked).toEqual(["/d_engine.server.cluster.ClusterManagementService/GetClusterMetadata"]);
     expect(said.at(-1)).toEqual({ kind: "progress", id: 1, revision: 0 });
   });
 
-  it("leaves calls of the connection to reads and writes", () => {
+  it("limits watches to 64 so that reads and writes still get streams", () => {
     for (let id = 1; id <= 65; id += 1) open(id);
     expect(calls).toHaveLength(64);
     expect(said).toMatchObject([{ id: 65, code: sessionNumberOf("RATE_LIMITED") }]);
@@ -133,7 +133,7 @@ describe("ContractWatches", () => {
     { status: "RESOURCE_EXHAUSTED", code: "RATE_LIMITED", says: "no" },
     { status: "UNIMPLEMENTED", code: "UNIMPLEMENTED", says: 'needs its feature "watch"' },
     { status: "INVALID_ARGUMENT", code: "INVALID_REQUEST", says: "no" },
-  ] as const)("ends one watch by $status, and no other", ({ status, code, says }) => {
+  ] as const)("ends only the affected watch on $status", ({ status, code, says }) => {
     open(1);
     open(2).listener.ended({ code: CALL_STATUS[status], details: "no", metadata });
     const message = expect.stringContaining(says);
@@ -142,7 +142,7 @@ describe("ContractWatches", () => {
     expect(calls[0]?.state).toBe("reading");
   });
 
-  it("ends all watches with the node, so that they go on elsewhere", () => {
+  it("ends all watches when the node goes away, so that they resume elsewhere", () => {
     open(1);
     const end = { code: CALL_STATUS.UNAVAILABLE, details: "closing", metadata };
     open(2).listener.ended(end);
@@ -151,13 +151,13 @@ describe("ContractWatches", () => {
     expect(calls[0]?.state).toBe("canceled");
   });
 
-  it("reads on when there is room again, and not before", async () => {
+  it("keeps all calls paused until the consumer resumes", async () => {
     const call = open(1);
-    await greeted(call);
+    await sendHeaders(call);
     watches.pause();
     expect(call.state).toBe("paused");
     const later = open(2);
-    await greeted(later);
+    await sendHeaders(later);
     expect(later.state).toBe("paused");
     watches.resume();
     expect([call.state, later.state]).toEqual(["reading", "reading"]);

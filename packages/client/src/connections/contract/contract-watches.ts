@@ -9,30 +9,30 @@ import type { WatchInput, WatchOutput } from "../../protocol/watch-messages.js";
 import { sessionNumberOf } from "../../protocol/wire-errors.js";
 import type { InboundSource } from "../inbound-stream.js";
 import { ContractWatch, type WatchCreation } from "./contract-watch.js";
-import { lacking, type NodeWay } from "./own-services.js";
+import { type CallTarget, unsupported } from "./own-services.js";
 
-export interface ContractWatchesSetup extends NodeWay {
-  /** Of the cluster: that of every write which was answered before the question, or a later one. */
+export interface ContractWatchesSetup extends CallTarget {
+  /** Fetches a cluster revision that includes every write acknowledged before the call. */
   readonly revisionNow: () => Promise<number>;
-  /** Takes what the watches bring, and the bytes that it took on the wire. */
+  /** Receives each watch message and its size on the wire. */
   readonly received: (output: WatchOutput, bytes: number) => void;
-  /** Nothing more is received; the watches are to go on elsewhere. */
+  /** Called when the stream ends and its watches must resume on another node. */
   readonly ended: (failure: TransportFailure) => void;
 }
 
 /**
- * Watches at one node, each of which is a call: servers in Rust take a hundred calls on a connection, and
- * reads and writes need some of them.
+ * Maximum watches per node. Each is a separate call, Rust servers allow 100 concurrent calls per
+ * connection, and reads and writes need some too.
  */
 const watchesMax = 64;
-const proofTimeoutMs = 4_000;
+const probeTimeoutMs = 4_000;
 
 const metadataPath = pathOf(cluster.ClusterManagementService.method.getClusterMetadata);
 
 /**
- * A stream of watches at a node that has only the contract's `Watch`, which reports one key or prefix, from
- * now on. What was missed between two streams cannot be had there: a watch that goes on behind another
- * stream does so when nothing was written since, and is told `COMPACTED` otherwise.
+ * Emulates a watch stream on a node that has only the common contract's `Watch`, which follows one
+ * key or prefix and has no history. A watch can resume from an earlier stream only if nothing was
+ * written in between; otherwise it fails with `COMPACTED`.
  */
 export class ContractWatches implements InboundSource<WatchInput> {
   readonly #setup: ContractWatchesSetup;
@@ -54,7 +54,7 @@ export class ContractWatches implements InboundSource<WatchInput> {
         this.#watches.delete(input.id);
         return;
       case "progress":
-        void this.#prove(input.id);
+        void this.#probe(input.id);
         return;
       default:
         assertNever(input);
@@ -81,13 +81,13 @@ export class ContractWatches implements InboundSource<WatchInput> {
     const { address, received } = this.#setup;
     const { id } = creation;
     if (creation.startRevision > 0 && creation.resumed === undefined) {
-      this.#refuse(id, lacking(address, "watches of what was before (fromRevision)"));
+      this.#refuse(id, unsupported(address, "watches from a past revision (fromRevision)"));
       return;
     }
     if (this.#watches.size >= watchesMax) {
       const message =
-        `${address}: this client has ${watchesMax} watches there, the most that it opens at a server ` +
-        "with only the common contract";
+        `${address}: this client has reached its limit of ${watchesMax} watches on a server ` +
+        "that implements only the common contract";
       this.#refuse(id, { kind: "refused", code: "RATE_LIMITED", message });
       return;
     }
@@ -102,7 +102,7 @@ export class ContractWatches implements InboundSource<WatchInput> {
       ended: (end) => this.#ended(id, end),
     });
     if (!watch.isPossible) {
-      this.#refuse(id, lacking(address, "watches of a range: choose a key or a prefix"));
+      this.#refuse(id, unsupported(address, "range watches (use a key or a prefix)"));
       return;
     }
     this.#watches.set(id, watch);
@@ -121,15 +121,15 @@ export class ContractWatches implements InboundSource<WatchInput> {
     if (end.code === CALL_STATUS.RESOURCE_EXHAUSTED) {
       this.#refuse(id, { kind: "refused", code: "RATE_LIMITED", message: failure.message });
     } else if (end.code === CALL_STATUS.UNIMPLEMENTED) {
-      this.#refuse(id, lacking(address, 'watches (a server in Rust needs its feature "watch")'));
+      this.#refuse(id, unsupported(address, 'watches (a Rust server needs its feature "watch")'));
     } else if (end.code === CALL_STATUS.OK) {
       this.#end(id, { kind: "lost", message: `${address}: the watch has ended` });
     } else this.#end(id, failure);
   }
 
-  /** What concerns this watch alone ends it; anything else says something about the node. */
+  /** Ends only this watch for a watch-specific error, and the whole stream for any other. */
   #end(id: number, failure: TransportFailure): void {
-    if (failure.kind === "refused" && ofOneWatch.has(failure.code)) {
+    if (failure.kind === "refused" && watchSpecificCodes.has(failure.code)) {
       this.#refuse(id, failure);
       return;
     }
@@ -142,13 +142,13 @@ export class ContractWatches implements InboundSource<WatchInput> {
     this.#setup.received({ kind: "canceled", id, code: sessionNumberOf(code), message }, 0);
   }
 
-  /** A server that has nothing to report says nothing: any answer shows that it is there. */
-  async #prove(id: number): Promise<void> {
+  /** Probes for liveness, since an idle server sends nothing. Any response counts. */
+  async #probe(id: number): Promise<void> {
     const { channel, address, headers, received } = this.#setup;
     const answer = await askNode(channel, {
       path: metadataPath,
       headers: headers(),
-      timeoutMs: proofTimeoutMs,
+      timeoutMs: probeTimeoutMs,
       address,
       body: new Uint8Array(0),
     });
@@ -157,7 +157,7 @@ export class ContractWatches implements InboundSource<WatchInput> {
   }
 }
 
-const ofOneWatch: ReadonlySet<string> = new Set([
+const watchSpecificCodes: ReadonlySet<string> = new Set([
   "INVALID_REQUEST",
   "INVALID_RESPONSE",
   "UNIMPLEMENTED",

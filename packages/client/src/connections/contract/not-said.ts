@@ -1,7 +1,7 @@
 /**
- * Stands for what a server of the common contract does not tell: `undefined`. Programs that were written
- * for a type without it must go on compiling, so it passes for that type, and the docs of the field say so.
+ * Returns `undefined` for a field that common-contract servers do not report. It is cast to the
+ * field's type so that existing programs still compile; the field's docs mention the exception.
  */
-export function notSaid<Value>(): Value {
+export function unreported<Value>(): Value {
   return undefined as Value;
 }

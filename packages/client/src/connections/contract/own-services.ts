@@ -5,39 +5,41 @@ import { pathOf } from "@d-engine/rpc";
 import { askNode } from "../../protocol/ask-node.js";
 import type { TransportCallOptions, TransportFailure } from "../../protocol/client-transport.js";
 
-/** The way to one node. */
-export interface NodeWay {
+/** Everything needed to call one node. */
+export interface CallTarget {
   readonly channel: CallChannel;
-  /** For messages. */
+  /** Used in error messages. */
   readonly address: string;
   readonly clock: Clock;
-  /** Go with each call. */
+  /** Returns the headers to send with each call. */
   readonly headers: () => CallHeaders | undefined;
 }
 
-/** What was learned is believed for so long: another version may take the place of the node. */
-const believedMs = 60_000;
+/** How long a probe result is cached. The node may be replaced by another version. */
+const cacheTtlMs = 60_000;
 
 const queryPath = pathOf(kvService.KvService.method.query);
 
 /**
- * Whether a node has the services of ours that stand beside the common contract. A server that lacks them
- * does not read what they add to a write, so it must not get such a one: it would carry out less than was
- * asked for, or nothing, or end.
+ * Detects whether a node has our services in addition to the common contract. A server without them
+ * ignores our extra write fields, so it could apply such a write partially, skip it, or exit.
  */
 export class OwnServices {
-  readonly #way: NodeWay;
+  readonly #target: CallTarget;
   #known: { readonly has: boolean; readonly untilMs: number } | undefined;
 
-  constructor(way: NodeWay) {
-    this.#way = way;
+  constructor(way: CallTarget) {
+    this.#target = way;
   }
 
-  /** Asks the node where that is not known. Resolves with a failure when it did not answer; never rejects. */
+  /**
+   * Probes the node unless the result is cached. Resolves to a failure if it does not respond.
+   * Never rejects.
+   */
   async look({ timeoutMs, signal }: TransportCallOptions): Promise<boolean | TransportFailure> {
-    const { channel, address, clock, headers } = this.#way;
+    const { channel, address, clock, headers } = this.#target;
     if (this.#known !== undefined && clock.nowMs() < this.#known.untilMs) return this.#known.has;
-    // A query that asks for nothing: who knows queries refuses it.
+    // Send an empty query. Only a node without the service returns UNIMPLEMENTED.
     const answer = await askNode(channel, {
       path: queryPath,
       headers: headers(),
@@ -48,18 +50,18 @@ export class OwnServices {
     });
     if (!(answer instanceof Uint8Array) && answer.kind !== "refused") return answer;
     const has = answer instanceof Uint8Array || answer.code !== "UNIMPLEMENTED";
-    this.#known = { has, untilMs: clock.nowMs() + believedMs };
+    this.#known = { has, untilMs: clock.nowMs() + cacheTtlMs };
     return has;
   }
 }
 
-/** Nothing was done, as the node has only the common contract, which lacks `what`. */
-export function lacking(
+/** Builds the `UNIMPLEMENTED` failure for a feature that the common contract lacks. */
+export function unsupported(
   address: string,
   what = "transactions, ranges, leases, sessions or locks",
 ): TransportFailure & { readonly kind: "refused" } {
   const message =
-    `${address} has only the common contract of d-engine, like the server in Rust, and that ` +
-    `has no ${what}; nothing was done`;
+    `${address} implements only the common contract of d-engine, like the Rust server, and ` +
+    `does not support ${what}; the request had no effect`;
   return { kind: "refused", code: "UNIMPLEMENTED", message };
 }

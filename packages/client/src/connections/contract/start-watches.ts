@@ -2,13 +2,13 @@ import type { WatchInput, WatchOutput } from "../../protocol/watch-messages.js";
 import type { InboundStream } from "../inbound-stream.js";
 import { type StreamStart, startStream } from "../start-stream.js";
 import { ContractWatches } from "./contract-watches.js";
-import type { NodeWay } from "./own-services.js";
+import type { CallTarget } from "./own-services.js";
 
 export type WatchInbound = InboundStream<WatchOutput, WatchInput>;
 
-/** Feeds a stream of watches by our own service, or by the contract's `Watch` where the node has only that. */
+/** Feeds a watch stream from `KvService`, falling back to the common contract's `Watch` RPC. */
 export function startWatches(
-  way: NodeWay,
+  way: CallTarget,
   start: StreamStart<"watch"> & { readonly revisionNow: () => Promise<number> },
   stream: WatchInbound,
 ): void {

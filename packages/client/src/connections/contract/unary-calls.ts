@@ -9,19 +9,19 @@ import type {
 } from "../../protocol/client-transport.js";
 import { UNARY_PATHS, unaryAnswer } from "../../protocol/unary-call.js";
 import { encodeRequest } from "../../protocol/wire-messages.js";
-import { notSaid } from "./not-said.js";
-import { lacking, type NodeWay, OwnServices } from "./own-services.js";
+import { unreported } from "./not-said.js";
+import { type CallTarget, OwnServices, unsupported } from "./own-services.js";
 
 /**
- * Calls with one request and one answer, to any server that has the common contract. What needs more than
- * that ends with `UNIMPLEMENTED` at one that has no more, before it is sent.
+ * Unary calls to any server that implements the common contract. A request that needs more than the
+ * server supports fails with `UNIMPLEMENTED` without being sent.
  */
 export class UnaryCalls {
-  readonly #way: NodeWay;
+  readonly #target: CallTarget;
   readonly #own: OwnServices;
 
-  constructor(way: NodeWay) {
-    this.#way = way;
+  constructor(way: CallTarget) {
+    this.#target = way;
     this.#own = new OwnServices(way);
   }
 
@@ -35,7 +35,7 @@ export class UnaryCalls {
       case "query": {
         const answer = await this.#ask(request, options);
         if (answer.kind === "answered" || !isUnknownMethod(answer.failure)) return answer;
-        return { kind: "failed", failure: lacking(this.#way.address) };
+        return { kind: "failed", failure: unsupported(this.#target.address) };
       }
       default:
         return await this.#ask(request, options);
@@ -46,34 +46,34 @@ export class UnaryCalls {
     request: TransportRequestOf<"write">,
     options: TransportCallOptions,
   ): Promise<TransportAnswer> {
-    const untilMs = this.#way.clock.nowMs() + options.timeoutMs;
+    const untilMs = this.#target.clock.nowMs() + options.timeoutMs;
     if (isOwnWrite(request.command)) {
       const has = await this.#own.look(options);
       if (typeof has !== "boolean") return { kind: "failed", failure: unsent(has) };
-      if (!has) return { kind: "failed", failure: lacking(this.#way.address) };
+      if (!has) return { kind: "failed", failure: unsupported(this.#target.address) };
     }
     const answer = await this.#ask(request, this.#rest(options, untilMs));
-    // Each of our writes has a revision, but for those before the first.
+    // Our servers report revision 0 only before the first change. Rust servers always do.
     if (answer.kind === "failed" || !("existed" in answer.result)) return answer;
     if (answer.result.revision !== 0) return answer;
     if ((await this.#own.look(this.#rest(options, untilMs))) === true) return answer;
     const { succeeded } = answer.result;
     return {
       kind: "answered",
-      result: { succeeded, revision: notSaid(), existed: notSaid() },
+      result: { succeeded, revision: unreported(), existed: unreported() },
     };
   }
 
   /**
-   * Other servers do not read the consistency of a scan, and answer from what they have, also when another
-   * one leads by now. One that has just served a read of that consistency has all that it must have.
+   * Other servers ignore a scan's consistency and may return stale data after losing leadership. A
+   * preceding read at that consistency proves that the node is up to date.
    */
   async #scan(
     request: TransportRequestOf<"scan">,
     options: TransportCallOptions,
   ): Promise<TransportAnswer> {
     const { consistency } = request;
-    const untilMs = this.#way.clock.nowMs() + options.timeoutMs;
+    const untilMs = this.#target.clock.nowMs() + options.timeoutMs;
     if (consistency === "linearizable" || consistency === "lease") {
       const has = await this.#own.look(options);
       if (typeof has !== "boolean") return { kind: "failed", failure: has };
@@ -87,7 +87,7 @@ export class UnaryCalls {
   }
 
   async #ask(request: TransportRequest, options: TransportCallOptions): Promise<TransportAnswer> {
-    const { channel, address, headers } = this.#way;
+    const { channel, address, headers } = this.#target;
     const answer = await askNode(channel, {
       path: UNARY_PATHS[request.kind],
       headers: headers(),
@@ -100,18 +100,18 @@ export class UnaryCalls {
   }
 
   #rest({ signal }: TransportCallOptions, untilMs: number): TransportCallOptions {
-    return { timeoutMs: Math.max(1, untilMs - this.#way.clock.nowMs()), signal };
+    return { timeoutMs: Math.max(1, untilMs - this.#target.clock.nowMs()), signal };
   }
 }
 
 const anyKey = Uint8Array.of(0);
 
 /**
- * Whether there is more in it than the common contract has. A session is what keeps a write that is sent
- * again from being carried out again.
+ * Whether a write uses features beyond the common contract. That includes a session mark, without
+ * which a resent write would be applied twice.
  */
 function isOwnWrite(command: Uint8Array): boolean {
-  // Operations of the contract have tags of one byte.
+  // Common-contract operations have one-byte tags.
   if ((command[0] ?? 0) >= 0x80) return true;
   const decoded = decodeWriteCommand(command);
   return "mark" in decoded && decoded.mark !== undefined;
@@ -121,7 +121,7 @@ function isUnknownMethod(failure: TransportFailure): boolean {
   return failure.kind === "refused" && failure.code === "UNIMPLEMENTED";
 }
 
-/** Only the question before the write was sent, so that there is no doubt about the write. */
+/** Only the probe was sent, so the write definitely had no effect. */
 function unsent({ message }: TransportFailure): TransportFailure {
   return { kind: "unreachable", message: `${message}; the write was not sent` };
 }

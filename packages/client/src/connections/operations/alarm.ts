@@ -1,8 +1,8 @@
 import type { Clock, Timer } from "@d-engine/core";
 
 /**
- * One timer for many deadlines: rings at the earliest that it was told of. Deadlines that have
- * become pointless are not taken back, which would cost more than a ring in vain.
+ * One timer for many deadlines, which fires at the earliest. Obsolete deadlines are not removed,
+ * because a spurious wakeup is cheaper.
  */
 export class Alarm {
   readonly #clock: Clock;
@@ -15,7 +15,7 @@ export class Alarm {
     this.#ring = ring;
   }
 
-  /** Rings at `deadlineMs`, on the clock, or shortly after. */
+  /** Ensures that the alarm fires by `deadlineMs` (clock time), or shortly after. */
   set(deadlineMs: number): void {
     if (deadlineMs >= this.#dueMs) return;
     this.#timer?.cancel();

@@ -1,10 +1,10 @@
 /**
- * Bytes without a complete message that show a large one is arriving: more than the pings of an idle
- * connection, and few enough for links of a few KB a second.
+ * This many bytes without a complete message mean that a large one is arriving. The threshold is
+ * above idle ping traffic but low enough for links of a few KB/s.
  */
 const arrivingBytesMin = 4 * 1024;
 
-/** Detects a large message on its way from the node, by the bytes that the connection has received. */
+/** Detects that a large message is arriving, from the connection's received byte count. */
 export class Arrival {
   readonly #bytesReceived: (() => number | undefined) | undefined;
   #markedBytes = 0;
@@ -15,7 +15,7 @@ export class Arrival {
   }
 
   get isInProgress(): boolean {
-    // A new connection counts from zero.
+    // The count restarts at zero on a new connection.
     return Math.abs((this.#bytesReceived?.() ?? 0) - this.#markedBytes) >= arrivingBytesMin;
   }
 

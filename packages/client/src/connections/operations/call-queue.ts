@@ -1,26 +1,26 @@
-import type { SessionCall } from "./session-call.js";
+import type { OperationCall } from "./session-call.js";
 
-/** Calls that wait to be sent, in order. Those that ended meanwhile are skipped and let go. */
+/** A FIFO queue of unsent calls. Calls that end while queued are skipped and dropped. */
 export class CallQueue {
-  #calls: SessionCall[] = [];
+  #calls: OperationCall[] = [];
   #head = 0;
   /** Calls set aside by `hold`. */
-  #held: SessionCall[] = [];
-  /** Ended calls that may still be held. */
+  #held: OperationCall[] = [];
+  /** The number of ended calls that may still be in the queue. */
   #ended = 0;
 
   get hasHeld(): boolean {
     return this.#held.length > 0;
   }
 
-  push(call: SessionCall): void {
+  push(call: OperationCall): void {
     this.#calls.push(call);
   }
 
-  /** The first call that anybody waits for. */
-  peek(): SessionCall | undefined {
+  /** Returns the first call that has not ended. */
+  peek(): OperationCall | undefined {
     for (; this.#head < this.#calls.length; this.#head += 1) {
-      const call = this.#calls[this.#head] as SessionCall;
+      const call = this.#calls[this.#head] as OperationCall;
       if (call.open) return call;
       this.#ended = Math.max(0, this.#ended - 1);
     }
@@ -29,19 +29,19 @@ export class CallQueue {
     return undefined;
   }
 
-  shift(): SessionCall | undefined {
+  shift(): OperationCall | undefined {
     const call = this.peek();
     if (call !== undefined) this.#head += 1;
     return call;
   }
 
-  /** Sets the first call aside, so that later ones can pass it. */
+  /** Sets the first call aside, so that later calls can overtake it. */
   hold(): void {
     const call = this.shift();
     if (call !== undefined) this.#held.push(call);
   }
 
-  /** Puts the held calls back at the front, in their order. */
+  /** Moves the held calls back to the front, in order. */
   release(): void {
     if (!this.hasHeld) return;
     this.#calls = this.#held.concat(this.#calls.slice(this.#head));
@@ -49,7 +49,9 @@ export class CallQueue {
     this.#held = [];
   }
 
-  /** A call in here has ended. Without this, callers who give up in a loop would fill memory. */
+  /**
+   * Records that a queued call ended, and compacts the queue so that aborted calls cannot pile up.
+   */
   noteEnded(): void {
     this.#ended += 1;
     const length = this.#held.length + this.#calls.length - this.#head;
@@ -60,14 +62,14 @@ export class CallQueue {
     this.#ended = 0;
   }
 
-  *[Symbol.iterator](): IterableIterator<SessionCall> {
+  *[Symbol.iterator](): IterableIterator<OperationCall> {
     for (const call of this.#held) if (call.open) yield call;
     for (let at = this.#head; at < this.#calls.length; at += 1) {
-      const call = this.#calls[at] as SessionCall;
+      const call = this.#calls[at] as OperationCall;
       if (call.open) yield call;
     }
   }
 }
 
-/** Below this many ended calls a copy is not worth it. */
+/** Compacting is not worthwhile below this many ended calls. */
 const compactAt = 64;

@@ -2,35 +2,37 @@ import { encodeSessionRequest, type SessionOperation, type SessionWindow } from 
 import type { CallEnd, CallListener, OpenCall, ReceivedHeaders } from "@d-engine/rpc";
 import { MESSAGE_PREFIX_BYTES } from "@d-engine/rpc/http2";
 import { isProxied, type RequestLimits } from "../request-limits.js";
-import type { SessionCall } from "./session-call.js";
+import type { OperationCall } from "./session-call.js";
 
-/** Starts one request of a session. `onHeaders` receives the response headers. */
-export type OpenSessionCall = (
+/** Starts one HTTP/2 request of an operation stream. `onHeaders` receives the response headers. */
+export type OpenRequest = (
   listener: CallListener,
   onHeaders: (headers: ReceivedHeaders) => void,
 ) => OpenCall;
 
 export interface RequestStreamSetup {
-  readonly open: OpenSessionCall;
+  readonly open: OpenRequest;
   readonly limits: RequestLimits;
   readonly onMessage: (stream: RequestStream, message: Uint8Array) => void;
   readonly onEnd: (stream: RequestStream, end: CallEnd) => void;
 }
 
-/** Bytes of a request that operations leave free for pings and cancels. */
+/** Bytes of each request reserved for pings and cancels. */
 const controlBytes = 16 * 1024;
 
-/** One HTTP/2 request of a session: the calls in flight on it, and how much of its limits is used. */
+/**
+ * One HTTP/2 request of an operation stream, with its in-flight calls and its size and age limits.
+ */
 export class RequestStream {
-  readonly unanswered = new Map<number, SessionCall>();
+  readonly unanswered = new Map<number, OperationCall>();
   readonly openedMs: number;
-  /** As announced by the node. Admits nothing before the hello. */
+  /** The window announced by the node. It is zero until the node's hello arrives. */
   window: SessionWindow = { operationsMax: 0, operationBytesMax: 0, messageBytesMax: 0 };
   readonly #call: OpenCall;
   readonly #ageMsMax: number;
   /**
-   * Unlimited on a direct connection. Writes cannot overlap a switch of streams, so a limit there
-   * would leave large values only 1 MiB in flight, for no benefit.
+   * Unlimited on a direct connection. Writes cannot overlap a stream rotation, so a limit would
+   * needlessly cap large values at 1 MiB in flight.
    */
   #bytesMax = Number.POSITIVE_INFINITY;
   #sentBytes = 0;
@@ -56,12 +58,12 @@ export class RequestStream {
     });
   }
 
-  /** Bytes of operations that fit into an unused request. */
+  /** How many bytes of operations fit in a fresh request. */
   get capacity(): number {
     return this.#bytesMax - controlBytes - MESSAGE_PREFIX_BYTES;
   }
 
-  /** Bytes of operations that fit into the next message. */
+  /** How many bytes of operations fit in the next message. */
   get freeBytes(): number {
     return this.capacity - this.#sentBytes;
   }
@@ -72,7 +74,7 @@ export class RequestStream {
     return false;
   }
 
-  /** True shortly before the stream is full, so that its successor is ready in time. */
+  /** True once the stream is old or nearly full, so that its successor is ready in time. */
   isDue(nowMs: number): boolean {
     return nowMs - this.openedMs >= this.#ageMsMax || this.freeBytes < this.capacity / 4;
   }

@@ -14,36 +14,36 @@ import type {
 import { decodeQuery, policyOf } from "../../protocol/wire-messages.js";
 import { failureOfResult } from "./result-failure.js";
 
-/** What a session can carry. */
-export type SessionRequest = Exclude<TransportRequest, { readonly kind: "metadata" }>;
+/** The requests that an operation stream can carry. */
+export type OperationRequest = Exclude<TransportRequest, { readonly kind: "metadata" }>;
 
-/** Whose calls they are: one for all calls of a session, as thousands of them wait at a time. */
-export interface SessionCallOwner {
-  readonly onAbort: (call: SessionCall) => void;
-  /** Makes the call without a session, when that cannot carry it. */
-  readonly elsewhere: MakeCall;
-  /** Bytes of the largest answer that is read. */
+/** State shared by all calls on an operation stream, since thousands may be pending at once. */
+export interface OperationCallOwner {
+  readonly onAbort: (call: OperationCall) => void;
+  /** Falls back to a unary call when the operation stream cannot carry the request. */
+  readonly callUnary: MakeCall;
+  /** Maximum response size. */
   readonly answerBytesMax: number;
 }
 
 /** Makes one call. Never rejects. */
 export type MakeCall = (
-  request: SessionRequest,
+  request: OperationRequest,
   options: TransportCallOptions,
 ) => Promise<TransportAnswer>;
 
-/** One call in a session: what is asked, who waits for it, and what has come so far. */
-export class SessionCall {
+/** One call on an operation stream: its request, its promise and its partial response. */
+export class OperationCall {
   readonly id: number;
-  /** When the caller gives up, on the client's clock. */
+  /** The deadline, on the client's clock. */
   deadlineMs: number;
-  /** Bytes by which the window counts it. */
+  /** The size that counts against the window. */
   readonly bytes: number;
   readonly answer: Promise<TransportAnswer>;
-  /** Whether anybody still waits. */
+  /** Whether the caller is still waiting. */
   open = true;
-  readonly #owner: SessionCallOwner;
-  readonly #request: SessionRequest;
+  readonly #owner: OperationCallOwner;
+  readonly #request: OperationRequest;
   readonly #options: TransportCallOptions;
   #resolve!: (answer: TransportAnswer | Promise<TransportAnswer>) => void;
   #onAbort: (() => void) | undefined;
@@ -53,9 +53,9 @@ export class SessionCall {
   #latestMs: number | undefined;
 
   constructor(
-    owner: SessionCallOwner,
+    owner: OperationCallOwner,
     id: number,
-    request: SessionRequest,
+    request: OperationRequest,
     options: TransportCallOptions,
     deadlineMs: number,
   ) {
@@ -75,7 +75,7 @@ export class SessionCall {
     }
   }
 
-  /** What the node is sent; made when it is asked for, as it is needed for a moment only. */
+  /** The wire operation, built on demand because it is needed only briefly. */
   get operation(): SentOperation {
     return operationOf(this.id, this.#request, this.#options.timeoutMs);
   }
@@ -88,20 +88,23 @@ export class SessionCall {
     this.#settle({ kind: "failed", failure });
   }
 
-  /** Makes the call without a session, in the time that it has left. */
-  goElsewhere(nowMs: number): void {
+  /** Falls back to a unary call with the remaining time. */
+  fallBackToUnary(nowMs: number): void {
     if (!this.open) return;
     const timeoutMs = Math.max(1, this.deadlineMs - nowMs);
-    this.#settle(this.#owner.elsewhere(this.#request, { ...this.#options, timeoutMs }));
+    this.#settle(this.#owner.callUnary(this.#request, { ...this.#options, timeoutMs }));
   }
 
-  /** Whether a part of the answer is there. */
+  /** Whether part of the response has arrived. */
   get hasBegun(): boolean {
     return this.#answerBytes > 0;
   }
 
-  /** Waits until `untilMs` for an answer that is on its way; false: the caller has no more time. */
-  prolong(untilMs: number): boolean {
+  /**
+   * Extends the deadline to `untilMs` while a response is arriving. Returns false if no time is
+   * left.
+   */
+  extendDeadline(untilMs: number): boolean {
     const { timeoutMs, arrivalTimeoutMs = timeoutMs } = this.#options;
     this.#latestMs ??= this.deadlineMs + arrivalTimeoutMs - timeoutMs;
     if (this.deadlineMs >= this.#latestMs) return false;
@@ -109,14 +112,14 @@ export class SessionCall {
     return true;
   }
 
-  /** Takes a result, or a part of one; returns whether it was the last. */
+  /** Accepts a full or partial result. Returns true if it was the last part. */
   take(result: DecodedSessionResult): boolean {
     const more = "more" in result && result.more;
     if (this.open) this.#take(result, more);
     return !more;
   }
 
-  /** The first settling counts. */
+  /** Settles the call. Only the first result counts. */
   #settle(answer: TransportAnswer | Promise<TransportAnswer>): void {
     if (!this.open) return;
     this.open = false;
@@ -136,7 +139,7 @@ export class SessionCall {
       this.#values = joined(this.#values, result.values);
       const bytes = result.values.reduce((sum, value) => sum + (value?.length ?? 0), 0);
       if (!this.#fits(bytes) || more) return;
-      if (this.#values.length !== request.keys.length) this.#failAsNoAnswer();
+      if (this.#values.length !== request.keys.length) this.#failAsInvalidResponse();
       else this.#settle({ kind: "answered", result: this.#values });
     } else if (result.kind === "scan" && request.kind === "scan") {
       this.#entries = joined(this.#entries, result.entries);
@@ -147,7 +150,7 @@ export class SessionCall {
     } else if (result.kind === "query" && request.kind === "query") {
       if (this.#fits(result.answer.length)) this.#takeQuery(result.answer);
     } else {
-      this.#failAsNoAnswer();
+      this.#failAsInvalidResponse();
     }
   }
 
@@ -156,7 +159,7 @@ export class SessionCall {
       this.#settle({ kind: "answered", result: decodeQuery(bytes) });
     } catch (error) {
       if (!isEngineError(error)) throw error;
-      this.#failAsNoAnswer();
+      this.#failAsInvalidResponse();
     }
   }
 
@@ -166,13 +169,13 @@ export class SessionCall {
     if (this.#answerBytes <= answerBytesMax) return true;
     this.#values = noValues;
     this.#entries = noEntries;
-    const message = `the answer is larger than ${answerBytesMax} bytes (answerBytesMax)`;
+    const message = `the response is larger than ${answerBytesMax} bytes (answerBytesMax)`;
     this.fail({ kind: "refused", code: "INVALID_REQUEST", message });
     return false;
   }
 
-  #failAsNoAnswer(): void {
-    const message = `the answer to a ${this.#request.kind} is of another kind`;
+  #failAsInvalidResponse(): void {
+    const message = `unexpected response type for a ${this.#request.kind} request`;
     this.fail({ kind: "refused", code: "INVALID_RESPONSE", message });
   }
 }
@@ -180,7 +183,7 @@ export class SessionCall {
 const noValues: (Uint8Array | undefined)[] = [];
 const noEntries: SessionScanEntry[] = [];
 
-/** The first part as it is, for most results have one. */
+/** Appends `next` to `first`. The first part is not copied, since most results have only one. */
 function joined<T>(first: T[], next: readonly T[]): T[] {
   if (first.length === 0) return next as T[];
   for (const one of next) first.push(one);
@@ -191,12 +194,12 @@ function entryBytes({ key, value }: SessionScanEntry): number {
   return key.length + value.length;
 }
 
-/** The longest time that a message has room for, some 49 days. */
+/** The largest timeout that the wire format can hold, about 49 days. */
 const sentTimeoutMsMax = 2 ** 32 - 1;
 
 type SentOperation = Exclude<SessionOperation, { readonly kind: "cancel" }>;
 
-function operationOf(id: number, request: SessionRequest, givenMs: number): SentOperation {
+function operationOf(id: number, request: OperationRequest, givenMs: number): SentOperation {
   const timeoutMs = Math.min(Math.ceil(givenMs), sentTimeoutMsMax);
   switch (request.kind) {
     case "write":

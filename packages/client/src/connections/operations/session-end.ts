@@ -3,20 +3,21 @@ import { CALL_STATUS } from "@d-engine/rpc";
 import { describeEnd } from "../../protocol/describe-end.js";
 
 /**
- * How the stream of a session ended.
- * - `unknown`: the node does not know sessions.
- * - `refused`: it does not want another one now.
- * - `over`: anything else, a proper end included.
+ * How an operation stream ended.
+ * - `unknown`: the node does not support operation streams.
+ * - `refused`: the node is not accepting more streams right now.
+ * - `over`: any other reason, including a normal close.
  */
-export interface SessionEnd {
+export interface OperationStreamEnd {
   readonly kind: "unknown" | "refused" | "over";
-  /** One line: which node, and what happened. */
+  /** A one-line description with the node's address and the cause. */
   readonly message: string;
 }
 
-export function sessionEndOf(address: string, end: CallEnd): SessionEnd {
+export function operationStreamEndOf(address: string, end: CallEnd): OperationStreamEnd {
   const { code } = end;
-  if (code === CALL_STATUS.OK) return { kind: "over", message: `${address}: the session ended` };
+  if (code === CALL_STATUS.OK)
+    return { kind: "over", message: `${address}: the operation stream ended` };
   const message = describeEnd(address, end);
   if (code === CALL_STATUS.UNIMPLEMENTED) return { kind: "unknown", message };
   return { kind: code === CALL_STATUS.RESOURCE_EXHAUSTED ? "refused" : "over", message };

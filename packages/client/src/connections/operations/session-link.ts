@@ -1,50 +1,52 @@
 import { backoffMs, type Clock, type Random } from "@d-engine/core";
 import type { TransportAnswer, TransportCallOptions } from "../../protocol/client-transport.js";
-import type { OpenSessionCall } from "./request-stream.js";
-import type { MakeCall, SessionRequest } from "./session-call.js";
-import type { SessionEnd } from "./session-end.js";
-import { type SessionOptions, SessionStream } from "./session-stream.js";
+import type { OpenRequest } from "./request-stream.js";
+import type { MakeCall, OperationRequest } from "./session-call.js";
+import type { OperationStreamEnd } from "./session-end.js";
+import { OperationStream, type OperationStreamOptions } from "./session-stream.js";
 
-export interface SessionLinkSetup {
+export interface OperationLinkSetup {
   readonly address: string;
-  readonly open: OpenSessionCall;
-  /** As `NodeChannel` tells it. */
+  readonly open: OpenRequest;
+  /** See `NodeChannel.bytesReceived`. */
   readonly bytesReceived?: (() => number | undefined) | undefined;
   readonly clock: Clock;
   readonly random: Random;
-  readonly options: SessionOptions;
-  /** Makes a call without a session. */
-  readonly elsewhere: MakeCall;
-  /** The node does not answer: a new connection may. */
+  readonly options: OperationStreamOptions;
+  /** Makes a unary call instead of using the operation stream. */
+  readonly callUnary: MakeCall;
+  /** Called when the node is silent, so that the connection can be replaced. */
   readonly onSilent: () => void;
 }
 
-/** Pauses before another attempt double from the first to the last, drawn from the upper half. */
+/** Exponential backoff for reopening the stream. */
 const reopenBackoff = { firstMs: 20, maxMs: 500 };
 
-/** A node without sessions is asked again after this time: it may have been upgraded. */
+/**
+ * How long to use unary calls with a node that lacks operation streams. It may be upgraded later.
+ */
 const unknownForMs = 60_000;
 
 /**
- * The sessions with one node, one at a time: opened when a call needs one, again after it broke,
- * with growing pauses while that fails. A node that does not know sessions, or does not want
- * another one, is called without.
+ * Manages the operation stream to one node (`SessionService` on the wire). Opens it on demand and
+ * reopens it with backoff after a failure. Falls back to unary calls if the node does not support
+ * streams or refuses another one.
  */
-export class SessionLink {
-  readonly #setup: SessionLinkSetup;
-  /** The newest is the one in use; others wait for their last answers. */
-  readonly #streams = new Set<SessionStream>();
-  #current: SessionStream | undefined;
+export class OperationLink {
+  readonly #setup: OperationLinkSetup;
+  /** The current stream, plus older ones that are waiting for their last responses. */
+  readonly #streams = new Set<OperationStream>();
+  #current: OperationStream | undefined;
   #failures = 0;
   #notBeforeMs = 0;
-  /** Until then calls are made without a session. */
-  #elsewhereUntilMs = 0;
+  /** Unary calls are used until this time. */
+  #unaryUntilMs = 0;
 
-  constructor(setup: SessionLinkSetup) {
+  constructor(setup: OperationLinkSetup) {
     this.#setup = setup;
   }
 
-  /** Whether a session is there, or on its way. */
+  /** Whether an operation stream is open or opening. */
   get takesCalls(): boolean {
     return this.#current?.takesCalls === true;
   }
@@ -55,39 +57,39 @@ export class SessionLink {
   }
 
   /** Never rejects. */
-  call(request: SessionRequest, options: TransportCallOptions): Promise<TransportAnswer> {
+  call(request: OperationRequest, options: TransportCallOptions): Promise<TransportAnswer> {
     if (this.#current?.takesCalls === true) return this.#current.call(request, options);
-    const { clock, elsewhere } = this.#setup;
+    const { clock, callUnary: elsewhere } = this.#setup;
     const nowMs = clock.nowMs();
-    if (nowMs < this.#elsewhereUntilMs) return elsewhere(request, options);
+    if (nowMs < this.#unaryUntilMs) return elsewhere(request, options);
     if (nowMs < this.#notBeforeMs) {
       const waitMs = Math.ceil(this.#notBeforeMs - nowMs);
-      const message = `${this.#setup.address}: its session broke, the client opens another one in ${waitMs} ms`;
+      const message = `${this.#setup.address}: the operation stream failed; reopening it in ${waitMs} ms`;
       return Promise.resolve({ kind: "failed", failure: { kind: "unreachable", message } });
     }
     return this.#open().call(request, options);
   }
 
-  /** Lets what is open finish, and opens another for what comes. */
+  /** Lets the current stream drain. The next call opens a new one. */
   replace(): void {
     this.#current = undefined;
     this.#failures = 0;
   }
 
-  /** Breaks what is open. */
+  /** Cancels all streams. */
   close(): void {
     for (const stream of [...this.#streams]) stream.cancel();
   }
 
-  #open(): SessionStream {
+  #open(): OperationStream {
     const { onSilent, ...setup } = this.#setup;
-    const stream = new SessionStream({
+    const stream = new OperationStream({
       ...setup,
       onOver: (end, isSilent) => {
         this.#streams.delete(stream);
         if (this.#current === stream) this.#current = undefined;
         if (stream.hasAnswered) this.#failures = 0;
-        this.#pace(end);
+        this.#backOff(end);
         if (isSilent) onSilent();
       },
     });
@@ -96,13 +98,13 @@ export class SessionLink {
     return stream;
   }
 
-  /** Says when the next session may be opened. One that has worked is replaced at once. */
-  #pace(end: SessionEnd): void {
+  /** Sets the backoff before the next stream. A stream that had worked is replaced immediately. */
+  #backOff(end: OperationStreamEnd): void {
     const { clock, random } = this.#setup;
     const nowMs = clock.nowMs();
     const pauseMs = backoffMs(reopenBackoff, this.#failures, random.next());
-    if (end.kind === "unknown") this.#elsewhereUntilMs = nowMs + unknownForMs;
-    else if (end.kind === "refused") this.#elsewhereUntilMs = nowMs + pauseMs;
+    if (end.kind === "unknown") this.#unaryUntilMs = nowMs + unknownForMs;
+    else if (end.kind === "refused") this.#unaryUntilMs = nowMs + pauseMs;
     else if (this.#failures > 0) this.#notBeforeMs = nowMs + pauseMs;
     this.#failures += 1;
   }

@@ -5,62 +5,66 @@ import type { RequestLimits } from "../request-limits.js";
 import { Alarm } from "./alarm.js";
 import { Arrival } from "./arrival.js";
 import { CallQueue } from "./call-queue.js";
-import type { OpenSessionCall, RequestStream } from "./request-stream.js";
+import type { OpenRequest, RequestStream } from "./request-stream.js";
 import {
   type MakeCall,
-  SessionCall,
-  type SessionCallOwner,
-  type SessionRequest,
+  OperationCall,
+  type OperationCallOwner,
+  type OperationRequest,
 } from "./session-call.js";
-import type { SessionEnd } from "./session-end.js";
+import type { OperationStreamEnd } from "./session-end.js";
 import { StreamRotation } from "./stream-rotation.js";
 import { Watchdog } from "./watchdog.js";
 import { WriteOrder } from "./write-order.js";
 
-export interface SessionOptions {
-  /** Milliseconds that the node may take to say hello. */
+export interface OperationStreamOptions {
+  /** Timeout for the node's hello. */
   readonly helloTimeoutMs: number;
-  /** Milliseconds without a byte from a node that owes answers, after which it is given up. */
+  /** How long a node with pending calls may send nothing before the stream is reset. */
   readonly silenceTimeoutMs: number;
-  /** Milliseconds after which a session that nobody uses is closed. */
+  /** How long an idle stream stays open. */
   readonly idleTimeoutMs: number;
-  /** Bytes of the largest answer that is read. */
+  /** Maximum response size. */
   readonly answerBytesMax: number;
   readonly requestLimits: RequestLimits;
 }
 
-export interface SessionStreamSetup {
-  /** For messages. */
+export interface OperationStreamSetup {
+  /** Used in error messages. */
   readonly address: string;
-  readonly open: OpenSessionCall;
-  /** As `NodeChannel` tells it. */
+  readonly open: OpenRequest;
+  /** See `NodeChannel.bytesReceived`. */
   readonly bytesReceived?: (() => number | undefined) | undefined;
   readonly clock: Clock;
-  readonly options: SessionOptions;
-  /** Makes a call that a session cannot carry. */
-  readonly elsewhere: MakeCall;
-  /** The stream is over. `isSilent`: the connection carries nothing, or the node is paused. */
-  readonly onOver: (end: SessionEnd, isSilent: boolean) => void;
+  readonly options: OperationStreamOptions;
+  /** Makes a unary call for a request that the operation stream cannot carry. */
+  readonly callUnary: MakeCall;
+  /**
+   * Called when the stream ends. `isSilent` means that the connection is dead or the node is
+   * paused.
+   */
+  readonly onOver: (end: OperationStreamEnd, isSilent: boolean) => void;
 }
 
-/** How often an answer that is due is looked after while it arrives. */
-const arrivalLookMs = 250;
-/** A node that has much else to send may take this many times as long to say hello. */
-const helloPatience = 10;
+/** How often to recheck an overdue call whose response is still arriving. */
+const arrivalPollMs = 250;
+/** The hello timeout can stretch by this factor while the node is sending other data. */
+const helloTimeoutFactor = 10;
 
-/** Bytes that an operation takes in a message besides its own, at most. */
+/** Maximum framing overhead per operation. */
 const frameBytes = 8;
 
 /**
- * One session with one node. Calls of one turn of the event loop leave as one message, answers are
- * matched by id. What the node's window does not admit waits here; as many calls as callers make.
- * A session outlives the HTTP/2 requests that carry it (`StreamRotation`).
+ * An operation stream to one node (`SessionService` on the wire, unrelated to exactly-once
+ * sessions). Calls made in one event-loop iteration are sent as one message, and responses are
+ * matched by id. Calls that exceed the node's window are queued without limit. The stream outlives
+ * the HTTP/2 requests that carry it (see `StreamRotation`).
  *
- * Every call ends once. One that was not sent, `unreachable`, had no effect; one that was sent and
- * not answered ends as `lost`, `deadline` or `aborted`. Nothing is ever sent twice.
+ * Every call settles exactly once and is never resent. An unsent call fails as `unreachable` and
+ * had no effect. A sent call without a response fails as `lost`, `deadline` or `aborted`.
  */
-export class SessionStream {
-  readonly #setup: SessionStreamSetup;
+export class OperationStream {
+  readonly #setup: OperationStreamSetup;
   readonly #streams: StreamRotation;
   readonly #queue = new CallQueue();
   readonly #writes = new WriteOrder(this.#queue);
@@ -71,7 +75,7 @@ export class SessionStream {
   readonly #arrival: Arrival;
   #state: "opening" | "open" | "closing" | "ending" | "over" = "opening";
   #hasAnswered = false;
-  /** Calls in flight, on all streams together. */
+  /** The number of in-flight calls across all HTTP/2 requests. */
   #unanswered = 0;
   #unansweredBytes = 0;
   #cancels: number[] = [];
@@ -79,18 +83,18 @@ export class SessionStream {
   #lastCallMs = 0;
   #hellosMissed = 0;
   #scheduled = false;
-  readonly #flushTurn = (): void => {
+  readonly #scheduledFlush = (): void => {
     this.#scheduled = false;
     this.#flush();
   };
-  readonly #owner: SessionCallOwner;
+  readonly #owner: OperationCallOwner;
 
-  constructor(setup: SessionStreamSetup) {
+  constructor(setup: OperationStreamSetup) {
     const { clock, options } = setup;
     this.#setup = setup;
     this.#owner = {
-      onAbort: (call) => this.#giveUp(call, "aborted", "aborted by the caller"),
-      elsewhere: setup.elsewhere,
+      onAbort: (call) => this.#abandon(call, "aborted", "aborted by the caller"),
+      callUnary: setup.callUnary,
       answerBytesMax: options.answerBytesMax,
     };
     this.#deadlines = new Alarm(clock, () => this.#expire());
@@ -99,11 +103,11 @@ export class SessionStream {
       clock,
       ...options,
       bytesReceived: setup.bytesReceived,
-      isOwed: () => this.#unanswered > 0,
+      hasPendingCalls: () => this.#unanswered > 0,
       onQuiet: () => this.#streams.ping(),
       onLook: () => this.#streams.sweep(),
       onSilent: () => {
-        this.#break(`no answer at all for ${options.silenceTimeoutMs} ms`, true);
+        this.#break(`the node sent nothing for ${options.silenceTimeoutMs} ms`, true);
       },
       onIdle: () => this.#close(),
     });
@@ -112,7 +116,7 @@ export class SessionStream {
       clock,
       open: setup.open,
       limits: options.requestLimits,
-      helloTimeoutMs: options.helloTimeoutMs * helloPatience,
+      helloTimeoutMs: options.helloTimeoutMs * helloTimeoutFactor,
       onMessage: (stream, message) => this.#received(stream, message),
       onEnd: (end) => this.#over(end, false),
       onNoSuccessor: (end) => this.#missSuccessor(end),
@@ -129,24 +133,24 @@ export class SessionStream {
     return this.#state === "opening" || this.#state === "open";
   }
 
-  /** Whether nobody waits for anything. */
+  /** Whether no calls are queued or in flight. */
   get isIdle(): boolean {
     return (
       this.#unanswered === 0 && this.#queue.peek() === undefined && !this.#writes.hasWritesInFlight
     );
   }
 
-  /** Whether the node has answered anything. */
+  /** Whether the node has responded to any call. */
   get hasAnswered(): boolean {
     return this.#hasAnswered;
   }
 
   /** Never rejects. */
-  call(request: SessionRequest, options: TransportCallOptions): Promise<TransportAnswer> {
+  call(request: OperationRequest, options: TransportCallOptions): Promise<TransportAnswer> {
     this.#lastCallMs = this.#setup.clock.nowMs();
     const deadlineMs = this.#lastCallMs + options.timeoutMs;
     this.#lastId += 1;
-    const call = new SessionCall(this.#owner, this.#lastId, request, options, deadlineMs);
+    const call = new OperationCall(this.#owner, this.#lastId, request, options, deadlineMs);
     this.#queue.push(call);
     this.#deadlines.set(call.deadlineMs);
     this.#watchdog.used();
@@ -154,18 +158,18 @@ export class SessionStream {
     return call.answer;
   }
 
-  /** Breaks the session. Idempotent. */
+  /** Cancels the stream. Idempotent. */
   cancel(): void {
-    this.#break("the client closed", false);
+    this.#break("the client was closed", false);
   }
 
   #schedule(): void {
     if (this.#scheduled || this.#state === "opening") return;
     this.#scheduled = true;
     const { clock } = this.#setup;
-    // Nobody else is on the way: a lone caller need not wait for another turn of the event loop.
-    if (clock.soon === undefined || this.#unanswered > 0) clock.defer(this.#flushTurn);
-    else clock.soon(this.#flushTurn);
+    // With nothing else in flight, flush without waiting for the next event-loop iteration.
+    if (clock.soon === undefined || this.#unanswered > 0) clock.defer(this.#scheduledFlush);
+    else clock.soon(this.#scheduledFlush);
   }
 
   #flush(): void {
@@ -175,7 +179,7 @@ export class SessionStream {
     }
     while (this.#state === "open") {
       const stream = this.#streams.current;
-      const operations = this.#gather(stream);
+      const operations = this.#nextBatch(stream);
       if (operations.length === 0) break;
       stream.send(operations);
     }
@@ -184,8 +188,8 @@ export class SessionStream {
     else this.#streams.rotateIfDue(this.#lastCallMs);
   }
 
-  /** Takes the calls that fit into the next message, the window and the rest of the request. */
-  #gather(stream: RequestStream): SessionOperation[] {
+  /** Dequeues as many calls as fit in the next message, the window and the current request. */
+  #nextBatch(stream: RequestStream): SessionOperation[] {
     const { operationsMax, operationBytesMax, messageBytesMax } = stream.window;
     const callBytesMax = Math.min(messageBytesMax, stream.capacity);
     const operations: SessionOperation[] = [];
@@ -216,9 +220,11 @@ export class SessionStream {
     return operations;
   }
 
-  /** Sends a call in a request of its own, so that a proxy which refuses it harms no other call. */
-  #sendAlone(call: SessionCall): void {
-    call.goElsewhere(this.#setup.clock.nowMs());
+  /**
+   * Sends an oversized call as a unary request, so that a proxy rejecting it affects no other call.
+   */
+  #sendAlone(call: OperationCall): void {
+    call.fallBackToUnary(this.#setup.clock.nowMs());
     if (!call.isWrite) return;
     this.#writes.sent(call);
     void call.answer.then(() => {
@@ -227,17 +233,17 @@ export class SessionStream {
     });
   }
 
-  /** Whether the next call does not fit into the rest of the current request. */
+  /** Whether the next call is too large for the space left in the current request. */
   get #needsSuccessor(): boolean {
     const call = this.#queue.peek();
     return call !== undefined && call.bytes + frameBytes > this.#streams.current.freeBytes;
   }
 
   /**
-   * A full stream without a successor ends the session, but only after its writes are answered:
-   * the next session would overtake them. Until then, each result prompts another attempt.
+   * Closes the operation stream if its request is full and no successor could be opened. Waits for
+   * in-flight writes first, since a new stream could overtake them. Each result triggers a retry.
    */
-  #missSuccessor({ message }: SessionEnd): void {
+  #missSuccessor({ message }: OperationStreamEnd): void {
     if (!this.#needsSuccessor || this.#writes.hasWritesInFlight) return;
     this.#refuseMore(message);
     this.#endIfDone();
@@ -255,7 +261,8 @@ export class SessionStream {
       }
       for (const result of results) {
         const call = stream.unanswered.get(result.id);
-        if (call === undefined) throw new CodecError("Result.id", `${result.id} is not awaited`);
+        if (call === undefined)
+          throw new CodecError("Result.id", `no pending call has id ${result.id}`);
         if (!call.take(result)) continue;
         this.#hasAnswered = true;
         this.#forget(stream, call);
@@ -265,14 +272,14 @@ export class SessionStream {
       }
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
-      this.#break(`not a session's answer: ${error.message}`, false);
+      this.#break(`invalid response on the operation stream: ${error.message}`, false);
       return;
     }
     this.#streams.endIfDrained(stream);
     this.#proceed();
   }
 
-  #forget(stream: RequestStream, call: SessionCall): void {
+  #forget(stream: RequestStream, call: OperationCall): void {
     stream.unanswered.delete(call.id);
     this.#unanswered -= 1;
     this.#unansweredBytes -= call.bytes;
@@ -280,7 +287,7 @@ export class SessionStream {
   }
 
   /** Fails the calls in flight on a stream that has ended. */
-  #lose(stream: RequestStream, { message }: SessionEnd): void {
+  #lose(stream: RequestStream, { message }: OperationStreamEnd): void {
     for (const call of stream.unanswered.values()) {
       call.fail({ kind: "lost", message });
       this.#forget(stream, call);
@@ -292,7 +299,7 @@ export class SessionStream {
     if (this.#queue.peek() !== undefined) this.#schedule();
   }
 
-  #isInFlight({ id }: SessionCall): boolean {
+  #isInFlight({ id }: OperationCall): boolean {
     return this.#streams.inUse.some((stream) => stream.unanswered.has(id));
   }
 
@@ -304,21 +311,21 @@ export class SessionStream {
     this.#schedule();
   }
 
-  /** Behind a large message for somebody else it comes late. */
+  /** Handles a hello timeout. The hello may just be queued after another call's large message. */
   #missHello(): void {
     const { clock, options } = this.#setup;
     this.#hellosMissed += 1;
-    if (!this.#arrival.isInProgress || this.#hellosMissed >= helloPatience) {
-      this.#break("no greeting in time", true);
+    if (!this.#arrival.isInProgress || this.#hellosMissed >= helloTimeoutFactor) {
+      this.#break("operation stream handshake timed out", true);
       return;
     }
     this.#arrival.mark();
     this.#helloAlarm.set(clock.nowMs() + options.helloTimeoutMs);
   }
 
-  /** Nobody needs the session: it is opened again when somebody does. */
+  /** Closes an idle stream. The next call opens a new one. */
   #close(): void {
-    if (this.#state === "ending") this.#break("the session does not close", false);
+    if (this.#state === "ending") this.#break("timed out closing the operation stream", false);
     if (this.#state !== "open" || !this.isIdle) return;
     this.#state = "closing";
     this.#endIfDone();
@@ -339,30 +346,30 @@ export class SessionStream {
     this.#streams.end();
   }
 
-  /** Ends what is due. */
+  /** Fails the calls whose deadline has passed. */
   #expire(): void {
     const { clock } = this.#setup;
     const nowMs = clock.nowMs();
     let earliestMs = Number.POSITIVE_INFINITY;
-    const look = (call: SessionCall): void => {
+    const check = (call: OperationCall): void => {
       if (!call.open) return;
-      const isOnItsWay =
+      const isArriving =
         call.deadlineMs <= nowMs &&
         this.#isInFlight(call) &&
         (call.hasBegun || this.#arrival.isInProgress) &&
-        call.prolong(nowMs + arrivalLookMs);
-      if (isOnItsWay || call.deadlineMs > nowMs) earliestMs = Math.min(earliestMs, call.deadlineMs);
-      else this.#giveUp(call, "deadline", "no answer in time");
+        call.extendDeadline(nowMs + arrivalPollMs);
+      if (isArriving || call.deadlineMs > nowMs) earliestMs = Math.min(earliestMs, call.deadlineMs);
+      else this.#abandon(call, "deadline", "timed out waiting for a response");
     };
-    for (const call of [...this.#queue]) look(call);
+    for (const call of [...this.#queue]) check(call);
     for (const { unanswered } of this.#streams.inUse) {
-      for (const call of unanswered.values()) look(call);
+      for (const call of unanswered.values()) check(call);
     }
     if (earliestMs < Number.POSITIVE_INFINITY) this.#deadlines.set(earliestMs);
   }
 
-  /** The caller does not wait any longer. What was sent is answered all the same, to nobody. */
-  #giveUp(call: SessionCall, kind: "deadline" | "aborted", why: string): void {
+  /** Fails a timed-out or aborted call. If it was already sent, its response is discarded. */
+  #abandon(call: OperationCall, kind: "deadline" | "aborted", why: string): void {
     const { address } = this.#setup;
     if (this.#isInFlight(call)) {
       call.fail({ kind, message: `${address}: ${why}` });
@@ -378,7 +385,7 @@ export class SessionStream {
     this.#over({ kind: "over", message: `${this.#setup.address}: ${why}` }, isSilent);
   }
 
-  #over(end: SessionEnd, isSilent: boolean): void {
+  #over(end: OperationStreamEnd, isSilent: boolean): void {
     if (this.#state === "over") return;
     const wasOpening = this.#state === "opening";
     this.#state = "over";
@@ -386,10 +393,10 @@ export class SessionStream {
     this.#deadlines.clear();
     this.#helloAlarm.clear();
     this.#watchdog.stop();
-    // First, so that calls which are made again at once find the session gone.
+    // Notify the owner first, so that immediate retries do not use this stream.
     this.#setup.onOver(end, isSilent);
     for (const call of this.#queue) {
-      if (wasOpening && end.kind !== "over") call.goElsewhere(this.#setup.clock.nowMs());
+      if (wasOpening && end.kind !== "over") call.fallBackToUnary(this.#setup.clock.nowMs());
       else call.fail({ kind: "unreachable", message: `${end.message}; nothing was sent` });
     }
     for (const stream of this.#streams.inUse) this.#lose(stream, end);

@@ -1,30 +1,30 @@
 import type { Clock } from "@d-engine/core";
 import { RequestStream, type RequestStreamSetup } from "./request-stream.js";
-import { type SessionEnd, sessionEndOf } from "./session-end.js";
+import { type OperationStreamEnd, operationStreamEndOf } from "./session-end.js";
 
 export interface StreamRotationSetup extends Omit<RequestStreamSetup, "onEnd"> {
-  /** For messages. */
+  /** Used in error messages. */
   readonly address: string;
   readonly clock: Clock;
-  /** Milliseconds that the node may take to say hello on a successor. */
+  /** Timeout for the node's hello on a successor stream. */
   readonly helloTimeoutMs: number;
-  /** The current stream has ended. */
-  readonly onEnd: (end: SessionEnd) => void;
-  /** No successor could be opened. The current stream stays in use. */
-  readonly onNoSuccessor: (end: SessionEnd) => void;
-  /** A replaced stream is gone, so its unanswered calls will get no result. */
-  readonly onRetiredEnd: (stream: RequestStream, end: SessionEnd) => void;
+  /** Called when the current stream ends. */
+  readonly onEnd: (end: OperationStreamEnd) => void;
+  /** Called when no successor could be opened. The current stream stays in use. */
+  readonly onNoSuccessor: (end: OperationStreamEnd) => void;
+  /** Called when a replaced stream ends. Its pending calls will get no result. */
+  readonly onRetiredEnd: (stream: RequestStream, end: OperationStreamEnd) => void;
 }
 
 /** Delay before another successor is tried, unless the current stream is full. */
 const retryDelayMs = 1_000;
-/** Sweeps after which a replaced stream is reset if no caller waits for it. */
+/** A replaced stream with no waiting callers is reset after this many sweeps. */
 const abandonedSweepsMax = 4;
 
 /**
- * Replaces the HTTP/2 request of a session before a proxy would cut it off. The successor is opened
- * while the current stream is still in use, and takes over when the node has said hello on it. The
- * replaced stream stays open until its calls are answered. Has no timers of its own.
+ * Replaces an operation stream's HTTP/2 request before a proxy would cut it off. The successor is
+ * opened while the current stream is still in use, and takes over once the node sends its hello.
+ * The replaced stream stays open until its calls complete. This class has no timers of its own.
  */
 export class StreamRotation {
   readonly #setup: StreamRotationSetup;
@@ -54,12 +54,12 @@ export class StreamRotation {
     if (this.#current.isDue(nowMs) && nowMs >= this.#notBeforeMs) this.rotate();
   }
 
-  /** Opens a successor, unless one is on its way. */
+  /** Opens a successor, unless one is already opening. */
   rotate(): void {
     this.#next ??= this.#open();
   }
 
-  /** The node has said hello on `stream`. */
+  /** Handles the node's hello on `stream`. */
   onHello(stream: RequestStream): void {
     if (stream !== this.#next) return;
     const replaced = this.#current;
@@ -80,22 +80,29 @@ export class StreamRotation {
   }
 
   /**
-   * Called regularly while the session is open. Behind a load balancer each stream may lead to
-   * another node, so traffic on the current stream proves nothing about the others.
+   * Called periodically to check the replaced and opening streams. A load balancer may route each
+   * stream to a different node, so traffic on the current stream proves nothing about the others.
    */
   sweep(): void {
     const { address, clock, helloTimeoutMs } = this.#setup;
     for (const [stream, sweeps] of this.#retired) {
       if (stream.isAwaited) this.ping(stream);
       else if (sweeps < abandonedSweepsMax) this.#retired.set(stream, sweeps + 1);
-      else this.#ended(stream, { kind: "over", message: `${address}: a replaced stream hangs` });
+      else
+        this.#ended(stream, {
+          kind: "over",
+          message: `${address}: a replaced operation stream did not close`,
+        });
     }
     const next = this.#next;
     if (next === undefined || clock.nowMs() - next.openedMs < helloTimeoutMs) return;
-    this.#ended(next, { kind: "over", message: `${address}: no greeting in time` });
+    this.#ended(next, {
+      kind: "over",
+      message: `${address}: operation stream handshake timed out`,
+    });
   }
 
-  /** Half-closes the current stream, and gives up a successor. */
+  /** Half-closes the current stream and cancels any successor. */
   end(): void {
     this.#next?.cancel();
     this.#next = undefined;
@@ -114,12 +121,12 @@ export class StreamRotation {
       open,
       limits,
       onMessage,
-      onEnd: (stream, end) => this.#ended(stream, sessionEndOf(address, end)),
+      onEnd: (stream, end) => this.#ended(stream, operationStreamEndOf(address, end)),
     };
     return new RequestStream(setup, clock.nowMs());
   }
 
-  #ended(stream: RequestStream, end: SessionEnd): void {
+  #ended(stream: RequestStream, end: OperationStreamEnd): void {
     const { clock, onEnd, onNoSuccessor, onRetiredEnd } = this.#setup;
     stream.cancel();
     if (stream === this.#current) {

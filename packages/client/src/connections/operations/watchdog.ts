@@ -4,44 +4,45 @@ export interface WatchdogSetup {
   readonly clock: Clock;
   readonly silenceTimeoutMs: number;
   readonly idleTimeoutMs: number;
-  /** Changes while anything at all comes from there, so that a large message is no silence. */
+  /**
+   * Returns the received byte count, so that a large incoming message does not count as silence.
+   */
   readonly bytesReceived?: (() => number | undefined) | undefined;
-  /** Whether the other side owes an answer. */
-  readonly isOwed: () => boolean;
-  /** Half the time has passed in silence: ask whether anybody is there. */
+  /** Whether any responses are pending. */
+  readonly hasPendingCalls: () => boolean;
+  /** Called after half the silence timeout, to ping the peer. */
   readonly onQuiet: () => void;
   readonly onSilent: () => void;
   readonly onIdle: () => void;
-  /** Called at every look, four times in `silenceTimeoutMs`. */
+  /** Called on every tick, four times per `silenceTimeoutMs`. */
   readonly onLook?: (() => void) | undefined;
 }
 
-/** Looks of one silence. */
-const looksMax = 4;
+/** Ticks per silence timeout. */
+const ticksPerTimeout = 4;
 
 /**
- * Notices that the other side says nothing although it owes an answer, and that nothing is asked
- * of it any more. Counts looks at regular intervals and not time: after a stall of this process
- * what arrived meanwhile is read before the next look, so a stall is not taken for silence.
+ * Detects a peer that is silent while responses are pending, and a stream that is idle. It counts
+ * ticks instead of elapsed time: after a local stall, pending input is read before the next tick,
+ * so the stall is not mistaken for silence.
  */
 export class Watchdog {
   readonly #setup: WatchdogSetup;
   readonly #intervalMs: number;
   #timer: Timer | undefined;
-  #silentLooks = 0;
+  #silentTicks = 0;
   #bytes: number | undefined;
-  #idleLooks = 0;
+  #idleTicks = 0;
 
   constructor(setup: WatchdogSetup) {
     this.#setup = setup;
-    this.#intervalMs = Math.max(1, setup.silenceTimeoutMs / looksMax);
+    this.#intervalMs = Math.max(1, setup.silenceTimeoutMs / ticksPerTimeout);
   }
 
-  /** Begins to look. */
   start(): void {
     this.#timer = this.#setup.clock.setTimer(this.#intervalMs, () => {
       this.start();
-      this.#look();
+      this.#tick();
     });
   }
 
@@ -50,30 +51,37 @@ export class Watchdog {
     this.#timer = undefined;
   }
 
-  /** The other side said something. */
+  /** Records that the peer sent something. */
   heard(): void {
-    this.#silentLooks = 0;
+    this.#silentTicks = 0;
   }
 
-  /** Something is asked. */
+  /** Records a new call, which resets the idle count. */
   used(): void {
-    this.#idleLooks = 0;
+    this.#idleTicks = 0;
   }
 
-  #look(): void {
-    const { isOwed, idleTimeoutMs, onQuiet, onSilent, onIdle, onLook } = this.#setup;
+  #tick(): void {
+    const {
+      hasPendingCalls: isOwed,
+      idleTimeoutMs,
+      onQuiet,
+      onSilent,
+      onIdle,
+      onLook,
+    } = this.#setup;
     onLook?.();
     const bytes = this.#setup.bytesReceived?.();
     if (bytes !== this.#bytes) this.heard();
     this.#bytes = bytes;
     if (isOwed()) {
-      this.#silentLooks += 1;
-      if (this.#silentLooks >= looksMax) onSilent();
-      else if (this.#silentLooks * 2 >= looksMax) onQuiet();
+      this.#silentTicks += 1;
+      if (this.#silentTicks >= ticksPerTimeout) onSilent();
+      else if (this.#silentTicks * 2 >= ticksPerTimeout) onQuiet();
       return;
     }
-    this.#silentLooks = 0;
-    this.#idleLooks += 1;
-    if (this.#idleLooks * this.#intervalMs >= idleTimeoutMs) onIdle();
+    this.#silentTicks = 0;
+    this.#idleTicks += 1;
+    if (this.#idleTicks * this.#intervalMs >= idleTimeoutMs) onIdle();
   }
 }

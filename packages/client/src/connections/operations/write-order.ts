@@ -1,13 +1,13 @@
 import type { CallQueue } from "./call-queue.js";
 
 /**
- * Keeps the writes of a session in order. A node orders only the writes of one request, and a proxy
- * may deliver two requests in either order. So all writes in flight share one request, and writes
- * for another request are held until those are answered. Reads are not held.
+ * Keeps the writes of an operation stream in order. A node orders writes only within one request,
+ * and a proxy may reorder requests. So all in-flight writes share one request, and writes for
+ * another request are held until those complete. Reads are never held.
  */
 export class WriteOrder {
   readonly #queue: CallQueue;
-  /** The request that carries the writes in flight. */
+  /** The request that carries the in-flight writes. */
   #request: object | undefined;
   #inFlight = 0;
 
@@ -29,7 +29,7 @@ export class WriteOrder {
     this.#inFlight += 1;
   }
 
-  /** A write was answered, or its request is gone. */
+  /** Records that a write completed or its request ended. */
   settled(): void {
     this.#inFlight -= 1;
     if (this.#inFlight === 0) this.#queue.release();

@@ -15,14 +15,14 @@ export interface AdminCall<T> {
   readonly route: Route;
   readonly path: string;
   readonly body: Uint8Array;
-  /** Throws `EngineError` for an answer that is a refusal. */
+  /** Decodes the response. Throws `EngineError` if it carries an error. */
   readonly decode: (body: Uint8Array) => T;
 }
 
-/** What decides where a call goes, and whether it is tried again. */
+/** The properties that determine how a call is routed and retried. */
 type CallKind = Pick<AdminCall<unknown>, "operation" | "route">;
 
-/** The rare calls of operators: the leader is found by hints, and what is safe is tried again. */
+/** Runs admin calls, following leader hints and retrying where that is safe. */
 export class AdminCaller {
   readonly cache: LeaderCache;
   readonly #options: ResolvedConnectOptions;
@@ -33,7 +33,7 @@ export class AdminCaller {
   constructor(options: ResolvedConnectOptions, ports: ConnectionPorts) {
     this.#options = options;
     this.#ports = ports;
-    // Not at random: people name the node first that they mean.
+    // Start with the first endpoint, not a random one: operators list the node they mean first.
     this.cache = new LeaderCache(options.endpoints, 0);
   }
 
@@ -43,7 +43,7 @@ export class AdminCaller {
     );
   }
 
-  /** Makes attempts, each at the node that seems best, until one ends well or may not be repeated. */
+  /** Retries on the best known node until an attempt succeeds or cannot be retried. */
   async retrying<T>(
     call: CallKind,
     options: CallOptions,
@@ -77,7 +77,7 @@ export class AdminCaller {
     }
   }
 
-  /** A channel that is up. Rejects with `CONNECTION_TIMEOUT` when none comes about. */
+  /** Returns a connected channel. Rejects with `CONNECTION_TIMEOUT` if it cannot connect. */
   async connected(address: string, timeoutMs: number): Promise<NodeChannel> {
     if (this.#closed) throw new EngineError("CLOSED", "the admin client is closed");
     const channel = this.#channels.get(address) ?? this.#ports.openChannel(address);
@@ -87,7 +87,7 @@ export class AdminCaller {
     throw new EngineError("CONNECTION_TIMEOUT", await channel.noConnection());
   }
 
-  /** Whom to ask next, after what this node said. */
+  /** Updates the leader cache after an error from `address`. */
   learn(address: string, error: EngineError): void {
     if (error.code === "NOT_LEADER") this.cache.refused(address, error.leader);
     else this.cache.failed(address);
@@ -124,20 +124,23 @@ export class AdminCaller {
     throw errorOfFailure(answer, call.operation);
   }
 
-  /** What goes with a call that is not answered by one message, with a token if one is wanted. */
+  /** Returns the headers for a streaming call, authenticating first if necessary. */
   async headers(address: string, timeoutMs: number): Promise<CallHeaders | undefined> {
     const { credentials } = this.#options;
     const token = this.#token();
     if (credentials === undefined || token !== undefined) return headersOf(token);
     const channel = await this.connected(address, timeoutMs);
-    const nobody: TransportFailure = { kind: "aborted", message: "nobody is known" };
+    const noCredentials: TransportFailure = {
+      kind: "aborted",
+      message: "no credentials are available",
+    };
     const source = this.#tokenSource(channel, address, timeoutMs);
-    const failure = await credentials.renew(undefined, nobody, source);
+    const failure = await credentials.renew(undefined, noCredentials, source);
     if (failure !== undefined && lacksToken(failure)) throw errorOfFailure(failure, "read");
     return headersOf(credentials.token);
   }
 
-  /** As it is shown now. @throws EngineError `UNAUTHENTICATED` when the function that gives it fails */
+  /** Returns the current token. Throws `UNAUTHENTICATED` if the token function fails. */
   #token(): string | undefined {
     const { credentials } = this.#options;
     const token = credentials?.token;

@@ -28,12 +28,12 @@ import { engineCodeOfSessionNumber, leaderHintOf } from "../../protocol/wire-err
 import { roleOfWire } from "../../protocol/wire-messages.js";
 
 /**
- * What a caller asks for, checked: the change that adds a member.
+ * Validates a new member and builds the change that adds it.
  * @internal
  */
 export function additionOf({ id, address, status = "promotable" }: NewMember): MembershipChange {
   if (status !== "promotable" && status !== "readOnly") {
-    const message = `a member is added as promotable or readOnly, got ${JSON.stringify(status)}`;
+    const message = `member status must be promotable or readOnly, got ${JSON.stringify(status)}`;
     throw new EngineError("INVALID_REQUEST", message);
   }
   const { text } = parseHostPort(address);
@@ -41,7 +41,7 @@ export function additionOf({ id, address, status = "promotable" }: NewMember): M
 }
 
 /**
- * Removes one or several; several go together.
+ * Builds the change that removes one or more members atomically.
  * @internal
  */
 export function removalOf(ids: number | readonly number[]): MembershipChange {
@@ -52,7 +52,7 @@ export function removalOf(ids: number | readonly number[]): MembershipChange {
 }
 
 /**
- * Promotes one or several; several together.
+ * Builds the change that promotes one or more learners atomically.
  * @internal
  */
 export function promotionOf(ids: number | readonly number[]): MembershipChange {
@@ -63,7 +63,7 @@ export function promotionOf(ids: number | readonly number[]): MembershipChange {
 }
 
 /**
- * Throws `INVALID_REQUEST` for what is no node's id.
+ * Throws `INVALID_REQUEST` if `id` is not a valid node id.
  * @internal
  */
 export function checkedId(id: number): NodeId {
@@ -83,12 +83,12 @@ export function encodeChange(change: MembershipChange, version: number | undefin
   return toBinary(cluster.ClusterConfChangeRequestSchema, request);
 }
 
-/** @throws EngineError what the node refused the change with */
+/** @throws EngineError if the node rejected the change */
 export function decodeChanged(body: Uint8Array): MembersChanged {
   const response = decode(cluster.ClusterConfUpdateResponseSchema, body);
   if (response.success) return { version: Number(response.version) };
   const code = engineCodeOfSessionNumber(response.code) ?? "INVALID_REQUEST";
-  throw new EngineError(code, response.message || "the node refused and gave no reason", {
+  throw new EngineError(code, response.message || "the node rejected the change without a reason", {
     leader: leaderHintOf(response.leaderId, response.leaderAddress),
   });
 }
@@ -97,7 +97,7 @@ export function decodeStatus(body: Uint8Array): NodeReport {
   const { role, leaderId, peers, ...status } = decode(admin.StatusResponseSchema, body);
   const known = roleOfWire(role);
   if (known === undefined || status.nodeId === 0) {
-    throw new EngineError("INVALID_RESPONSE", "an answer lacks the node or its role");
+    throw new EngineError("INVALID_RESPONSE", "status response has no valid node id or role");
   }
   return {
     nodeId: nodeId(status.nodeId),
@@ -132,7 +132,7 @@ export function encodeTransfer(target: NodeId): Uint8Array {
 }
 
 export function encodeSnapshotRequest(eventual: boolean): Uint8Array {
-  // Both requests for snapshots have the same one field.
+  // The save and download requests have the same single field.
   return toBinary(
     admin.SaveSnapshotRequestSchema,
     create(admin.SaveSnapshotRequestSchema, { eventual }),
@@ -150,7 +150,7 @@ export function decodePiece(body: Uint8Array): admin.SnapshotPiece {
 export function infoOf(info: admin.SnapshotInfo | undefined): SnapshotInfo {
   const { lastIncluded } = info ?? {};
   if (info === undefined || lastIncluded === undefined) {
-    throw new EngineError("INVALID_RESPONSE", "an answer lacks the snapshot");
+    throw new EngineError("INVALID_RESPONSE", "response has no snapshot metadata");
   }
   return {
     lastIncluded: {
@@ -166,7 +166,7 @@ function idsOf(ids: number | readonly number[]): readonly [NodeId, ...NodeId[]] 
   const list = [...new Set(typeof ids === "number" ? [ids] : ids)].map(checkedId);
   const [first, ...more] = list;
   if (first !== undefined) return [first, ...more];
-  throw new EngineError("INVALID_REQUEST", "name at least one member");
+  throw new EngineError("INVALID_REQUEST", "specify at least one member");
 }
 
 function wireChange(change: MembershipChange): common.MembershipChange {
@@ -212,7 +212,7 @@ function decode<Desc extends DescMessage>(schema: Desc, body: Uint8Array): Messa
   try {
     return fromBinary(schema, body);
   } catch (cause) {
-    const message = `an answer of ${body.length} bytes is not a ${schema.typeName}`;
+    const message = `cannot decode a response of ${body.length} bytes as ${schema.typeName}`;
     throw new EngineError("INVALID_RESPONSE", message, { cause });
   }
 }

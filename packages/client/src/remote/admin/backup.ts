@@ -3,12 +3,12 @@ import { encodeSnapshotRecords } from "@d-engine/codec";
 import { EngineError, SNAPSHOT_NAMESPACE } from "@d-engine/core";
 
 /**
- * A backup is a snapshot file and one more record behind it, whose value is the SHA-256 of all
- * bytes before: it can be checked wherever it is copied to, and is still one
- * `d_engine.common.Snapshot` message.
+ * A backup is a snapshot file plus a final seal record that holds the SHA-256 of all preceding
+ * bytes. Any copy can be verified, and the file is still a valid `d_engine.common.Snapshot`
+ * message.
  *
- * Yields what `pieces` yields, and then that record. Throws `DATA_CORRUPTION` instead when the
- * pieces do not have `checksum` (hexadecimal), where somebody else has said what it is.
+ * Yields `pieces` followed by the seal. Throws `DATA_CORRUPTION` instead of sealing if `checksum`
+ * (hexadecimal) is given and does not match.
  * @internal
  */
 export async function* sealedBackup(
@@ -26,8 +26,8 @@ export async function* sealedBackup(
   if (checksum !== undefined && digest.toString("hex") !== checksum) {
     throw new EngineError(
       "DATA_CORRUPTION",
-      `the ${bytes} bytes of the snapshot have the checksum ${digest.toString("hex")}, ` +
-        `not ${checksum}; take another backup, from another node if it happens again`,
+      `snapshot checksum mismatch after ${bytes} bytes: got ${digest.toString("hex")}, ` +
+        `expected ${checksum}; take another backup, from another node if it happens again`,
     );
   }
   const key = Uint8Array.of(SNAPSHOT_NAMESPACE.backupSeal);

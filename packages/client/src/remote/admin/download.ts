@@ -9,20 +9,20 @@ import { errorOfFailure } from "../../routing/retrying-caller.js";
 import type { AdminCaller } from "./admin-caller.js";
 import { decodePiece, encodeSnapshotRequest, infoOf } from "./admin-messages.js";
 
-/** Silence after which a download is given up; making the snapshot is a part of it. */
+/** A download fails after this long without data, including the time to create the snapshot. */
 const silenceMs = 120_000;
 
-/** A snapshot that is on its way. */
+/** A snapshot download in progress. */
 export interface Download {
-  /** What the node says of the whole file. */
+  /** The file's checksum, as reported by the node. */
   readonly checksum: string;
-  /** The file, in order. */
+  /** The file's chunks, in order. */
   readonly pieces: AsyncIterable<Uint8Array>;
-  /** Breaks what is under way. Idempotent. */
+  /** Cancels the download. Idempotent. */
   end(): void;
 }
 
-/** Resolves when the node has its snapshot ready, and has said what it is. */
+/** Starts a download. Resolves once the node has sent the snapshot's metadata. */
 export async function downloadFrom(
   address: string,
   caller: AdminCaller,
@@ -58,7 +58,7 @@ async function* dataOf(messages: SnapshotMessages): AsyncGenerator<Uint8Array, v
   }
 }
 
-/** What the call brings, no faster than it is taken. */
+/** Reads the messages of a download call with backpressure. */
 class SnapshotMessages implements CallListener {
   readonly #address: string;
   readonly #clock: Clock;
@@ -86,7 +86,7 @@ class SnapshotMessages implements CallListener {
     this.#stream.ended(failureOfStatus(this.#address, end));
   }
 
-  /** `undefined` behind the last; throws when the call has failed, or nothing comes for a while. */
+  /** Returns `undefined` after the last message. Throws if the call fails or stalls. */
   async next(): Promise<Uint8Array | undefined> {
     const silence = this.#clock.setTimer(silenceMs, () => this.#giveUp());
     const event = await this.#stream.next();
@@ -101,7 +101,7 @@ class SnapshotMessages implements CallListener {
   }
 
   #giveUp(): void {
-    const message = `${this.#address}: no data of the snapshot arrived for ${silenceMs} ms`;
+    const message = `${this.#address}: no snapshot data received for ${silenceMs} ms`;
     this.#stream.ended({ kind: "lost", message });
     this.#call?.cancel();
   }

@@ -42,10 +42,10 @@ import { downloadFrom } from "./download.js";
 import { replaceMember } from "./replace-member.js";
 
 /**
- * The administration of a cluster that is reached through any of its nodes. Nothing is asked
- * before the first call.
+ * Creates an admin client for the cluster that `endpoints` belong to. It connects on the first
+ * call.
  *
- * @throws EngineError `INVALID_ADDRESS` or `INVALID_REQUEST` for arguments that cannot be used
+ * @throws EngineError `INVALID_ADDRESS` or `INVALID_REQUEST` for invalid arguments
  * @example
  * await using admin = connectAdmin(["127.0.0.1:9081"]);
  * await admin.transferLeadership(2);
@@ -77,8 +77,8 @@ class RemoteAdmin implements ClusterAdmin {
     const asked = this.#caller.cache.leader?.address;
     const view = await this.#view(options);
     const leader = leaderOf(view);
-    // Any node answers, but one that does not lead may not have applied the newest change yet: who
-    // has just added a member would not find it.
+    // Ask the leader too: a follower may not have applied the latest change, so a caller that has
+    // just added a member might not see it.
     if (leader === undefined || leader.address === asked) return view;
     const leftMs = timeoutMs - (clock.nowMs() - sinceMs);
     return await this.#view({ ...options, timeoutMs: Math.max(1, leftMs) });
@@ -186,7 +186,7 @@ class RemoteAdmin implements ClusterAdmin {
     const options = given ?? {};
     const { signal } = options;
     signal?.throwIfAborted();
-    // Nothing was given out yet, so a node that lost its leader meanwhile is asked again.
+    // Nothing has been yielded yet, so it is safe to retry, for example after a leader change.
     const download = await this.#caller.retrying(
       { operation: "read", route: "any" },
       options,

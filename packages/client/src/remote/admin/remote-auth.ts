@@ -6,10 +6,10 @@ import { clusterPorts } from "../../connections/default-ports.js";
 import { AdminCaller } from "./admin-caller.js";
 
 /**
- * The users and roles of a cluster that is reached through any of its nodes. Nothing is asked before
- * the first call.
+ * Creates a client that manages the users and roles of the cluster that `endpoints` belong to. It
+ * connects on the first call.
  *
- * @throws EngineError `INVALID_ADDRESS` or `INVALID_REQUEST` for arguments that cannot be used
+ * @throws EngineError `INVALID_ADDRESS` or `INVALID_REQUEST` for invalid arguments
  * @example
  * await using auth = connectAuth(["127.0.0.1:9081"], { user: "root", password });
  * await auth.addRole("readers");
@@ -20,7 +20,7 @@ export function connectAuth(endpoints: readonly string[], options: ConnectOption
 }
 
 /**
- * What `connectAuth` stands on.
+ * Creates the transport used by `connectAuth`.
  * @internal
  */
 export function connectAuthPort(endpoints: readonly string[], options: ConnectOptions): AuthPort {

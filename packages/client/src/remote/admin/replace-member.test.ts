@@ -16,7 +16,8 @@ let refusals: Record<string, EngineError>;
 function change(name: string, options: ChangeOptions | undefined): { version: number } {
   const refusal = refusals[name];
   if (refusal !== undefined) throw refusal;
-  if (options?.version !== version) throw new EngineError("VERSION_CONFLICT", "another version");
+  if (options?.version !== version)
+    throw new EngineError("VERSION_CONFLICT", "the version has changed");
   done.push(name);
   version += 1;
   if (name.startsWith("remove")) members = members.filter(({ id }) => !name.endsWith(`${id}`));
@@ -56,18 +57,18 @@ beforeEach(() => {
 });
 
 describe("replaceMember", () => {
-  it("removes a silent member and adds it again at its address", async () => {
+  it("removes an unresponsive member and adds it back at the same address", async () => {
     expect(await replace(2)).toEqual({ version: 7 });
     expect(done).toEqual(["remove 2", "add 2 node-2:1 promotable"]);
   });
 
-  it("keeps a learner that never votes one", async () => {
+  it("keeps a read-only member read-only", async () => {
     members[1] = member(2, "readOnly");
     await replace(2);
     expect(done.at(-1)).toBe("add 2 node-2:1 readOnly");
   });
 
-  it("gives one that was stopped just before a moment, and refuses one that runs", async () => {
+  it("waits for a recently stopped member but refuses to replace a running one", async () => {
     silences = [10, 2_010];
     await replace(2);
     expect(done).toHaveLength(2);
@@ -80,8 +81,8 @@ describe("replaceMember", () => {
     expect(done).toHaveLength(4);
   });
 
-  it("can be repeated when it was interrupted in between", async () => {
-    refusals["add 2 node-2:1 promotable"] = new EngineError("CLUSTER_UNAVAILABLE", "nobody leads");
+  it("can be retried after failing between the removal and the addition", async () => {
+    refusals["add 2 node-2:1 promotable"] = new EngineError("CLUSTER_UNAVAILABLE", "no leader");
     await expect(replace(2)).rejects.toMatchObject({
       code: "OUTCOME_UNKNOWN",
       message: expect.stringContaining('"d-engine member replace 2 node-2:1"'),
@@ -92,9 +93,9 @@ describe("replaceMember", () => {
     expect(done).toEqual(["remove 2", "add 2 node-2:1 promotable"]);
   });
 
-  it("adds the member when the leader has ended a change of its own", async () => {
+  it("waits for the leader's own membership change before adding the member back", async () => {
     const add = "add 2 node-2:1 promotable";
-    refusals[add] = new EngineError("CHANGE_IN_PROGRESS", "a learner is promoted");
+    refusals[add] = new EngineError("CHANGE_IN_PROGRESS", "a learner is being promoted");
     const replaced = replace(2);
     await expect.poll(() => done).toEqual(["remove 2"]);
     refusals = {};
@@ -102,7 +103,7 @@ describe("replaceMember", () => {
     expect(done).toEqual(["remove 2", add]);
   });
 
-  it("changes nothing when the members are others by now", async () => {
+  it("changes nothing if the membership changed concurrently", async () => {
     refusals["remove 2"] = new EngineError("VERSION_CONFLICT", "others");
     await expect(replace(2)).rejects.toMatchObject({ code: "VERSION_CONFLICT" });
     expect(done).toEqual([]);

@@ -9,24 +9,27 @@ import type {
 import type { CallOptions } from "../../api/client-types.js";
 import { checkedId } from "./admin-messages.js";
 
-/** What replacing a member consists of. */
+/** The admin operations that `replaceMember` needs. */
 export interface ReplacingAdmin
   extends Pick<ClusterAdmin, "members" | "addMember" | "removeMember"> {
-  /** What the leader knows of the others. */
+  /** Returns the leader's status, including its view of its peers. */
   leaderStatus(options: CallOptions): Promise<NodeReport>;
   readonly clock: Clock;
 }
 
-/** Silence after which a member does not run: it answers the leader several times a second. */
+/**
+ * A member that is silent this long is considered down. Live members respond several times a
+ * second.
+ */
 const silentMs = 2_000;
-/** An idle leader looks at its clock four times a second, so its figures may be that old. */
-const agedMs = 500;
-/** Between two looks whether another change of the members has ended. */
-const busyMs = 100;
+/** An idle leader ticks four times a second, so allow for its figures being this stale. */
+const stalenessMs = 500;
+/** Poll interval while another membership change is in progress. */
+const pollIntervalMs = 100;
 
 /**
- * Removes a member and adds it again, so that its id is free for an empty machine. To be repeated until it
- * succeeds: whatever was done before is done once more, or no more needed.
+ * Removes a member and adds it back, so that a node with an empty data directory can take over its
+ * id. Safe to retry: each step is either repeated or skipped.
  * @internal
  */
 export async function replaceMember(
@@ -47,7 +50,7 @@ export async function replaceMember(
   if (address === undefined) {
     throw new EngineError(
       "INVALID_REQUEST",
-      `node ${id} is no member, so its address has to be given: d-engine member replace ${id} HOST:PORT`,
+      `node ${id} is not a member, so its address is required: d-engine member replace ${id} HOST:PORT`,
     );
   }
   const status = known?.status === "readOnly" ? "readOnly" : "promotable";
@@ -60,13 +63,16 @@ export async function replaceMember(
   } catch (error) {
     if (!isEngineError(error)) throw error;
     const message =
-      `node ${id} is removed, but perhaps not added again: ${error.message}; run ` +
-      `"d-engine member replace ${id} ${address}" once more`;
+      `node ${id} was removed but may not have been added back: ${error.message}; run ` +
+      `"d-engine member replace ${id} ${address}" again`;
     throw new EngineError("OUTCOME_UNKNOWN", message, { cause: error });
   }
 }
 
-/** As soon as nothing else is under way: the leader may let a learner that waits vote in its place. */
+/**
+ * Adds the member once no other change is in progress. The leader may first promote a waiting
+ * learner.
+ */
 async function addAgain(
   admin: ReplacingAdmin,
   member: NewMember,
@@ -80,13 +86,13 @@ async function addAgain(
     } catch (error) {
       const isBusy =
         isEngineError(error, "CHANGE_IN_PROGRESS") || isEngineError(error, "VERSION_CONFLICT");
-      if (!isBusy || call().timeoutMs <= busyMs) throw error;
-      await sleep(admin.clock, busyMs, { signal: call().signal });
+      if (!isBusy || call().timeoutMs <= pollIntervalMs) throw error;
+      await sleep(admin.clock, pollIntervalMs, { signal: call().signal });
     }
   }
 }
 
-/** @throws EngineError `INVALID_REQUEST` when the member answers the leader */
+/** @throws EngineError `INVALID_REQUEST` if the member is still responding to the leader */
 async function refuseRunning(
   admin: ReplacingAdmin,
   id: number,
@@ -99,11 +105,11 @@ async function refuseRunning(
   };
   const heardMs = await silence();
   if (heardMs >= silentMs) return;
-  // One that was stopped a moment ago has answered just before.
-  await sleep(admin.clock, silentMs - heardMs + agedMs, { signal: call().signal });
+  // The member may have only just stopped, so wait and check again.
+  await sleep(admin.clock, silentMs - heardMs + stalenessMs, { signal: call().signal });
   if ((await silence()) >= silentMs) return;
   throw new EngineError(
     "INVALID_REQUEST",
-    `node ${id} is running, and would be removed from the cluster: stop it first, or use force (--force)`,
+    `node ${id} is running and would be removed from the cluster; stop it first, or use force (--force)`,
   );
 }

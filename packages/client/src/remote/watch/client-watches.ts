@@ -5,29 +5,32 @@ import type { Watch, WatchOptions } from "../../api/watch-types.js";
 import { RemoteWatch, type WatchHost } from "./remote-watch.js";
 import { WatchStream, type WatchStreamSetup } from "./watch-stream.js";
 
-/** Watches of one client; more are refused with `RATE_LIMITED`. */
+/** Maximum number of watches per client. More are rejected with `RATE_LIMITED`. */
 export const watchesMax = 10_000;
 
-/** Pauses of a watch that was refused double from the first to the last, drawn from the upper half. */
+/** Exponential backoff, with jitter, for a watch that a node rejected. */
 const pauseFirstMs = 50;
 const pauseMaxMs = 5_000;
 /**
- * How long a watch that was served before may find no room. Above the time after which a node gives up
- * a connection that is gone, and with it the places of the watches that this client had there.
+ * How long a previously running watch retries when nodes are at capacity. This is longer than a
+ * node takes to drop a dead connection and free this client's old watch slots.
  */
-const comebackMs = 60_000;
+const resumeTimeoutMs = 60_000;
 
 /**
- * All watches of one client. They share one stream, which goes from node to node. One for which a node
- * has no room is the only one to hear of it: it is tried again after a while, in a stream of its own to
- * the next node where there is one, and until it is served `refusal` says what is in its way.
+ * Manages all watches of a client. They share one stream, which fails over between nodes. If a node
+ * has no capacity for a watch, only that watch is affected: it backs off and retries on a separate
+ * stream to the next node, if there is one. Meanwhile, its `refusal` gives the reason.
  */
 export class ClientWatches implements WatchHost {
   readonly #setup: Omit<WatchStreamSetup, "onRefused">;
-  /** Usually one. More are used for watches that a node refused, or that do not fit into a request. */
+  /**
+   * Usually one stream. Extra streams carry watches that a node rejected or that exceed the request
+   * size.
+   */
   readonly #streams: (WatchStream | undefined)[] = [];
-  /** Where each watch is carried, or what ends its rest. */
-  readonly #places = new Map<RemoteWatch, WatchStream | Timer>();
+  /** The stream that carries each watch, or its retry timer while it is backing off. */
+  readonly #assignments = new Map<RemoteWatch, WatchStream | Timer>();
   #closed = false;
 
   constructor(setup: Omit<WatchStreamSetup, "onRefused">) {
@@ -35,17 +38,17 @@ export class ClientWatches implements WatchHost {
   }
 
   /**
-   * @throws EngineError `CLOSED`, `INVALID_REQUEST` for what cannot be watched, and `RATE_LIMITED`
-   *   beyond `watchesMax`
+   * @throws EngineError `CLOSED`, `INVALID_REQUEST` for invalid arguments, or `RATE_LIMITED` beyond
+   *   `watchesMax`
    */
   watch(selection: KeySelection, options: WatchOptions = {}): Watch {
     if (this.#closed) throw new EngineError("CLOSED", "the client is closed");
     options.signal?.throwIfAborted();
     const span = spanOf(selection);
     checkFrom(options.fromRevision);
-    checkPatience(options.timeoutMs);
-    if (this.#places.size >= watchesMax) {
-      const message = `${watchesMax} watches are open in this client; close some`;
+    checkWatchTimeout(options.timeoutMs);
+    if (this.#assignments.size >= watchesMax) {
+      const message = `this client already has ${watchesMax} open watches; close some first`;
       throw new EngineError("RATE_LIMITED", message);
     }
     const watch = new RemoteWatch(span, options, this);
@@ -58,7 +61,7 @@ export class ClientWatches implements WatchHost {
   close(): void {
     this.#closed = true;
     for (const stream of this.#streams) stream?.close();
-    for (const watch of [...this.#places.keys()]) watch.fail(undefined);
+    for (const watch of [...this.#assignments.keys()]) watch.fail(undefined);
   }
 
   park(watch: RemoteWatch): void {
@@ -70,14 +73,14 @@ export class ClientWatches implements WatchHost {
   }
 
   release(watch: RemoteWatch): void {
-    const place = this.#places.get(watch);
-    this.#places.delete(watch);
+    const place = this.#assignments.get(watch);
+    this.#assignments.delete(watch);
     if (place instanceof WatchStream) place.release(watch);
     else place?.cancel();
   }
 
   #streamOf(watch: RemoteWatch): WatchStream | undefined {
-    const place = this.#places.get(watch);
+    const place = this.#assignments.get(watch);
     return place instanceof WatchStream ? place : undefined;
   }
 
@@ -85,7 +88,7 @@ export class ClientWatches implements WatchHost {
     let at = first;
     while (this.#streams[at]?.canCarry(watch) === false) at += 1;
     const stream = this.#streams[at] ?? this.#newStream(at);
-    this.#places.set(watch, stream);
+    this.#assignments.set(watch, stream);
     stream.add(watch, after);
   }
 
@@ -98,16 +101,19 @@ export class ClientWatches implements WatchHost {
     return stream;
   }
 
-  /** The watch rests, and goes on at another node; with a single one there, in the same stream. */
+  /**
+   * Backs off and retries the watch on the next node, or on the same stream if there is only one
+   * node.
+   */
   #refused(watch: RemoteWatch, error: EngineError, from: { at: number; address: string }): void {
     const { clock, random, cache, timeoutMs } = this.#setup;
     const nowMs = clock.nowMs();
     const { sinceMs, count } = watch.refused(error, nowMs);
-    const patienceMs = watch.hasBegun ? Math.max(timeoutMs, comebackMs) : timeoutMs;
-    const leftMs = sinceMs + patienceMs - nowMs;
+    const limitMs = watch.hasBegun ? Math.max(timeoutMs, resumeTimeoutMs) : timeoutMs;
+    const leftMs = sinceMs + limitMs - nowMs;
     if (leftMs <= 0) {
-      const within = `no node has had room for another watch for ${patienceMs} ms`;
-      watch.fail(new EngineError("RATE_LIMITED", `${within}; at last ${error.message}`));
+      const within = `no node has had capacity for another watch for ${limitMs} ms`;
+      watch.fail(new EngineError("RATE_LIMITED", `${within}; last error: ${error.message}`));
       return;
     }
     const ceilingMs = Math.min(pauseMaxMs, pauseFirstMs * 2 ** Math.min(count - 1, 16));
@@ -116,11 +122,11 @@ export class ClientWatches implements WatchHost {
     const timer = clock.setTimer(pauseMs, () => {
       this.#carry(watch, next, next === from.at ? undefined : from.address);
     });
-    this.#places.set(watch, timer);
+    this.#assignments.set(watch, timer);
   }
 }
 
-function checkPatience(timeoutMs: number | undefined): void {
+function checkWatchTimeout(timeoutMs: number | undefined): void {
   if (timeoutMs === undefined || timeoutMs > 0) return;
   throw new EngineError("INVALID_REQUEST", `timeoutMs must be greater than 0, got ${timeoutMs}`);
 }

@@ -4,22 +4,22 @@ import type { Watch, WatchBatch, WatchOptions } from "../../api/watch-types.js";
 import { waitingBytesMax } from "../../connections/inbound-stream.js";
 import { leftOut, type WatchInput, type WatchOutput } from "../../protocol/watch-messages.js";
 
-/** What may wait for the reader of one watch; beyond that it is read from the history later. */
+/** Maximum events buffered per watch. Beyond this, the watch catches up from the history later. */
 const waitingEventsMax = 1_000;
-/** Bytes of a creation besides its keys: framing, id, revision and flags. */
+/** Size of a create request excluding its keys: framing, id, revision and flags. */
 const creationOverheadBytes = 48;
 
-/** What a watch wants of whoever carries it. */
+/** The callbacks that a watch uses to control its stream. */
 export interface WatchHost {
-  /** The reader is behind: nothing more for this watch, until `resume`. */
+  /** Stops delivery to a watch whose consumer is lagging, until `resume`. */
   park(watch: RemoteWatch): void;
-  /** From behind `received` on again. */
+  /** Restarts delivery after the last received revision. */
   resume(watch: RemoteWatch): void;
-  /** Nothing more, ever. */
+  /** Stops delivery permanently. */
   release(watch: RemoteWatch): void;
 }
 
-/** That no node had room for a watch, since it was served last. */
+/** A watch's consecutive capacity rejections since it was last served. */
 export interface Refusals {
   readonly sinceMs: number;
   readonly count: number;
@@ -29,9 +29,9 @@ export interface Refusals {
 type Result = IteratorResult<WatchBatch, undefined>;
 
 /**
- * One watch, whatever streams carry it: knows what it has received, so that each stream goes on
- * behind that, and gives to its reader what is above what it gave before. Its queue is bounded;
- * a watch whose reader is behind is parked, which costs the others of its stream nothing.
+ * One watch, independent of the streams that carry it. It tracks the last received revision, so
+ * that each new stream resumes after it, and drops duplicates. Its buffer is bounded: a watch with
+ * a lagging consumer is parked, so it cannot slow down others on the same stream.
  */
 export class RemoteWatch implements Watch {
   readonly #span: KeySpan;
@@ -40,16 +40,16 @@ export class RemoteWatch implements Watch {
   readonly #waiting: { readonly batch: WatchBatch; readonly bytes: number }[] = [];
   #waitingEvents = 0;
   #waitingBytes = 0;
-  /** Everything up to here has arrived; `undefined`: no node has said yet where it begins. */
+  /** All events up to this revision have arrived. `undefined` until the start revision is known. */
   #received: number | undefined;
   #revision: number;
   #parked = false;
   #hasBegun = false;
   #refusals: Refusals | undefined;
-  /** Since when no node serves it, and how the last attempt ended. */
+  /** Since when no node has served the watch, and the last error. */
   #unserved: { readonly sinceMs: number; readonly error: EngineError | undefined } | undefined;
   #isAwaited = false;
-  /** How it ended: with an error, or just so. */
+  /** Set once the watch has ended. `error` is undefined for a normal end. */
   #end: { readonly error: unknown } | undefined;
   #iterated = false;
   #wake: (() => void) | undefined;
@@ -68,7 +68,7 @@ export class RemoteWatch implements Watch {
       this.#onReady = resolve;
       this.#onNotReady = reject;
     });
-    // Whoever does not ask for it hears of a failure by `next`.
+    // Avoid an unhandled rejection. Callers that never call `ready` get the error from `next`.
     this.#ready.catch(() => undefined);
     signal?.addEventListener("abort", this.#onAbort, { once: true });
   }
@@ -87,7 +87,7 @@ export class RemoteWatch implements Watch {
     return this.#parked;
   }
 
-  /** Whether a node has served it once. */
+  /** Whether a node has ever served this watch. */
   get hasBegun(): boolean {
     return this.#hasBegun;
   }
@@ -97,10 +97,10 @@ export class RemoteWatch implements Watch {
   }
 
   /**
-   * Since when it waits for a node, and until when; `undefined`: it does not. Whoever asks whether it
-   * is there waits no longer than for any other answer: `readyTimeoutMs`.
+   * Returns when the watch started waiting for a node and its deadline, or `undefined` if it is not
+   * waiting. A pending `ready` call shortens the deadline to `readyTimeoutMs`.
    */
-  patience(
+  waitPeriod(
     readyTimeoutMs: number,
   ): { readonly sinceMs: number; readonly untilMs: number } | undefined {
     if (this.#unserved === undefined || this.#parked) return undefined;
@@ -128,8 +128,8 @@ export class RemoteWatch implements Watch {
     if (this.#wake !== undefined) throw secondConsumer();
     for (;;) {
       const first = this.#waiting.shift();
-      if (first !== undefined) return { done: false, value: this.#handOut(first) };
-      if (this.#end !== undefined) return this.#tellEnd(this.#end);
+      if (first !== undefined) return { done: false, value: this.#deliver(first) };
+      if (this.#end !== undefined) return this.#reportEnd(this.#end);
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
@@ -142,7 +142,7 @@ export class RemoteWatch implements Watch {
     return { done: true, value: undefined };
   }
 
-  /** What a stream is told to bring on this watch. */
+  /** Builds the request that creates or resumes this watch on a stream. */
   creation(id: number): WatchInput {
     const { previous = false, only } = this.#options;
     return {
@@ -156,7 +156,7 @@ export class RemoteWatch implements Watch {
     };
   }
 
-  /** Takes what a stream brings for this watch. */
+  /** Handles a stream message for this watch. */
   take(output: Exclude<WatchOutput, { readonly kind: "canceled" }>): void {
     if (this.#end !== undefined) return;
     if (output.kind === "created") this.#begin(output.revision);
@@ -164,19 +164,21 @@ export class RemoteWatch implements Watch {
     else this.#advance(output.revision);
   }
 
-  /** No node serves it at this moment, as an attempt has shown if there is an error. */
+  /** Records that no node is serving the watch, with the last attempt's error if any. */
   unserved(nowMs: number, error?: EngineError): void {
     this.#unserved = { sinceMs: this.#unserved?.sinceMs ?? nowMs, error };
   }
 
-  /** A node had no room for it. Returns what there was of that in a row. */
+  /** Records a capacity rejection and returns the running total. */
   refused(error: EngineError, nowMs: number): Refusals {
     const { sinceMs, count } = this.#refusals ?? { sinceMs: nowMs, count: 0 };
     this.#refusals = { sinceMs, count: count + 1, error };
     return this.#refusals;
   }
 
-  /** The end, with an error for the reader or without; what waits is dropped unless it is an error. */
+  /**
+   * Ends the watch. Buffered events are delivered before an error, but dropped on a normal close.
+   */
   fail(error: unknown): void {
     if (this.#end !== undefined) return;
     this.#end = { error };
@@ -192,10 +194,13 @@ export class RemoteWatch implements Watch {
     this.fail(this.#options.signal?.reason);
   };
 
-  /** A stream that begins later than what was asked for would leave something out (W3). */
+  /**
+   * Handles the node's confirmation. A start after the requested revision would lose events, so it
+   * fails.
+   */
   #begin(revision: number): void {
     if (this.#received !== undefined && revision > this.#received) {
-      const gap = `asked for what follows revision ${this.#received}, a node began at ${revision}`;
+      const gap = `the watch should resume after revision ${this.#received}, but the node started it after ${revision}`;
       this.fail(new EngineError("INVALID_RESPONSE", gap));
       return;
     }
@@ -210,7 +215,7 @@ export class RemoteWatch implements Watch {
   #add({ events, revision, bytes }: Extract<WatchOutput, { readonly kind: "events" }>): void {
     const received = this.#received ?? 0;
     if (revision <= received) return;
-    // What a node repeats must not happen twice (W2).
+    // Drop events that were already received.
     const isNew = (events[0]?.revision ?? revision) > received;
     const news = isNew ? events : events.filter((event) => event.revision > received);
     this.#received = revision;
@@ -224,14 +229,16 @@ export class RemoteWatch implements Watch {
     this.#host.park(this);
   }
 
-  /** Progress is a promise about what came before it: nothing up to there is missing (W6). */
+  /**
+   * Handles a progress notification, which guarantees that all events up to `revision` were sent.
+   */
   #advance(revision: number): void {
     if (this.#received === undefined || revision <= this.#received) return;
     this.#received = revision;
     if (this.#waiting.length === 0) this.#revision = revision;
   }
 
-  #handOut({ batch, bytes }: { readonly batch: WatchBatch; readonly bytes: number }): WatchBatch {
+  #deliver({ batch, bytes }: { readonly batch: WatchBatch; readonly bytes: number }): WatchBatch {
     this.#waitingEvents -= batch.events.length;
     this.#waitingBytes -= bytes;
     const isLast = this.#waiting.length === 0;
@@ -243,7 +250,7 @@ export class RemoteWatch implements Watch {
     return batch;
   }
 
-  #tellEnd({ error }: { readonly error: unknown }): Result {
+  #reportEnd({ error }: { readonly error: unknown }): Result {
     this.#end = { error: undefined };
     if (error !== undefined) throw error;
     return { done: true, value: undefined };

@@ -17,40 +17,39 @@ export interface WatchStreamSetup {
   readonly clock: Clock;
   readonly random: Random;
   readonly cache: LeaderCache;
-  /** Of the client: how long whoever asks whether a watch is there waits for a node. */
+  /** The client's timeout, which limits how long `ready` waits for a node. */
   readonly timeoutMs: number;
-  /** The node at `address` has no room for this watch, which is no longer of this stream. */
+  /** Called after a watch is removed from this stream because the node has no capacity for it. */
   readonly onRefused: (watch: RemoteWatch, error: EngineError, address: string) => void;
-  /** As `TransportStreamOptions` has it. */
+  /** See `TransportStreamOptions.revisionNow`. */
   readonly revisionNow?: (() => Promise<number>) | undefined;
   /** Called every few seconds while there are watches. */
-  readonly onLook?: (() => void) | undefined;
+  readonly onTick?: (() => void) | undefined;
 }
 
-/** A node that has said nothing for half of this is asked for progress, and after all of it left. */
+/** A silent node gets a progress request after half this time, and is abandoned after all of it. */
 const silenceTimeoutMs = 10_000;
-/** A watch that a node gave up comes back this much later. */
+/** Delay before recreating a watch that the node canceled for buffer overflow. */
 const overflowPauseMs = 100;
 /**
- * A stream that a proxy cuts off is opened again, and creates all of its watches again. Those creations
- * must fit into one request with bytes to spare, or the stream would be cut off every time.
+ * When a proxy cuts off a stream, the new stream recreates all its watches. Those create requests
+ * must fit in one HTTP/2 request with some margin, or the stream would be cut off every time.
  */
 const creationBytesMax = (PROXY_LIMITS.bytesMax * 3) / 4;
 
 type Stream = TransportStream<WatchOutput, WatchInput>;
 
 /**
- * Watches of one client, over one stream to one node. When the stream breaks they go on at the next
- * node, each behind what it has received. What a node says of one of them concerns that one alone:
- * what the retained history does not hold any more, what it may not see, and that there is no room.
- * Knows the network only as a `ClientTransport` (rule R21).
+ * Carries a client's watches over one stream to one node. If the stream breaks, each watch resumes
+ * on the next node after its last received revision. Compaction, permission and capacity errors
+ * affect only the watch concerned.
  */
 export class WatchStream {
   readonly #setup: WatchStreamSetup;
   readonly #closed = new AbortController();
   readonly #watches = new Set<RemoteWatch>();
   readonly #watchdog: Watchdog;
-  /** Ids are given anew for each creation, so that what comes late for an older one is known. */
+  /** Each create request gets a new id, so late messages for an earlier one can be ignored. */
   #idOf = new Map<RemoteWatch, number>();
   #byId = new Map<number, RemoteWatch>();
   #lastId = 0;
@@ -58,7 +57,7 @@ export class WatchStream {
   #stream: Stream | undefined;
   #address = "";
   #running = false;
-  /** Ends the rest between streams that no watch wants just now. */
+  /** Wakes the reconnect loop, which sleeps while all watches are parked. */
   #wake: (() => void) | undefined;
 
   constructor(setup: WatchStreamSetup) {
@@ -68,11 +67,11 @@ export class WatchStream {
       silenceTimeoutMs,
       idleTimeoutMs: silenceTimeoutMs,
       bytesReceived: () => setup.transport.bytesReceived?.(this.#address),
-      isOwed: () => this.#byId.size > 0,
+      hasPendingCalls: () => this.#byId.size > 0,
       onQuiet: () => this.#askForProgress(),
       onSilent: () => this.#stream?.cancel(),
       onIdle: () => undefined,
-      onLook: setup.onLook,
+      onLook: setup.onTick,
     });
   }
 
@@ -84,7 +83,7 @@ export class WatchStream {
     return this.isEmpty || this.#creationBytes + watch.creationBytes <= creationBytesMax;
   }
 
-  /** Carries the watch from now on; a stream that is begun for it leads to the node behind `after`. */
+  /** Adds a watch. If this opens the stream, it connects to the node that follows `after`. */
   add(watch: RemoteWatch, after?: string): void {
     this.#watches.add(watch);
     this.#creationBytes += watch.creationBytes;
@@ -93,12 +92,12 @@ export class WatchStream {
     else void this.#run(after);
   }
 
-  /** Waits for no node any more; its watches are to be ended by whoever has made them. */
+  /** Stops reconnecting. The owner must end the watches itself. */
   close(): void {
     this.#closed.abort();
   }
 
-  /** The reader is behind: nothing more for this watch, until `resume`. */
+  /** Stops delivery to a watch whose consumer is lagging, until `resume`. */
   park(watch: RemoteWatch): void {
     const id = this.#forget(watch);
     if (id !== undefined) this.#stream?.send({ kind: "cancel", id });
@@ -110,7 +109,7 @@ export class WatchStream {
     this.#wake?.();
   }
 
-  /** Nothing more of this watch, here. */
+  /** Removes a watch from this stream. */
   release(watch: RemoteWatch): void {
     if (this.#watches.delete(watch)) this.#creationBytes -= watch.creationBytes;
     this.park(watch);
@@ -124,10 +123,10 @@ export class WatchStream {
     const { signal } = this.#closed;
     const pace = new ReconnectPace({ ...this.#setup, timeoutMs: Number.POSITIVE_INFINITY });
     pace.lost();
-    if (after !== undefined) pace.beginBehind(after);
+    if (after !== undefined) pace.startAfter(after);
     this.#watchdog.start();
     while (this.#watches.size > 0) {
-      await this.#wanted(pace);
+      await this.#waitForActiveWatch(pace);
       const address = pace.nextAddress(cache.addresses);
       const { revisionNow } = this.#setup;
       const bounds = { timeoutMs: this.#attemptTimeoutMs, signal, revisionNow };
@@ -145,17 +144,17 @@ export class WatchStream {
         break;
       }
       if (failure.kind !== "unreachable") transport.unserved?.(address);
-      this.#tellUnserved(failure);
+      this.#reportUnserved(failure);
       if (this.#watches.size === 0) break;
-      const pauseMs = Math.min(pace.pauseMs() ?? 0, this.#patienceLeftMs);
+      const pauseMs = Math.min(pace.pauseMs() ?? 0, this.#nextExpiryMs);
       await sleep(clock, pauseMs, { signal }).catch(() => undefined);
     }
     this.#watchdog.stop();
     this.#running = false;
   }
 
-  /** Waits while all readers are behind: a node that is asked for nothing says nothing. */
-  async #wanted(pace: ReconnectPace): Promise<void> {
+  /** Waits while all watches are parked, since a stream without watches would get no response. */
+  async #waitForActiveWatch(pace: ReconnectPace): Promise<void> {
     while (this.#watches.size > 0 && [...this.#watches].every(({ isParked }) => isParked)) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
@@ -185,7 +184,7 @@ export class WatchStream {
 
   #dispatch(output: WatchOutput): void {
     const watch = this.#byId.get(output.id);
-    if (watch === undefined) return; // of a watch that was canceled meanwhile
+    if (watch === undefined) return; // late message for a canceled watch
     if (output.kind === "canceled") this.#canceled(watch, output);
     else watch.take(output);
   }
@@ -198,16 +197,16 @@ export class WatchStream {
     const code = engineCodeOfSessionNumber(number) ?? "INVALID_RESPONSE";
     switch (code) {
       case "WATCH_BUFFER_OVERFLOW":
-        // The history has what was dropped: nothing is lost as long as it reaches back.
+        // Recreate the watch, which replays the dropped events unless they have been compacted.
         this.#setup.clock.setTimer(overflowPauseMs, () => this.#create(watch));
         break;
       case "RATE_LIMITED":
-        // Of one too many; those that the node has taken have lost nothing by it.
+        // Only this watch was rejected. Those already accepted keep running.
         this.release(watch);
         this.#setup.onRefused(watch, new EngineError(code, message), this.#address);
         break;
       case "CLUSTER_UNAVAILABLE":
-        // Says something about the node: all go on elsewhere.
+        // The node itself is unavailable, so move all watches to another node.
         this.#stream?.cancel();
         break;
       default:
@@ -250,48 +249,52 @@ export class WatchStream {
     if (id !== undefined) this.#stream?.send({ kind: "progress", id });
   }
 
-  /** Ends watches whose time is over while a node is tried: others may have more patience with it. */
+  /**
+   * Expires watches that time out during an attempt, which continues for those with longer
+   * timeouts.
+   */
   #expireInTime(address: string): Timer | undefined {
-    const leftMs = this.#patienceLeftMs;
+    const leftMs = this.#nextExpiryMs;
     if (leftMs === Number.POSITIVE_INFINITY) return undefined;
     return this.#setup.clock.setTimer(Math.max(1, leftMs), () =>
-      this.#tellUnserved({ message: `${address}: no answer yet` }),
+      this.#reportUnserved({ message: `${address}: no response yet` }),
     );
   }
 
-  /** Watches wait for a node for as long as it takes; those that were told otherwise end. */
-  #tellUnserved({ message }: Pick<TransportFailure, "message">): void {
+  /** Records the failure on each watch, and ends those whose timeout has elapsed. */
+  #reportUnserved({ message }: Pick<TransportFailure, "message">): void {
     const { clock, timeoutMs } = this.#setup;
     const nowMs = clock.nowMs();
     for (const watch of [...this.#watches]) {
-      const { sinceMs, untilMs } = watch.patience(timeoutMs) ?? { sinceMs: nowMs };
+      const { sinceMs, untilMs } = watch.waitPeriod(timeoutMs) ?? { sinceMs: nowMs };
       const within = `no node has served this watch for ${Math.round(nowMs - sinceMs)} ms`;
-      const error = new EngineError("CLUSTER_UNAVAILABLE", `${within}; at last ${message}`);
+      const error = new EngineError("CLUSTER_UNAVAILABLE", `${within}; last error: ${message}`);
       if (untilMs !== undefined && nowMs >= untilMs) watch.fail(error);
       else watch.unserved(nowMs, error);
     }
   }
 
   /**
-   * Half of what is left: a node that does not answer leaves time for another. It goes by the watch that waits
-   * longest, or those that wait shortly, one after the other, would leave no node the time to answer.
+   * Half the remaining time, so that an unresponsive node leaves time to try another. Uses the
+   * latest deadline, or a series of watches with short timeouts would leave no node enough time to
+   * respond.
    */
   get #attemptTimeoutMs(): number {
     const { clock, timeoutMs } = this.#setup;
     let leftMs = 0;
     for (const watch of this.#watches) {
-      const untilMs = watch.patience(timeoutMs)?.untilMs ?? Number.POSITIVE_INFINITY;
+      const untilMs = watch.waitPeriod(timeoutMs)?.untilMs ?? Number.POSITIVE_INFINITY;
       leftMs = Math.max(leftMs, untilMs - clock.nowMs());
     }
     return Math.max(1, Math.min(timeoutMs, leftMs) / 2);
   }
 
-  /** Of the watch that waits least. */
-  get #patienceLeftMs(): number {
+  /** Time until the earliest watch deadline. */
+  get #nextExpiryMs(): number {
     const { clock, timeoutMs } = this.#setup;
     let untilMs = Number.POSITIVE_INFINITY;
     for (const watch of this.#watches) {
-      untilMs = Math.min(untilMs, watch.patience(timeoutMs)?.untilMs ?? untilMs);
+      untilMs = Math.min(untilMs, watch.waitPeriod(timeoutMs)?.untilMs ?? untilMs);
     }
     return Math.max(0, untilMs - clock.nowMs());
   }
