@@ -80,10 +80,10 @@ export class RemoteClient extends EncodingClient implements EngineClient {
     });
     this.#memberRefresh = memberRefresh;
     const onCall = (nowMs: number): void => memberRefresh.inUse(nowMs);
-    const onLook = (): void => memberRefresh.inUse(ports.clock.nowMs());
+    const onTick = (): void => memberRefresh.inUse(ports.clock.nowMs());
     this.#caller = new RetryingCaller({ ...options, ...ports, cache: this.#cache, onCall });
     const revisionNow = (): Promise<number> => this.#revisionNow();
-    const watching = { cache: this.#cache, timeoutMs, onLook, revisionNow };
+    const watching = { cache: this.#cache, timeoutMs, onTick, revisionNow };
     this.#watches = new ClientWatches({ ...ports, ...watching });
   }
 

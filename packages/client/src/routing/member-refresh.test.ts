@@ -2,26 +2,29 @@ import { expect, it } from "vitest";
 import { MemberRefresh } from "./member-refresh.js";
 
 it("refreshes with backoff while a member is disconnected, and resets the backoff afterwards", () => {
-  let isWhole = false;
+  let isFullyConnected = false;
   let nowMs = 0;
   const asked: number[] = [];
-  const look = new MemberRefresh({ isFullyConnected: () => isWhole, ask: () => asked.push(nowMs) });
+  const look = new MemberRefresh({
+    isFullyConnected: () => isFullyConnected,
+    ask: () => asked.push(nowMs),
+  });
   const pass = (ms: number): void => {
     for (const endMs = nowMs + ms; nowMs < endMs; nowMs += 500) look.inUse(nowMs);
   };
   pass(1_000);
-  isWhole = true;
+  isFullyConnected = true;
   pass(9_000);
   expect(asked).toEqual([]);
-  isWhole = false;
+  isFullyConnected = false;
   pass(50_000);
   expect(asked).toEqual([10_000, 14_000, 22_000, 30_000, 38_000, 46_000, 54_000]);
   look.learned(nowMs);
   pass(2_500);
   expect(asked.at(-1)).toBe(62_000);
-  isWhole = true;
+  isFullyConnected = true;
   pass(20_000);
-  isWhole = false;
+  isFullyConnected = false;
   pass(2_500);
   expect(asked).toHaveLength(9);
 });

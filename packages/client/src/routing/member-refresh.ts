@@ -29,8 +29,8 @@ export class MemberRefresh {
     // Allow time to connect to newly learned members.
     this.#dueMs ??= nowMs + this.#pauseMs;
     if (nowMs < this.#dueMs) return;
-    const { isFullyConnected: isWhole, ask } = this.#setup;
-    const misses = !isWhole();
+    const { isFullyConnected, ask } = this.#setup;
+    const misses = !isFullyConnected();
     this.#pauseMs = misses ? Math.min(2 * this.#pauseMs, pauseMaxMs) : pauseFirstMs;
     this.#dueMs = nowMs + this.#pauseMs;
     if (misses) ask();

@@ -53,7 +53,7 @@ export class ConnectAttempt {
     });
     socket.once("close", () => this.#fail(reason));
     socket.once(readyEvent, () => this.#handshake(socket));
-    this.#timer = quietTimer(options.timeoutMs, () => this.#fail("timed out", true));
+    this.#timer = quietTimer(options.timeoutMs, () => this.#fail("no answer in time", true));
   }
 
   get wasTaken(): boolean {

@@ -91,7 +91,7 @@ export class ConnectionMonitor {
   #stateOf(connection: ServerConnection, nowMs: number): MonitorState {
     let seen = this.#states.get(connection);
     if (seen === undefined) {
-      const times = { lookedMs: nowMs, busyMs: nowMs, pingsSinceMs: nowMs, movedMs: nowMs };
+      const times = { checkedMs: nowMs, busyMs: nowMs, pingsSinceMs: nowMs, movedMs: nowMs };
       seen = { ...times, pingedMs: undefined, idlePings: 0, answered: 0, writtenBytes: 0 };
       this.#states.set(connection, seen);
     }

@@ -59,9 +59,9 @@ export class OperationLink {
   /** Never rejects. */
   call(request: OperationRequest, options: TransportCallOptions): Promise<TransportAnswer> {
     if (this.#current?.takesCalls === true) return this.#current.call(request, options);
-    const { clock, callUnary: elsewhere } = this.#setup;
+    const { clock, callUnary } = this.#setup;
     const nowMs = clock.nowMs();
-    if (nowMs < this.#unaryUntilMs) return elsewhere(request, options);
+    if (nowMs < this.#unaryUntilMs) return callUnary(request, options);
     if (nowMs < this.#notBeforeMs) {
       const waitMs = Math.ceil(this.#notBeforeMs - nowMs);
       const message = `${this.#setup.address}: the operation stream failed; reopening it in ${waitMs} ms`;
