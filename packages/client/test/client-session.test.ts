@@ -13,10 +13,7 @@ import type { ClientSession, RemoteClient } from "../src/index.js";
 import { connectLazilyOver } from "../src/remote/connect.js";
 import { type Fate, NodeTransport } from "./node-transport.js";
 
-/**
- * Tests the sessions of a remote client against three real nodes with a fake clock, disk and
- * network.
- */
+/** Tests client sessions against three real nodes with a fake clock, disk and network. */
 
 const addresses = ["a:1", "b:2", "c:3"];
 

@@ -18,9 +18,7 @@ const note = (message: unknown): void => {
   begun.push((message as { readonly socket: Socket }).socket);
 };
 
-/**
- * Sets up a port that never completes a connect: its process is stopped and its backlog is full.
- */
+/** Sets up a port where connects hang: its process is stopped and its backlog is full. */
 beforeEach(async () => {
   stopped = spawn(process.execPath, ["-e", listen], { stdio: ["ignore", "pipe", "inherit"] });
   const [told] = (await once(stopped.stdout!, "data")) as [Buffer];

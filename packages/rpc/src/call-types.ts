@@ -102,9 +102,7 @@ export interface CallChannel {
 export interface NodeChannel extends CallChannel {
   /** Whether a call would be sent immediately. Starts connecting if not. */
   readonly isUp: boolean;
-  /**
-   * Waits for a connection. Resolves to false as soon as an attempt fails or the timeout elapses.
-   */
+  /** Waits for a connection. Resolves to false on the first failed attempt or on timeout. */
   becomesUp(timeoutMs: number): Promise<boolean>;
   /** Returns a one-line explanation of why the channel could not connect. */
   noConnection(): Promise<string>;

@@ -16,10 +16,7 @@ export type Consistency = "linearizable" | "lease" | "eventual";
 
 /** Options accepted by every call. */
 export interface CallOptions {
-  /**
-   * Cancels the call, which rejects with `signal.reason`. A write already sent may still be
-   * applied.
-   */
+  /** Cancels the call, which rejects with `signal.reason`. A sent write may still be applied. */
   readonly signal?: AbortSignal;
   /** Timeout in milliseconds. A write that times out in flight rejects with `OUTCOME_UNKNOWN`. */
   readonly timeoutMs?: number;
@@ -42,9 +39,7 @@ export const READ_CHECKS: FieldChecks<ReadOptions> = {
 
 /** The result of `put`. */
 export interface PutResult {
-  /**
-   * The store revision created by this write, or `undefined` if the server is the Rust d-engine.
-   */
+  /** The store revision created by this write, or `undefined` from a Rust d-engine server. */
   readonly revision: number;
 }
 

@@ -1,9 +1,6 @@
 import { backoffMs, type EngineError, type EngineErrorCode } from "@d-engine/core";
 
-/**
- * Reads can always be retried. Writes can be retried only if the last attempt definitely had no
- * effect.
- */
+/** Reads can always be retried; writes only if the last attempt definitely had no effect. */
 export type OperationKind = "read" | "write";
 
 export interface FailedAttempt {

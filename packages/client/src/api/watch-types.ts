@@ -27,10 +27,7 @@ export type WatchEvent =
       /** The revision of the change. */
       readonly revision: number;
       readonly record: KeyRecord;
-      /**
-       * The record before the change. Set only with the `previous` option, and only if the key
-       * existed.
-       */
+      /** The record before the change, if the key existed and the `previous` option is set. */
       readonly previous: KeyRecord | undefined;
     }
   | {

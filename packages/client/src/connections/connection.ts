@@ -122,10 +122,7 @@ export class Connection {
     this.#staleness.unserved(this.#ports.clock.nowMs());
   }
 
-  /**
-   * Reconnects a stale connection, but only when idle, since in-flight calls would lose their
-   * outcome.
-   */
+  /** Replaces a stale connection, but only when idle, so that no call loses its outcome. */
   #reconnectIfStale(): void {
     if (!this.#staleness.isStale || !this.isIdle || !this.isUp) return;
     this.#staleness.reset();

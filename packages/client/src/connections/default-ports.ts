@@ -24,9 +24,7 @@ export function grpcPorts(options: ChannelOptions): ConnectionPorts {
   };
 }
 
-/**
- * Like `grpcPorts`, but pinned to one cluster: the given one, or that of the first node to respond.
- */
+/** Like `grpcPorts`, but pinned to the given cluster, or to the first one that responds. */
 export function clusterPorts(
   options: ChannelOptions & {
     readonly clusterId?: string | undefined;

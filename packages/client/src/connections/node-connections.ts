@@ -88,9 +88,7 @@ export class NodeConnections implements ClientTransport {
     return this.#connections.get(address)?.isUp === true;
   }
 
-  /**
-   * Authenticates with the first node that responds, if required. Resolves to the failure, if any.
-   */
+  /** Authenticates with the first reachable node, if required. Resolves to any failure. */
   async authenticate(timeoutMs: number): Promise<TransportFailure | undefined> {
     let failure: TransportFailure | undefined;
     for (const connection of this.#connections.values()) {
@@ -126,10 +124,7 @@ export class NodeConnections implements ClientTransport {
     return this.#connections.size < endpointsMax;
   }
 
-  /**
-   * Evicts an idle connection, preferably a dead one. Members can change address any number of
-   * times.
-   */
+  /** Evicts an idle connection, preferably a dead one left by a member that moved. */
   #evictIdle(): boolean {
     const idle = [...this.#connections].filter(([, connection]) => connection.isIdle);
     const [address, connection] = idle.find(([, { isUp }]) => !isUp) ?? idle[0] ?? [];

@@ -11,10 +11,7 @@ export interface RequestLimits {
   readonly ageMsMax: number;
 }
 
-/**
- * Fits the defaults of common proxies: nginx allows a body of 1 MiB, Envoy 15 s for a request,
- * and Traefik 60 s.
- */
+/** Fits common proxy defaults: 1 MiB per body (nginx), 15 s (Envoy) and 60 s (Traefik). */
 export const PROXY_LIMITS: RequestLimits = Object.freeze({
   bytesMax: 1024 * 1024,
   ageMsMax: 10_000,

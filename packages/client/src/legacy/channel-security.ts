@@ -16,10 +16,7 @@ export interface ChannelSecurity {
 }
 
 const overrideKey = "grpc.ssl_target_name_override";
-/**
- * A placeholder SNI name. TLS forbids IP addresses as server names, but the gRPC library sends
- * them.
- */
+/** A placeholder SNI name: the gRPC library would send an IP address, which TLS forbids. */
 const namelessServer = "node.invalid";
 
 /**

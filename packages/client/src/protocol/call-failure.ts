@@ -84,10 +84,7 @@ function tooLargeOf({ code, details }: CallEnd, requestBytes?: number): string |
   return "send a smaller request, or raise requestBytesMax on all members";
 }
 
-/**
- * Matches the size errors of the Node.js and Rust gRPC libraries, except Rust's error for responses
- * ("encoded").
- */
+/** Matches the size errors of the Node.js and Rust gRPC libraries, except Rust's send error. */
 const TOO_LARGE = /(?:larger than max \(|(?<!encoded message )length too large: found )(\d+)/;
 
 function numberOf(trailers: ReceivedHeaders | undefined, name: string): number {

@@ -11,10 +11,7 @@ const PROXY_CAUSES: ReadonlyMap<number, string> = new Map([
   [504, "a proxy timed out waiting for the node"],
 ]);
 
-/**
- * Extracts the HTTP status of a non-gRPC response. Our stack and the gRPC library use the same
- * text.
- */
+/** Extracts the HTTP status of a non-gRPC response, as worded by us and the gRPC library. */
 export function httpStatusOf({ details }: CallEnd): number | undefined {
   const found = /^Received HTTP status code (\d{3})$/.exec(details);
   return found === null ? undefined : Number(found[1]);

@@ -53,10 +53,7 @@ export function encodeRequest(request: TransportRequest): Uint8Array {
   }
 }
 
-/**
- * Decodes a unary response. Throws the `EngineError` that it carries, or `INVALID_RESPONSE` if it
- * is malformed.
- */
+/** Decodes a unary response. Throws its error, or `INVALID_RESPONSE` if it is malformed. */
 export function decodeAnswer(
   request: TransportRequest,
   body: Uint8Array,

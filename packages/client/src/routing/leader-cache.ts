@@ -40,10 +40,7 @@ export class LeaderCache {
     };
   }
 
-  /**
-   * All candidate addresses: the members, then the seeds (which are never dropped), then previous
-   * member addresses.
-   */
+  /** All candidate addresses: members, then seeds (never dropped), then members' old addresses. */
   get addresses(): readonly string[] {
     const known = new Set(this.#members.map((member) => member.address));
     for (const seed of this.#seeds()) known.add(seed);

@@ -21,10 +21,7 @@ export class MemberRefresh {
     this.#setup = setup;
   }
 
-  /**
-   * Called on each call, and periodically for watches. Refreshes with backoff while a member is
-   * disconnected.
-   */
+  /** Called while the client is active. Refreshes with backoff if a member is disconnected. */
   inUse(nowMs: number): void {
     // Allow time to connect to newly learned members.
     this.#dueMs ??= nowMs + this.#pauseMs;

@@ -277,10 +277,7 @@ export function errorOfFailure(failure: TransportFailure, operation: OperationKi
   }
 }
 
-/**
- * Adds the attempt count to the last error. `others` holds the other nodes' errors, most recent
- * last.
- */
+/** Adds the attempt count and the other nodes' errors (most recent last) to the final error. */
 export function finalError(
   error: EngineError,
   attempts: number,

@@ -37,10 +37,7 @@ export interface TlsContext {
 
 /** Supplies the current TLS settings. */
 export interface TlsSource {
-  /**
-   * Returns the context for a new connection. Returns the same object while the settings are
-   * unchanged.
-   */
+  /** Returns the context for a new connection: the same object until the settings change. */
   current(): TlsContext;
   /** Why the latest settings are invalid, in which case the previous ones stay in use. */
   readonly problem: string | undefined;

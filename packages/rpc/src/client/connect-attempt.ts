@@ -25,10 +25,7 @@ export interface AttemptOptions {
   readonly failed: (why: FailedAttempt) => void;
 }
 
-/**
- * One connection attempt. It succeeds only after the HTTP/2 handshake, which proves that calls can
- * get through.
- */
+/** One connection attempt. Only a completed HTTP/2 handshake proves that calls get through. */
 export class ConnectAttempt {
   readonly #options: AttemptOptions;
   readonly #plain: Socket;

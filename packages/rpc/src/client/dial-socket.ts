@@ -54,10 +54,7 @@ function dialPlain(place: NetConnectOpts): DialedSocket {
   return { socket, plain: socket, readyEvent: "connect" };
 }
 
-/**
- * Resolves through `dns.promises.lookup`, as the gRPC library did, because programs patch it to
- * redirect names.
- */
+/** Uses `dns.promises.lookup`, like the gRPC library, since programs patch it to redirect names. */
 const lookup: LookupFunction = (name, options, done) => {
   dns.promises.lookup(name, options).then(
     (found) => {

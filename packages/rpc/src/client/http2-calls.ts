@@ -71,10 +71,7 @@ export class Http2Calls implements CallChannel, CallOwner {
     return this.#attempt?.wasTaken === true;
   }
 
-  /**
-   * Starts connecting if necessary, and calls back once with the result. Returns a function that
-   * stops waiting.
-   */
+  /** Connects if needed and calls back once with the result. Returns a cancel function. */
   connect(callback?: (isUp: boolean) => void): () => void {
     if (this.#isClosed || this.isUp) {
       callback?.(this.isUp);

@@ -28,10 +28,7 @@ interface BufferedMessage {
 
 /** The longest timeout that both peers support. */
 const timeoutMsMax = Math.floor(timerMsMax / 1_000) * 1_000;
-/**
- * Sent messages are kept for a retry until the server responds. Beyond this size, the call cannot
- * be retried.
- */
+/** Maximum sent bytes kept for a retry until the server responds. Larger calls are not retried. */
 const keptBytesMax = 4 * 1024 * 1024;
 
 /** One outgoing gRPC call, including any time spent waiting for a connection. */

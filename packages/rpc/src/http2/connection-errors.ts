@@ -3,9 +3,7 @@ const warnEveryMs = 10_000;
 let count = 0;
 let warnedMs = Number.NEGATIVE_INFINITY;
 
-/**
- * Counts an unexpected exception that closed an outgoing connection, and emits a process warning.
- */
+/** Counts an unexpected exception that closed an outgoing connection, and emits a warning. */
 export function reportConnectionError(error: unknown): void {
   count += 1;
   const nowMs = performance.now();

@@ -2,10 +2,7 @@ import { gunzip, inflate } from "node:zlib";
 
 type Decompress = typeof gunzip;
 
-/**
- * The supported `grpc-encoding` values besides `identity`. A Map, because the name is untrusted
- * input.
- */
+/** The supported `grpc-encoding` values besides `identity`. A Map, since names are untrusted. */
 export const DECOMPRESSORS: ReadonlyMap<string, Decompress> = new Map([
   ["deflate", inflate],
   ["gzip", gunzip],
@@ -26,10 +23,7 @@ const runningMax = 2;
 const queues = new Map<object, Job[]>();
 let running = 0;
 
-/**
- * Runs `job` when the thread pool has capacity. Connections are served round-robin to prevent
- * starvation.
- */
+/** Runs `job` when the thread pool has capacity, serving connections round-robin. */
 export function queueDecompression(connection: object, job: Job): void {
   const queue = queues.get(connection);
   if (queue === undefined) queues.set(connection, [job]);

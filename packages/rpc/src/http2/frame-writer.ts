@@ -10,17 +10,12 @@ import {
 import { MESSAGE_PREFIX_BYTES } from "./message-reader.js";
 import { quietTimer } from "./timers.js";
 
-/**
- * Larger pieces are written without copying. Below this size, a copy is cheaper than another chunk.
- */
+/** Pieces up to this size are copied, which is cheaper than writing another chunk. */
 const pieceCopiedBytesMax = 2_048;
 /** Initial and maximum slab size. Each new slab is twice as large as the last. */
 const slabBytesMin = pieceCopiedBytesMax;
 const slabBytesMax = 32 * 1024;
-/**
- * Once the socket buffer is this large, data stays queued in its streams, where it is accounted
- * for.
- */
+/** Above this socket backlog, data stays queued in its streams, where it is accounted for. */
 const socketBytesMax = 256 * 1024;
 /** How long a deferred frame waits to piggyback on another write. */
 const deferMs = 10;
@@ -30,10 +25,7 @@ export class FrameWriter {
   readonly #socket: Socket;
   readonly #guard: (work: () => void) => void;
   #chunks: Uint8Array[] = [];
-  /**
-   * Small frames are packed into this buffer. It is never overwritten; `#reserve` replaces it when
-   * full.
-   */
+  /** An append-only buffer for small frames. `#reserve` replaces it when it is full. */
   #slab = Buffer.alloc(0);
   /** The range of the slab that has been filled but not yet added to the chunks. */
   #from = 0;
@@ -73,10 +65,7 @@ export class FrameWriter {
     slab.writeUInt32BE(stream, at + 5);
   }
 
-  /**
-   * Writes a DATA frame with one whole gRPC message of `bytes` bytes. The pieces must not be
-   * modified afterwards.
-   */
+  /** Writes one whole gRPC message as a DATA frame. Do not modify the pieces afterwards. */
   message(flags: number, stream: number, pieces: readonly Uint8Array[], bytes: number): void {
     this.begin(FRAME.data, flags, stream, MESSAGE_PREFIX_BYTES + bytes);
     const at = this.#reserve(MESSAGE_PREFIX_BYTES);

@@ -4,10 +4,7 @@ import type { HeaderList } from "./header-list.js";
 import { decodeHuffman } from "./huffman.js";
 import { type HeaderField, STATIC_TABLE } from "./static-table.js";
 
-/**
- * The overhead added to each field's size in the table and in a header list (RFC 7541, section
- * 4.1).
- */
+/** The per-field overhead in table and header list sizes (RFC 7541, section 4.1). */
 const fieldOverheadBytes = 32;
 /** The default dynamic table size. We never advertise another. */
 const tableBytesMax = 4_096;

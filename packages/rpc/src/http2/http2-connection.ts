@@ -182,9 +182,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   /** The id of the last peer-initiated stream that we accepted, as reported in GOAWAY. */
   protected abstract get lastStream(): number;
 
-  /**
-   * Handles DATA or HEADERS on a closed stream. They may have been sent before our reset arrived.
-   */
+  /** Handles DATA or HEADERS on a closed stream, possibly sent before our reset arrived. */
   protected lateFrame(_id: number, _type: number): void {
     // Clients ignore late frames.
   }
@@ -254,9 +252,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     this.writer.flush();
   }
 
-  /**
-   * Half-closes and waits for the peer to close. Destroying the socket could drop our last frames.
-   */
+  /** Half-closes and waits for the peer. Destroying the socket could drop our last frames. */
   protected hangUp(): void {
     this.isEnding = true;
     this.socket.resume().end(); // A paused socket would not see the peer's FIN.

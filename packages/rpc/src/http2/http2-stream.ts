@@ -24,9 +24,7 @@ export interface BrokenStream {
 export interface StreamListener {
   /** Called with response headers or trailers. `isLast` is the END_STREAM flag. */
   answered?(headers: HeaderList, isLast: boolean): void;
-  /**
-   * Called with body bytes, which are never modified afterwards. `isLast` is the END_STREAM flag.
-   */
+  /** Called with body bytes, which are never modified. `isLast` is the END_STREAM flag. */
   received(part: Buffer, isLast: boolean): void;
   /** Called when the request's deadline has passed. */
   expired(): void;
@@ -43,9 +41,7 @@ export interface StreamOwner {
   sendHeaders(stream: Http2Stream, fields: HeaderFields, isLast: boolean): void;
   /** Schedules the stream's queued data, subject to flow control. */
   wantsToSend(stream: Http2Stream): void;
-  /**
-   * Reserves window for one frame of `bytes` if it can be sent immediately. Returns whether it did.
-   */
+  /** Reserves window for one frame of `bytes`. Returns false if it cannot be sent right now. */
   takesAtOnce(stream: Http2Stream, bytes: number): boolean;
   /** Reports that `bytes` of the stream's received data have been consumed. */
   hasRead(stream: Http2Stream, bytes: number): void;

@@ -8,10 +8,7 @@ const codeBits =
   "qqkjmnmpqqqrrqopjlqrrqrollqqsrrrkoklmllnmmppooqnqrqqrrrrrsrrrrrqu";
 
 const endOfString = 256;
-/**
- * The decoder consumes four bits per step. For each tree node, its tables give the next node and
- * any completed byte.
- */
+/** The decoder reads four bits per step, looking up the next node and any completed byte. */
 const stepBits = 4;
 const steps = 1 << stepBits;
 
@@ -69,10 +66,7 @@ function buildDecoding(): Decoding {
   return { next, emits, ends };
 }
 
-/**
- * Builds the code tree with two slots per inner node. Each holds a node index, -2 minus a symbol,
- * or -1 if unset.
- */
+/** Builds the code tree. Each child slot holds a node index, -2 - symbol, or -1 if unset. */
 function treeOf(bits: readonly number[]): readonly number[] {
   const children = [-1, -1];
   const symbols = bits.map((_, symbol) => symbol).sort((a, b) => bits[a]! - bits[b]! || a - b);

@@ -63,10 +63,7 @@ export class MessageReader {
   #isCompressed = false;
   /** Bytes for which flow-control credit has not been returned yet. */
   #uncredited = 0;
-  /**
-   * Backlog messages delivered since the last yield. Not reset by a pause, which may last only a
-   * microtask.
-   */
+  /** Backlog messages since the last yield. Not reset by pauses, which may end in a microtask. */
   #sliceCount = 0;
   #isUnary = false;
   #isPaused = false;
@@ -96,17 +93,12 @@ export class MessageReader {
     this.#encoding = encoding;
   }
 
-  /**
-   * Reuses one buffer for messages from now on, so each is valid only until the listener returns.
-   */
+  /** Reuses one buffer from now on, so a message is valid only until the listener returns. */
   lend(): void {
     this.#lent ??= Buffer.alloc(0);
   }
 
-  /**
-   * Marks the call as unary. It cannot start before its body ends, so decompression waits until
-   * then.
-   */
+  /** Marks the call as unary, which defers decompression until the body has ended. */
   expectOne(): void {
     this.#isUnary = true;
   }

@@ -13,10 +13,7 @@ export interface FieldBlock {
 const overheadBytes = 4_096;
 const framesMax = 64;
 
-/**
- * Reassembles a field block from HEADERS and CONTINUATION frames. No other frame may come between
- * them.
- */
+/** Reassembles a field block from HEADERS and contiguous CONTINUATION frames. */
 export class FieldBlockAssembler {
   readonly #bytesMax: number;
   #block: { readonly stream: number; readonly isLast: boolean } | undefined;

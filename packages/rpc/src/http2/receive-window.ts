@@ -24,9 +24,7 @@ export class ReceiveWindow {
     this.flush(portionBytes);
   }
 
-  /**
-   * Sends a connection-level WINDOW_UPDATE if at least `bytesMin` is owed. Returns whether it did.
-   */
+  /** Sends a connection WINDOW_UPDATE if at least `bytesMin` is owed. Returns whether it did. */
   flush(bytesMin: number): boolean {
     if (this.#owedBytes < bytesMin) return false;
     this.#writer.numbers(FRAME.windowUpdate, 0, 0, this.#owedBytes);

@@ -3,9 +3,7 @@ import { FRAME_PAYLOAD_BYTES, WINDOW_BYTES_DEFAULT, WINDOW_BYTES_MAX } from "./f
 import type { FrameWriter } from "./frame-writer.js";
 import type { Http2Stream } from "./http2-stream.js";
 
-/**
- * Sends DATA frames round-robin across streams, subject to flow control and socket backpressure.
- */
+/** Sends DATA frames round-robin across streams, subject to flow control and backpressure. */
 export class Sending {
   readonly #writer: FrameWriter;
   readonly #waiting = new Set<Http2Stream>();
@@ -25,9 +23,7 @@ export class Sending {
     this.pump();
   }
 
-  /**
-   * Reserves window for one frame of `bytes`, if it is available and no other stream is waiting.
-   */
+  /** Reserves window for one frame of `bytes`, if available and no other stream is waiting. */
   takesAtOnce(stream: Http2Stream, bytes: number): boolean {
     if (bytes > this.#frameLimitOf(stream)) return false;
     if (this.#waiting.size > 0 || this.#writer.isFull) return false;
@@ -45,10 +41,7 @@ export class Sending {
     this.#window += by;
   }
 
-  /**
-   * Applies a stream-level WINDOW_UPDATE. Returns false and changes nothing if the window would
-   * overflow.
-   */
+  /** Applies a stream WINDOW_UPDATE. Returns false, changing nothing, if it would overflow. */
   widenStream(stream: Http2Stream, by: number): boolean {
     if (stream.sendWindow + by > WINDOW_BYTES_MAX) return false;
     stream.sendWindow += by;

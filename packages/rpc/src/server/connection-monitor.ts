@@ -58,10 +58,7 @@ export class ConnectionMonitor {
     this.#checkIntervalMs = Math.min(checkIntervalMs, bounds.slowReaderMs, bounds.slowRequestMs);
   }
 
-  /**
-   * Checks all connections. Returns true if a pending deadline or WINDOW_UPDATE needs another sweep
-   * soon.
-   */
+  /** Checks all connections. Returns true if a deadline or WINDOW_UPDATE needs a sweep soon. */
   sweep(connections: Iterable<ServerConnection>): boolean {
     const nowMs = performance.now();
     let isUrgent = false;

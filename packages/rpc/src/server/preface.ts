@@ -3,9 +3,7 @@ import { METHODS } from "node:http";
 const requestStarts = METHODS.map((method) => `${method} `);
 const startBytesMax = Math.max(...requestStarts.map(({ length }) => length));
 
-/**
- * Whether a connection starts with an HTTP/1.1 request, or `undefined` if more bytes are needed.
- */
+/** Whether a connection starts with an HTTP/1.1 request; `undefined` if more bytes are needed. */
 export function startsHttp1(bytes: Buffer): boolean | undefined {
   const text = bytes.toString("latin1", 0, startBytesMax);
   if (requestStarts.some((start) => text.startsWith(start))) return true;
@@ -31,10 +29,7 @@ export class Preface {
     return this.#read === expected.length;
   }
 
-  /**
-   * Returns the bytes after the preface, `undefined` if it is incomplete, or "other" for another
-   * protocol.
-   */
+  /** Returns the bytes after the preface, `undefined` if incomplete, or "other" if not HTTP/2. */
   take(chunk: Buffer): Buffer | "other" | undefined {
     const bytes = Math.min(chunk.length, expected.length - this.#read);
     const isExpected = expected.compare(chunk, 0, bytes, this.#read, this.#read + bytes) === 0;

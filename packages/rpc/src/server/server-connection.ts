@@ -51,10 +51,7 @@ const repeated: ReadonlySet<string> = new Set([
 const empty = Buffer.alloc(0);
 /** Smaller reads do not indicate a large message. */
 const largeReadBytes = 1_024;
-/**
- * How many frames per read a peer may have handled with priority. Limited because anyone can claim
- * to be a peer.
- */
+/** Maximum priority frames per read from a peer, since any client can claim to be a peer. */
 const priorityFramesMax = 256;
 
 /** The server side of an HTTP/2 connection. */
@@ -221,10 +218,7 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
     else this.#resets.add(1);
   }
 
-  /**
-   * Count our own resets too: provoking them is as cheap for an attacker as sending them
-   * (CVE-2025-8671).
-   */
+  /** Counts our own resets too, since an attacker can provoke them cheaply (CVE-2025-8671). */
   protected override streamError(stream: Http2Stream, code: H2Code): void {
     this.#abandoned.add(stream.id);
     stream.reset(code);

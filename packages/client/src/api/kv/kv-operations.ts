@@ -30,10 +30,7 @@ export interface KvOperations {
   txn(): Txn;
   /** Deletes the selected keys atomically. Resolves to the number of keys deleted. */
   deleteRange(selection: KeySelection, options?: CallOptions): Promise<number>;
-  /**
-   * Discards the history before `revision`, which becomes the oldest revision that can be read and
-   * watched.
-   */
+  /** Discards the history before `revision`. Older revisions can no longer be read or watched. */
   compact(revision: number, options?: CallOptions): Promise<void>;
   /**
    * Creates a lease with a TTL of `ttlMs` milliseconds. Keys attached to the lease are deleted when

@@ -47,9 +47,7 @@ export class LeaseTime {
     return this.#clock.nowMs() + this.#sleptMs;
   }
 
-  /**
-   * Calls `listener` shortly after each resume from suspend. Returns a function that unsubscribes.
-   */
+  /** Calls `listener` shortly after each resume from suspend. Returns an unsubscribe function. */
   onWake(listener: () => void): () => void {
     // Consume any earlier clock jump, which does not concern the new listener.
     this.nowMs();

@@ -121,19 +121,14 @@ export class Lease implements AsyncDisposable {
     return !this.#lost.signal.aborted && this.#time.nowMs() < this.#deadlineMs;
   }
 
-  /**
-   * Throws `LEASE_NOT_FOUND` unless the lease is guaranteed to be held. Works even if `lost` has
-   * not fired yet.
-   */
+  /** Throws `LEASE_NOT_FOUND` if the lease may have expired, even before `lost` fires. */
   assertHeld(): void {
     if (this.isHeld) return;
     this.#lose(this.#expired());
     throw this.#lost.signal.reason;
   }
 
-  /**
-   * Fetches the lease's status from the cluster. Resolves to `undefined` if the lease has ended.
-   */
+  /** Fetches the lease's status from the cluster, or `undefined` if the lease has ended. */
   timeToLive(options?: TimeToLiveOptions): Promise<LeaseStatus | undefined> {
     return timeToLive(this.#setup.port, this.id, options);
   }

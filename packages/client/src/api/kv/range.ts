@@ -45,10 +45,7 @@ export interface RangeOptions extends RangeShape, ReadOptions {
    * @defaultValue "key"
    */
   readonly orderBy?: "key" | "version" | "createRevision" | "modRevision" | "value";
-  /**
-   * Returns only keys created at or after this revision. The other revision filters are inclusive
-   * too.
-   */
+  /** Returns only keys created at or after this revision. All revision filters are inclusive. */
   readonly minCreateRevision?: number;
   readonly maxCreateRevision?: number;
   /** Returns only keys last modified at or after this revision. */

@@ -58,10 +58,7 @@ export class Txn {
     return this.#with({ else: [...this.#parts.else, ...steps] });
   }
 
-  /**
-   * Runs the transaction. Resolves once it is durable on a majority and applied. Rejects like other
-   * writes.
-   */
+  /** Runs the transaction as one write. Resolves once it is durable on a majority and applied. */
   async commit(options?: CallOptions): Promise<TxnResult> {
     checkCommit(options);
     const { revision, detail } = await this.#port.execute(txnCommand(this.#parts), options);

@@ -32,9 +32,7 @@ const finalCodes: ReadonlySet<EngineErrorCode> = new Set([
   "COMPACTED",
 ]);
 
-/**
- * Errors that are retried only to learn the outcome of an earlier attempt whose response was lost.
- */
+/** Errors that are retried only if an earlier attempt's outcome is still unknown. */
 const retryableWhenInDoubt: ReadonlySet<EngineErrorCode> = new Set([
   "DISK_FULL",
   "INVALID_RESPONSE",

@@ -16,10 +16,7 @@ export type ContractEvent =
   /** The server dropped events and will send no more. */
   | { readonly kind: "lost" };
 
-/**
- * Returns `undefined` for a range other than a key or prefix, which the common contract cannot
- * express.
- */
+/** Returns `undefined` unless the range is a key or prefix, as the common contract requires. */
 export function encodeWatchRequest(creation: Creation): Uint8Array | undefined {
   const { rangeEnd, previous } = creation;
   let { key } = creation;

@@ -32,10 +32,7 @@ export class OwnServices {
     this.#target = way;
   }
 
-  /**
-   * Probes the node unless the result is cached. Resolves to a failure if it does not respond.
-   * Never rejects.
-   */
+  /** Probes the node unless cached. Resolves to a failure instead of rejecting. */
   async look({ timeoutMs, signal }: TransportCallOptions): Promise<boolean | TransportFailure> {
     const { channel, address, clock, headers } = this.#target;
     if (this.#known !== undefined && clock.nowMs() < this.#known.untilMs) return this.#known.has;

@@ -20,9 +20,7 @@ export interface RequestStreamSetup {
 /** Bytes of each request reserved for pings and cancels. */
 const controlBytes = 16 * 1024;
 
-/**
- * One HTTP/2 request of an operation stream, with its in-flight calls and its size and age limits.
- */
+/** One HTTP/2 request of an operation stream, with its in-flight calls and its limits. */
 export class RequestStream {
   readonly unanswered = new Map<number, OperationCall>();
   readonly openedMs: number;

@@ -22,9 +22,7 @@ export interface OperationLinkSetup {
 /** Exponential backoff for reopening the stream. */
 const reopenBackoff = { firstMs: 20, maxMs: 500 };
 
-/**
- * How long to use unary calls with a node that lacks operation streams. It may be upgraded later.
- */
+/** How long to use unary calls before checking whether the node has been upgraded. */
 const unknownForMs = 60_000;
 
 /**

@@ -39,10 +39,7 @@ export interface OperationStreamSetup {
   readonly options: OperationStreamOptions;
   /** Makes a unary call for a request that the operation stream cannot carry. */
   readonly callUnary: MakeCall;
-  /**
-   * Called when the stream ends. `isSilent` means that the connection is dead or the node is
-   * paused.
-   */
+  /** Called when the stream ends. `isSilent` indicates a dead connection or a paused node. */
   readonly onOver: (end: OperationStreamEnd, isSilent: boolean) => void;
 }
 
@@ -220,9 +217,7 @@ export class OperationStream {
     return operations;
   }
 
-  /**
-   * Sends an oversized call as a unary request, so that a proxy rejecting it affects no other call.
-   */
+  /** Sends an oversized call as a unary request, so a proxy's rejection affects no other call. */
   #sendAlone(call: OperationCall): void {
     call.fallBackToUnary(this.#setup.clock.nowMs());
     if (!call.isWrite) return;

@@ -4,9 +4,7 @@ export interface WatchdogSetup {
   readonly clock: Clock;
   readonly silenceTimeoutMs: number;
   readonly idleTimeoutMs: number;
-  /**
-   * Returns the received byte count, so that a large incoming message does not count as silence.
-   */
+  /** Returns the received byte count, so that a large message is not mistaken for silence. */
   readonly bytesReceived?: (() => number | undefined) | undefined;
   /** Whether any responses are pending. */
   readonly hasPendingCalls: () => boolean;

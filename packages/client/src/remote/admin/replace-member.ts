@@ -17,10 +17,7 @@ export interface ReplacingAdmin
   readonly clock: Clock;
 }
 
-/**
- * A member that is silent this long is considered down. Live members respond several times a
- * second.
- */
+/** A member silent this long is considered down. Live ones respond several times a second. */
 const silentMs = 2_000;
 /** An idle leader ticks four times a second, so allow for its figures being this stale. */
 const stalenessMs = 500;
@@ -69,10 +66,7 @@ export async function replaceMember(
   }
 }
 
-/**
- * Adds the member once no other change is in progress. The leader may first promote a waiting
- * learner.
- */
+/** Adds the member once other changes finish. The leader may first promote a waiting learner. */
 async function addAgain(
   admin: ReplacingAdmin,
   member: NewMember,

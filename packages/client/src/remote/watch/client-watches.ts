@@ -24,10 +24,7 @@ const resumeTimeoutMs = 60_000;
  */
 export class ClientWatches implements WatchHost {
   readonly #setup: Omit<WatchStreamSetup, "onRefused">;
-  /**
-   * Usually one stream. Extra streams carry watches that a node rejected or that exceed the request
-   * size.
-   */
+  /** Usually one stream. Extra streams carry watches that were rejected or did not fit. */
   readonly #streams: (WatchStream | undefined)[] = [];
   /** The stream that carries each watch, or its retry timer while it is backing off. */
   readonly #assignments = new Map<RemoteWatch, WatchStream | Timer>();
@@ -101,10 +98,7 @@ export class ClientWatches implements WatchHost {
     return stream;
   }
 
-  /**
-   * Backs off and retries the watch on the next node, or on the same stream if there is only one
-   * node.
-   */
+  /** Retries the watch after a backoff, on the next node if there is more than one. */
   #refused(watch: RemoteWatch, error: EngineError, from: { at: number; address: string }): void {
     const { clock, random, cache, timeoutMs } = this.#setup;
     const nowMs = clock.nowMs();

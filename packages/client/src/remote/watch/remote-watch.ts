@@ -176,9 +176,7 @@ export class RemoteWatch implements Watch {
     return this.#refusals;
   }
 
-  /**
-   * Ends the watch. Buffered events are delivered before an error, but dropped on a normal close.
-   */
+  /** Ends the watch. Buffered events are delivered before an error, but dropped on close. */
   fail(error: unknown): void {
     if (this.#end !== undefined) return;
     this.#end = { error };
@@ -194,10 +192,7 @@ export class RemoteWatch implements Watch {
     this.fail(this.#options.signal?.reason);
   };
 
-  /**
-   * Handles the node's confirmation. A start after the requested revision would lose events, so it
-   * fails.
-   */
+  /** Handles the node's confirmation. Fails if the node starts too late and would skip events. */
   #begin(revision: number): void {
     if (this.#received !== undefined && revision > this.#received) {
       const gap = `the watch should resume after revision ${this.#received}, but the node started it after ${revision}`;
@@ -229,9 +224,7 @@ export class RemoteWatch implements Watch {
     this.#host.park(this);
   }
 
-  /**
-   * Handles a progress notification, which guarantees that all events up to `revision` were sent.
-   */
+  /** Handles a progress message, which guarantees that all events up to `revision` were sent. */
   #advance(revision: number): void {
     if (this.#received === undefined || revision <= this.#received) return;
     this.#received = revision;

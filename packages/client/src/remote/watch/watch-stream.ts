@@ -249,10 +249,7 @@ export class WatchStream {
     if (id !== undefined) this.#stream?.send({ kind: "progress", id });
   }
 
-  /**
-   * Expires watches that time out during an attempt, which continues for those with longer
-   * timeouts.
-   */
+  /** Expires watches that time out mid-attempt. The attempt continues for the others. */
   #expireInTime(address: string): Timer | undefined {
     const leftMs = this.#nextExpiryMs;
     if (leftMs === Number.POSITIVE_INFINITY) return undefined;
