@@ -1,6 +1,6 @@
 /**
- * A member of a cluster as such: what it decides, keeps and answers, with the network, the disk, time and
- * chance as ports. The simulator runs it as it ships.
+ * The logic of a cluster member, with the network, disk, clock and randomness behind interfaces.
+ * The server and the simulator run the same code.
  */
 export { EmbeddedClient } from "./clients/embedded-client.js";
 export { ForwardingClient, mayBeForwarded } from "./clients/forwarding-client.js";

@@ -1,7 +1,7 @@
 import { EngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
 import { type RunningKvNode, startLeader } from "../driver/testing/start-kv-node.js";
-import { BackpressureQueue, type WaitingLineSetup } from "./backpressure-queue.js";
+import { BackpressureQueue, type BackpressureQueueSetup } from "./backpressure-queue.js";
 import { EmbeddedClient } from "./embedded-client.js";
 import { ProcessRef } from "./process-ref.js";
 
@@ -9,7 +9,7 @@ let running: RunningKvNode;
 let client: EmbeddedClient;
 let ends: string[];
 
-/** Notes how a call ended, by its name. */
+/** Records the outcome of a call in `ends`, labeled with `name`. */
 function note(name: string, call: Promise<unknown>): void {
   call.then(
     () => ends.push(name),
@@ -24,8 +24,8 @@ beforeEach(async () => {
   ends = [];
 });
 
-describe("calls that a node has no room for", () => {
-  it("are let in as others are done, in their order, with one timer", async () => {
+describe("Calls to a node that is at capacity", () => {
+  it("admits queued calls in order as others finish, using a single timer", async () => {
     const timers = running.clock.pending;
     const names = Array.from({ length: 3_000 }, (_, at) => String(at));
     for (const name of names) note(name, client.put("k", name));
@@ -36,7 +36,7 @@ describe("calls that a node has no room for", () => {
     expect(await client.getString("k", { consistency: "eventual" })).toBe("2999");
   });
 
-  it("wait for their own time at most, and had no effect then", async () => {
+  it("rejects a queued call at its deadline, without any effect", async () => {
     running.storage.automatic = false;
     for (let at = 0; at < 10; at += 1) note("in", client.put("k", "v"));
     note("short", client.put("short", "v", { timeoutMs: 300 }));
@@ -50,7 +50,7 @@ describe("calls that a node has no room for", () => {
     expect(running.store.get(new Uint8Array(Buffer.from("short")))).toBeUndefined();
   });
 
-  it("are given up by signal at once, and leave nothing behind", async () => {
+  it("rejects queued calls immediately when their signal aborts", async () => {
     running.storage.automatic = false;
     for (let at = 0; at < 10; at += 1) note("in", client.put("k", "v"));
     const abort = new AbortController();
@@ -60,7 +60,7 @@ describe("calls that a node has no room for", () => {
     expect(ends).toEqual(["out enough", "out enough", "out enough"]);
   });
 
-  it("are waited for when the client closes", async () => {
+  it("waits for queued calls when the client closes", async () => {
     for (let at = 0; at < 30; at += 1) note("put", client.put(`${at}`, "v"));
     note("closed", client.close());
     note("late", client.put("k", "v"));
@@ -68,7 +68,7 @@ describe("calls that a node has no room for", () => {
     expect(ends).toEqual(["late CLOSED", ...Array.from({ length: 30 }, () => "put"), "closed"]);
   });
 
-  it("are refused at once for what is wrong with them", async () => {
+  it("rejects a call with an invalid timeout or aborted signal without queuing it", async () => {
     running.storage.automatic = false;
     for (let at = 0; at < 11; at += 1) note("in", client.put("k", "v"));
     note("bad", client.put("k", "v", { timeoutMs: Number.NaN }));
@@ -80,24 +80,24 @@ describe("calls that a node has no room for", () => {
   it.each([
     { name: "calls", bounds: { callsMax: 2, bytesMax: 100 }, bytes: 1 },
     { name: "bytes", bounds: { callsMax: 100, bytesMax: 21 }, bytes: 10 },
-  ])("are refused at once when as many $name wait as may", async ({ bounds, bytes }) => {
-    let turnedAway = 0;
-    const line = lineOf({ turnedAway: () => turnedAway, ...bounds });
+  ])("rejects a call when the queue has too many $name", async ({ bounds, bytes }) => {
+    let rejectedCount = 0;
+    const queue = createQueue({ rejectedCount: () => rejectedCount, ...bounds });
     const attempt = async () => {
-      turnedAway += 1;
+      rejectedCount += 1;
       throw new Error("no room");
     };
-    for (const name of ["a", "b", "c"]) note(name, line.run(attempt, bytes, undefined));
+    for (const name of ["a", "b", "c"]) note(name, queue.run(attempt, bytes, undefined));
     await running.clock.turn();
-    expect([line.length, ends]).toEqual([2, ["c no room"]]);
+    expect([queue.length, ends]).toEqual([2, ["c no room"]]);
     await running.clock.advance(1_100);
-    expect([line.length, ends]).toEqual([0, ["c no room", "a RATE_LIMITED", "b RATE_LIMITED"]]);
+    expect([queue.length, ends]).toEqual([0, ["c no room", "a RATE_LIMITED", "b RATE_LIMITED"]]);
   });
 
-  it("are tried again, and not all the time, when the log takes no more of them", async () => {
+  it("retries with backoff while the log is full", async () => {
     let refused = 0;
     let attempts = 0;
-    const line = lineOf({ refusedLater: () => refused });
+    const queue = createQueue({ appendFailureCount: () => refused });
     const attempt = async () => {
       attempts += 1;
       await Promise.resolve();
@@ -106,51 +106,55 @@ describe("calls that a node has no room for", () => {
       throw new EngineError("RATE_LIMITED", "uncommitted");
     };
     const fullUntilMs = running.clock.nowMs() + 500;
-    note("short", line.run(attempt, 10_000, { timeoutMs: 200 }));
-    note("long", line.run(attempt, 10_000, undefined));
+    note("short", queue.run(attempt, 10_000, { timeoutMs: 200 }));
+    note("long", queue.run(attempt, 10_000, undefined));
     await running.clock.advance(400);
     expect([ends, attempts < 30]).toEqual([["short RATE_LIMITED"], true]);
     await running.clock.advance(250);
     expect(ends.at(-1)).toBe("long");
   });
 
-  it("are not all tried in vain, when the log takes none and many wait", async () => {
+  it("does not retry every queued call while the log is full", async () => {
     let refused = 0;
-    const line = lineOf({ refusedLater: () => refused, callsMax: 10_000, bytesMax: 1e9 });
+    const queue = createQueue({
+      appendFailureCount: () => refused,
+      callsMax: 10_000,
+      bytesMax: 1e9,
+    });
     const attempt = async () => {
       await Promise.resolve();
       refused += 1;
       throw new EngineError("RATE_LIMITED", "uncommitted");
     };
-    for (let at = 0; at < 5_000; at += 1) note("call", line.run(attempt, 5_000, undefined));
+    for (let at = 0; at < 5_000; at += 1) note("call", queue.run(attempt, 5_000, undefined));
     await running.clock.advance(100);
-    expect([line.length, ends]).toEqual([5_000, []]);
+    expect([queue.length, ends]).toEqual([5_000, []]);
     expect(refused).toBeLessThan(15_000);
   });
 
-  it("are followed although they are small once the node is crowded", async () => {
+  it("also retries small calls once the node is under heavy load", async () => {
     let refused = 0;
-    const line = lineOf({ refusedLater: () => refused, isCrowded: () => true });
+    const queue = createQueue({ appendFailureCount: () => refused, isOverloaded: () => true });
     const attempt = async () => {
       if (refused > 0) return;
       refused += 1;
       throw new EngineError("RATE_LIMITED", "uncommitted");
     };
-    for (let at = 1; at < 1_024; at += 1) void line.run(async () => undefined, 1, undefined);
-    note("last", line.run(attempt, 1, undefined));
+    for (let at = 1; at < 1_024; at += 1) void queue.run(async () => undefined, 1, undefined);
+    note("last", queue.run(attempt, 1, undefined));
     await running.clock.advance(10);
     expect(ends).toEqual(["last"]);
   });
 });
 
-function lineOf(parts: Partial<WaitingLineSetup>): BackpressureQueue {
+function createQueue(parts: Partial<BackpressureQueueSetup>): BackpressureQueue {
   const { clock } = running;
   return new BackpressureQueue({
     clock,
     keepAlive: new ProcessRef({}),
-    turnedAway: () => 0,
-    refusedLater: () => 0,
-    isCrowded: () => false,
+    rejectedCount: () => 0,
+    appendFailureCount: () => 0,
+    isOverloaded: () => false,
     timeoutMs: 1_000,
     retryAfterMs: 100,
     callsMax: 100,

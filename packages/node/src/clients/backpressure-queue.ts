@@ -9,96 +9,100 @@ import {
 import { Fifo } from "../driver/fifo.js";
 import type { ProcessRef } from "./process-ref.js";
 
-export interface WaitingLineSetup {
+export interface BackpressureQueueSetup {
   readonly clock: Clock;
   readonly keepAlive: ProcessRef;
-  /** How many calls the node has turned away for want of room, by which a new one shows. */
-  readonly turnedAway: () => number;
-  /** How many it has taken and not been able to put into its log, likewise. */
-  readonly refusedLater: () => number;
-  /** Whether so much is under way that more may be refused. Asked now and then, as it may be slow. */
-  readonly isCrowded: () => boolean;
-  /** For calls that state no time of their own, in milliseconds. */
+  /**
+   * Count of calls that the node rejected up front for lack of capacity. An increase reveals a new
+   * rejection.
+   */
+  readonly rejectedCount: () => number;
+  /** Count of calls that the node accepted but then could not append to its log. */
+  readonly appendFailureCount: () => number;
+  /**
+   * Whether the load is high enough that calls may be rejected. May be slow, so it is only sampled.
+   */
+  readonly isOverloaded: () => boolean;
+  /** Timeout for calls that do not set their own. */
   readonly timeoutMs: number;
-  /** The longest pause between two looks for room, while nothing tells of any. */
+  /** Maximum delay between two polls for free capacity. */
   readonly retryAfterMs: number;
-  /** Calls that may wait, and bytes that they may hold; more are refused as they would be without a line. */
+  /** Limits on queued calls and their bytes. Further calls bypass the queue. */
   readonly callsMax: number;
   readonly bytesMax: number;
 }
 
-/** Calls that are let in within one turn of the event loop. */
+/** Maximum number of calls admitted per event-loop iteration. */
 const sliceCalls = 512;
-/** The first pause, as nothing tells when those are done that came before the line; it doubles. */
-const pauseFirstMs = 2;
-/** A call of so many bytes is followed to its end in any case, which costs a promise. */
-const followedBytes = 4 * 1024;
-/** Calls between two looks whether the node is crowded. */
-const lookEveryCalls = 1_024;
+/**
+ * Initial polling delay, which then doubles. Polling is needed because calls that bypassed the
+ * queue do not report when they finish.
+ */
+const initialDelayMs = 2;
+/** Calls of at least this size are always tracked to completion, which costs an extra promise. */
+const trackedBytesMin = 4 * 1024;
+const sampleEveryCalls = 1_024;
 
-/** A call, and whoever waits for it. */
 interface Call {
   readonly bytes: number;
   readonly deadlineMs: number;
   readonly signal: CancelSignal | undefined;
-  /** Makes it, with so much time. */
   readonly attempt: (timeoutMs: number) => Promise<unknown>;
   readonly resolve: (value: unknown) => void;
   readonly reject: (error: unknown) => void;
 }
 
-/** A call that the node had no room for, and has not begun. */
+/** A queued call that has not started yet. */
 interface WaitingCall extends Call {
   readonly forget: () => void;
   isOver: boolean;
 }
 
 /**
- * Calls that a node in this process has turned away with `RATE_LIMITED`, in their order. They are let in
- * as soon as others are done, each within its time: one timer for all, and one attempt too many in each
- * round. While anybody stands here, new calls stand behind, so that nobody is overtaken. What the store
- * itself has no room for is told at once: that stays so until something is deleted.
+ * FIFO queue of calls that the in-process node rejected with `RATE_LIMITED`. Calls are retried as
+ * others finish, until their deadlines. All share one timer, and each round stops at the first
+ * rejection. New calls join a non-empty queue, so that they cannot overtake older ones. A full
+ * store is reported immediately, because waiting does not help until something is deleted.
  */
 export class BackpressureQueue {
-  readonly #setup: WaitingLineSetup;
+  readonly #setup: BackpressureQueueSetup;
   readonly #calls = new Fifo<WaitingCall>();
   #open = 0;
   #bytes = 0;
   #earliestMs = Number.POSITIVE_INFINITY;
   #timer: Timer | undefined;
-  #pauseMs = pauseFirstMs;
-  #isNext = false;
-  #callsSinceLook = 0;
-  #isCrowded = false;
-  /** The log takes nothing: until the next look nobody is let in. */
+  #delayMs = initialDelayMs;
+  #admitScheduled = false;
+  #callsSinceSample = 0;
+  #isOverloaded = false;
+  /** True if the log is full. No call is admitted until the next poll. */
   #isBlocked = false;
   #release: (() => void) | undefined;
   #emptyListeners: (() => void)[] = [];
 
-  constructor(setup: WaitingLineSetup) {
+  constructor(setup: BackpressureQueueSetup) {
     this.#setup = setup;
   }
 
-  /** Calls that wait at this moment. */
   get length(): number {
     return this.#open;
   }
 
-  /** Makes a call of so many bytes now, or as soon as there is room. */
+  /** Makes a call now, or as soon as the node has capacity. `bytes` is the size of the call. */
   run<T, Options extends CallOptions>(
     attempt: (options: Options | undefined) => Promise<T>,
     bytes: number,
     options: Options | undefined,
   ): Promise<T> {
-    const { turnedAway } = this.#setup;
-    const before = turnedAway();
-    // Nearly every call: there is much room, and nobody ever had to wait for it.
-    if (before === 0 && bytes < followedBytes && !this.#lookForCrowd()) {
+    const { rejectedCount } = this.#setup;
+    const before = rejectedCount();
+    // Fast path: the load is low, and the node has never rejected a call.
+    if (before === 0 && bytes < trackedBytesMin && !this.#sampleLoad()) {
       const answer = attempt(options);
-      if (turnedAway() === before || !this.#hasRoom(bytes) || !isWellBounded(options))
+      if (rejectedCount() === before || !this.#hasCapacity(bytes) || !hasValidOptions(options))
         return answer;
       answer.catch(() => undefined);
-    } else if (!this.#hasRoom(bytes) || !isWellBounded(options)) {
+    } else if (!this.#hasCapacity(bytes) || !hasValidOptions(options)) {
       return attempt(options);
     }
     const deadlineMs = this.#setup.clock.nowMs() + (options?.timeoutMs ?? this.#setup.timeoutMs);
@@ -111,65 +115,64 @@ export class BackpressureQueue {
         resolve: resolve as (value: unknown) => void,
         reject,
       };
-      if (this.#open === 0 && turnedAway() === before && this.#begin(call)) return;
-      if (this.#open === 0) this.#pauseMs = pauseFirstMs;
-      this.#stand(call);
+      if (this.#open === 0 && rejectedCount() === before && this.#begin(call)) return;
+      if (this.#open === 0) this.#delayMs = initialDelayMs;
+      this.#enqueue(call);
     });
   }
 
-  /** Resolves when nobody waits any more. */
   emptied(): Promise<void> {
     if (this.#open === 0) return Promise.resolve();
     return new Promise((resolve) => this.#emptyListeners.push(resolve));
   }
 
-  #lookForCrowd(): boolean {
-    this.#callsSinceLook += 1;
-    if (this.#callsSinceLook < lookEveryCalls) return this.#isCrowded;
-    this.#callsSinceLook = 0;
-    this.#isCrowded = this.#setup.isCrowded();
-    return this.#isCrowded;
+  #sampleLoad(): boolean {
+    this.#callsSinceSample += 1;
+    if (this.#callsSinceSample < sampleEveryCalls) return this.#isOverloaded;
+    this.#callsSinceSample = 0;
+    this.#isOverloaded = this.#setup.isOverloaded();
+    return this.#isOverloaded;
   }
 
-  #hasRoom(bytes: number): boolean {
+  #hasCapacity(bytes: number): boolean {
     const { callsMax, bytesMax } = this.#setup;
     return this.#open < callsMax && this.#bytes + bytes <= bytesMax;
   }
 
-  /** Makes the call, and sees to what becomes of it; false: it was turned away. */
+  /** Starts the call and handles its outcome. Returns false if the node rejected it up front. */
   #begin(call: Call): boolean {
-    const { clock, turnedAway, refusedLater } = this.#setup;
-    const before = turnedAway();
-    const refused = refusedLater();
+    const { clock, rejectedCount, appendFailureCount } = this.#setup;
+    const before = rejectedCount();
+    const refused = appendFailureCount();
     const answer = call.attempt(call.deadlineMs - clock.nowMs());
-    // Refusals for want of room are made within the call: what is let in costs nothing more.
-    if (turnedAway() !== before) {
+    // The node rejects for lack of capacity synchronously, so the counter is already up to date.
+    if (rejectedCount() !== before) {
       answer.catch(() => undefined);
       return false;
     }
     answer.then(
       (value) => {
         call.resolve(value);
-        this.#letInSoon();
+        this.#scheduleAdmit();
       },
       (error: unknown) => {
-        const isOfLog = isEngineError(error, "RATE_LIMITED") && refusedLater() !== refused;
-        if (isOfLog && clock.nowMs() < call.deadlineMs && this.#hasRoom(call.bytes)) {
+        const isLogFull = isEngineError(error, "RATE_LIMITED") && appendFailureCount() !== refused;
+        if (isLogFull && clock.nowMs() < call.deadlineMs && this.#hasCapacity(call.bytes)) {
           this.#isBlocked = true;
-          this.#stand(call);
+          this.#enqueue(call);
           return;
         }
         call.reject(error);
-        this.#letInSoon();
+        this.#scheduleAdmit();
       },
     );
     return true;
   }
 
-  #stand(call: Call): void {
+  #enqueue(call: Call): void {
     const { signal, bytes, deadlineMs } = call;
     const onAbort = (): void => {
-      if (this.#leave(waiting)) call.reject(signal?.reason);
+      if (this.#remove(waiting)) call.reject(signal?.reason);
     };
     const forget = (): void => signal?.removeEventListener("abort", onAbort);
     const waiting: WaitingCall = { ...call, forget, isOver: false };
@@ -178,19 +181,19 @@ export class BackpressureQueue {
     this.#bytes += bytes;
     this.#earliestMs = Math.min(this.#earliestMs, deadlineMs);
     this.#calls.push(waiting);
-    this.#lookLater();
+    this.#schedulePoll();
     if (signal?.aborted) onAbort();
     else signal?.addEventListener("abort", onAbort);
   }
 
-  /** False: it has left already. */
-  #leave(call: WaitingCall): boolean {
+  /** Removes the call from the queue. Returns false if it was already removed. */
+  #remove(call: WaitingCall): boolean {
     if (call.isOver) return false;
     call.isOver = true;
     call.forget();
     this.#open -= 1;
     this.#bytes -= call.bytes;
-    // Callers who give up in a loop must not fill memory.
+    // Purge removed entries, so that callers that abort in a loop cannot exhaust memory.
     if (this.#open * 2 < this.#calls.length) this.#calls.retain(({ isOver }) => !isOver);
     if (this.#open > 0) return true;
     this.#timer?.cancel();
@@ -202,20 +205,20 @@ export class BackpressureQueue {
     return true;
   }
 
-  #lookLater(): void {
+  #schedulePoll(): void {
     if (this.#timer !== undefined) return;
     const { clock, retryAfterMs } = this.#setup;
-    this.#timer = clock.setTimer(this.#pauseMs, () => this.#look());
-    this.#pauseMs = Math.min(this.#pauseMs * 2, retryAfterMs);
+    this.#timer = clock.setTimer(this.#delayMs, () => this.#poll());
+    this.#delayMs = Math.min(this.#delayMs * 2, retryAfterMs);
   }
 
-  /** Whatever has happened meanwhile: time may have passed for some, and room may have come. */
-  #look(): void {
+  /** Expires overdue calls, then admits as many others as the node has capacity for. */
+  #poll(): void {
     this.#timer = undefined;
     this.#isBlocked = false;
     this.#expire();
-    this.#letIn();
-    if (this.#open > 0) this.#lookLater();
+    this.#admit();
+    if (this.#open > 0) this.#schedulePoll();
   }
 
   #expire(): void {
@@ -229,23 +232,23 @@ export class BackpressureQueue {
       if (call.deadlineMs <= nowMs) due.push(call);
       else this.#earliestMs = Math.min(this.#earliestMs, call.deadlineMs);
     }
-    const message = "this node had no room for the call before its deadline; it had no effect";
-    // One for all: where many wait, many are due at the same time.
+    const message = "the node was overloaded until the call's deadline; the call had no effect";
+    // Share one error object, since many calls can expire at once.
     const error = new EngineError("RATE_LIMITED", message, { retryAfterMs });
-    for (const call of due) if (this.#leave(call)) call.reject(error);
+    for (const call of due) if (this.#remove(call)) call.reject(error);
   }
 
-  /** Somebody is done, so there may be room: once in a turn, whoever many they are. */
-  #letInSoon(): void {
-    if (this.#isNext || this.#open === 0) return;
-    this.#isNext = true;
+  /** Schedules admission after a call has finished, at most once per event-loop iteration. */
+  #scheduleAdmit(): void {
+    if (this.#admitScheduled || this.#open === 0) return;
+    this.#admitScheduled = true;
     this.#setup.clock.defer(() => {
-      this.#isNext = false;
-      this.#letIn();
+      this.#admitScheduled = false;
+      this.#admit();
     });
   }
 
-  #letIn(): void {
+  #admit(): void {
     const nowMs = this.#setup.clock.nowMs();
     for (let count = 0; count < sliceCalls; count += 1) {
       const call = this.#calls.peek();
@@ -254,17 +257,17 @@ export class BackpressureQueue {
         this.#calls.shift();
         continue;
       }
-      // Of one that is due it is told with the others that are.
+      // Leave an overdue call for `#expire` to reject.
       if (call.deadlineMs <= nowMs || !this.#begin(call)) return;
       this.#calls.shift();
-      this.#leave(call);
+      this.#remove(call);
     }
-    this.#letInSoon();
+    this.#scheduleAdmit();
   }
 }
 
-/** What is no time, and a signal that is aborted, are for the call itself to refuse. */
-function isWellBounded(options: CallOptions | undefined): boolean {
+/** False for an invalid timeout or an aborted signal, which the call itself must reject. */
+function hasValidOptions(options: CallOptions | undefined): boolean {
   if (options?.signal?.aborted) return false;
   const timeoutMs = options?.timeoutMs;
   return timeoutMs === undefined || (timeoutMs > 0 && timeoutMs < Number.POSITIVE_INFINITY);

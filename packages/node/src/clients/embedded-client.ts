@@ -32,9 +32,10 @@ import { LongTasks } from "./long-tasks.js";
 import { ProcessRef } from "./process-ref.js";
 
 /**
- * The client of an engine in the same process: no copy of a request but the one into the log, no
- * hop. On a node that does not lead, writes and lease reads reject with `NOT_LEADER` and a hint. What
- * the node has no room for waits within its time, and rejects with `RATE_LIMITED` only then.
+ * Client for an engine in the same process. There is no network hop, and a request is copied only
+ * once, into the log. On a non-leader, writes and lease reads reject with `NOT_LEADER` and a leader
+ * hint. If the node is overloaded, a call waits until its deadline and then rejects with
+ * `RATE_LIMITED`.
  *
  * @example
  * const client = engine.client();
@@ -63,17 +64,17 @@ export class EmbeddedClient extends EncodingClient {
     const line = {
       clock: this.clock,
       keepAlive: this.#keepAlive,
-      turnedAway: () => counters.rateLimited + counters.logFull,
-      refusedLater: () => counters.proposalsRefused,
+      rejectedCount: () => counters.rateLimited + counters.logFull,
+      appendFailureCount: () => counters.proposalsRefused,
       timeoutMs: options.requestTimeoutMs,
       retryAfterMs: options.retryAfterMs,
-      ...waitingBounds,
+      ...queueLimits,
     };
     this.#writes = new BackpressureQueue({
       ...line,
-      isCrowded: () => node.driver.metrics().pendingProposalBytes > crowdedBytes,
+      isOverloaded: () => node.driver.metrics().pendingProposalBytes > crowdedBytes,
     });
-    this.#reads = new BackpressureQueue({ ...line, isCrowded: () => false });
+    this.#reads = new BackpressureQueue({ ...line, isOverloaded: () => false });
     this.#watchOwner = {
       keepAlive: this.#keepAlive,
       tasks: new LongTasks(this.clock),
@@ -103,7 +104,7 @@ export class EmbeddedClient extends EncodingClient {
     });
   }
 
-  /** A read that can be answered at this moment; `undefined` when it asks for a lease, and none holds. */
+  /** Reads without waiting. Returns `undefined` for a lease read without a valid lease. */
   getAtOnce(key: Bytes, level: "eventual" | "lease"): Promise<Uint8Array | undefined> | undefined {
     try {
       this.#checkOpen();
@@ -132,8 +133,8 @@ export class EmbeddedClient extends EncodingClient {
   }
 
   /**
-   * The value of `key` as this node has applied it, at once: an `eventual` read without a promise.
-   * Throws `EngineError` `CLOSED` when the engine does not serve.
+   * Returns this node's current value for `key`, like a synchronous `eventual` read. Throws
+   * `EngineError` `CLOSED` if the engine is not running.
    */
   getLocal(key: Bytes): Uint8Array | undefined {
     this.#checkOpen();
@@ -150,7 +151,7 @@ export class EmbeddedClient extends EncodingClient {
     return await this.#reads.run((bounds) => this.#node.query(query, bounds), 0, options);
   }
 
-  /** What this node applies, whatever its role: no other node is asked. */
+  /** Watches the changes that this node applies, in any role, without contacting other nodes. */
   watch(selection: KeySelection, options?: WatchOptions): Watch {
     this.#checkOpen();
     CLIENT_CALLS.watch(options);
@@ -198,7 +199,7 @@ export class EmbeddedClient extends EncodingClient {
     await this.#node.driver.settled();
   }
 
-  /** `prepare` looks at the arguments now; what it returns is called when the read is served. */
+  /** `prepare` validates the arguments now and returns the function that serves the read later. */
   #read<T>(
     options: ReadOptions | undefined,
     prepare: () => (store: KvStateMachine) => T,
@@ -214,8 +215,8 @@ export class EmbeddedClient extends EncodingClient {
   }
 
   /**
-   * Whether `key` is the very string that the store has it under, and of a length that the store
-   * takes: only ASCII has one byte for each character. Saves a read both encodings.
+   * Whether `key` is an ASCII string of valid length. The store indexes such a key by the same
+   * string, so a read can skip encoding and decoding it.
    */
   #isOneByteKey(key: Bytes): key is string {
     if (typeof key !== "string" || key.length === 0) return false;
@@ -228,7 +229,7 @@ export class EmbeddedClient extends EncodingClient {
     return this.#copy(this.#node.store.getByString(this.#storedKey(key)));
   }
 
-  /** The string that the store has `key` under. It stays the same if the caller changes its bytes. */
+  /** Converts `key` to the store's string form, which the caller cannot modify later. */
   #storedKey(key: Bytes): string {
     if (this.#isOneByteKey(key)) return key;
     const bytes = keyArgument.of(key, "key");
@@ -242,7 +243,7 @@ export class EmbeddedClient extends EncodingClient {
     return this.#copies.copy(bytes);
   }
 
-  /** What the store holds is shared with the log: users get bytes of their own. */
+  /** Copies a value for the user, because the store shares its bytes with the log. */
   #copy(value: Uint8Array | undefined): Uint8Array | undefined {
     return value === undefined ? undefined : this.#copies.copy(value);
   }
@@ -252,8 +253,8 @@ export class EmbeddedClient extends EncodingClient {
   }
 }
 
-/** What may wait for room in each of the two lines of a client. */
-const waitingBounds = { callsMax: 1_000_000, bytesMax: 512 * 1024 * 1024 };
+/** Limits for each of the client's two backpressure queues (reads and writes). */
+const queueLimits = { callsMax: 1_000_000, bytesMax: 512 * 1024 * 1024 };
 
 function closedError(): EngineError {
   return new EngineError("CLOSED", "this client is closed");

@@ -16,7 +16,7 @@ const put = (key: string, value: string | Uint8Array = "v") =>
 const open = () => running.node.watchMetrics().watches;
 
 describe("EmbeddedWatch", () => {
-  it("brings what is applied, and says from where on and up to where", async () => {
+  it("delivers applied changes and reports its start and current revisions", async () => {
     await put("k");
     const watch = client.watch("k");
     expect([watch.revision, await watch.ready()]).toEqual([1, 1]);
@@ -28,7 +28,7 @@ describe("EmbeddedWatch", () => {
   });
 
   it.each(["read", "closed", "aborted"])(
-    "copies a large revision in parts, until it is %s (W4, W6)",
+    "copies a large revision in slices until the watch is %s",
     async (end) => {
       const count = 9_000;
       await resolved(
@@ -52,7 +52,7 @@ describe("EmbeddedWatch", () => {
     },
   );
 
-  it("moves on by progress while nothing that it wants happens (W6)", async () => {
+  it("advances its revision on progress notifications while no event matches", async () => {
     const watch = client.watch("k");
     const next = follow(watch.next());
     await put("other");
@@ -60,7 +60,7 @@ describe("EmbeddedWatch", () => {
     expect([watch.revision, next().kind]).toEqual([1, "pending"]);
   });
 
-  it("goes on from the history when its buffer was full, without a loss (W3, W9)", async () => {
+  it("resumes from the history without losing events after a buffer overflow", async () => {
     const watch = client.watch("k");
     const value = new Uint8Array(1_000_000);
     for (let at = 0; at < 10; at += 1) await put("k", value);
@@ -73,7 +73,7 @@ describe("EmbeddedWatch", () => {
     expect(revisions).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
   });
 
-  it("tells a reader that was too slow for the history, too, once (W9)", async () => {
+  it("fails once with COMPACTED if a slow reader falls behind the history", async () => {
     const watch = client.watch("k");
     const value = new Uint8Array(1_000_000);
     for (let at = 0; at < 6; at += 1) await put("k", value);
@@ -87,15 +87,19 @@ describe("EmbeddedWatch", () => {
   });
 
   it.each<{ name: string; end: (abort: AbortController) => unknown; reason?: string }>([
-    { name: "its signal", end: (abort) => abort.abort(new Error("enough")), reason: "enough" },
     {
-      name: "its signal, whatever the reason is",
+      name: "its signal aborts",
+      end: (abort) => abort.abort(new Error("enough")),
+      reason: "enough",
+    },
+    {
+      name: "its signal aborts with a CLOSED error as the reason",
       end: (abort) => abort.abort(new EngineError("CLOSED", "my own")),
       reason: "my own",
     },
-    { name: "its client", end: () => client.close() },
-    { name: "its engine", end: () => running.node.driver.close() },
-  ])("is ended by $name, and nothing of it is left", async ({ end, reason }) => {
+    { name: "its client closes", end: () => client.close() },
+    { name: "its engine closes", end: () => running.node.driver.close() },
+  ])("ends and releases its resources when $name", async ({ end, reason }) => {
     const abort = new AbortController();
     const watch = client.watch("k", { signal: abort.signal });
     const next = watch.next();
@@ -108,7 +112,7 @@ describe("EmbeddedWatch", () => {
     expect(open()).toBe(0);
   });
 
-  it("is released by break and by a throw in the loop", async () => {
+  it("closes when a for-await loop breaks or throws", async () => {
     await put("k");
     for (const how of ["break", "throw"]) {
       const loop = async () => {
@@ -124,7 +128,7 @@ describe("EmbeddedWatch", () => {
     }
   });
 
-  it("has one consumer", async () => {
+  it("rejects a second consumer", async () => {
     const watch = client.watch("k");
     watch[Symbol.asyncIterator]();
     expect(() => watch[Symbol.asyncIterator]()).toThrow(/one consumer/);
@@ -133,10 +137,10 @@ describe("EmbeddedWatch", () => {
   });
 
   it.each([
-    { name: "no key", call: () => client.watch("") },
-    { name: "a revision that is none", call: () => client.watch("k", { fromRevision: 0 }) },
-    { name: "a range that is none", call: () => client.watch({ start: "b", end: "a" }) },
-  ])("is refused at once for $name", ({ call }) => {
+    { name: "an empty key", call: () => client.watch("") },
+    { name: "an invalid revision", call: () => client.watch("k", { fromRevision: 0 }) },
+    { name: "an inverted range", call: () => client.watch({ start: "b", end: "a" }) },
+  ])("throws synchronously for $name", ({ call }) => {
     expect(call).toThrow(expect.objectContaining({ code: "INVALID_REQUEST" }));
     expect(open()).toBe(0);
   });

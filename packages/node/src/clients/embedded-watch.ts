@@ -7,21 +7,19 @@ import type { LocalWatch, WatchSpec } from "../watch/local-watch.js";
 import type { LongTasks } from "./long-tasks.js";
 import type { ProcessRef } from "./process-ref.js";
 
-/** What the watches of one client need of it. */
 export interface EmbeddedWatchOwner {
-  /** Begins a watch at this node; it obeys the signal of the options. */
+  /** Opens a watch on this node, which ends when `options.signal` aborts. */
   open(spec: WatchSpec, options: WatchOptions): LocalWatch;
-  /** The copy belongs to the user. */
   copy(value: Uint8Array): Uint8Array;
   ended(watch: EmbeddedWatch): void;
   readonly keepAlive: ProcessRef;
   readonly tasks: LongTasks;
 }
 
-/** Events that are copied for a reader in one turn of the event loop: a few milliseconds. */
-const eventsAtOnce = 4_000;
+/** Maximum number of events copied per event-loop iteration, which takes a few milliseconds. */
+const eventsPerSlice = 4_000;
 
-/** A batch with more events than that, and the copies that there are so far. */
+/** A batch of more than `eventsPerSlice` events, with the copies made so far. */
 interface LargeBatch {
   readonly revision: number;
   readonly events: readonly KvEvent[];
@@ -31,9 +29,8 @@ interface LargeBatch {
 type Result = IteratorResult<WatchBatch, undefined>;
 
 /**
- * A watch of the state of the node in this process. Where its reader was too slow for the buffer of
- * the node it goes on from the history, behind what it has handed out: the reader is told nothing
- * of it, and misses nothing.
+ * A watch on the in-process node. If a slow reader overflows the node's buffer, the watch resumes
+ * transparently from the history after the last delivered revision, so no event is lost.
  */
 export class EmbeddedWatch implements Watch {
   readonly #owner: EmbeddedWatchOwner;
@@ -42,15 +39,15 @@ export class EmbeddedWatch implements Watch {
   readonly #begin: number;
   #local: LocalWatch | undefined;
   #revision: number;
-  /** Why there never was a watch, for `ready`. */
+  /** The error that prevented the watch from opening, which `ready` rethrows. */
   readonly #refusal: unknown;
-  /** To be told by the next `next`. */
+  /** The error that the next call of `next` throws. */
   #failure: unknown;
   #waiting: Waiting | undefined;
   #large: LargeBatch | undefined;
   #iterated = false;
 
-  /** @throws EngineError `INVALID_REQUEST`, `RATE_LIMITED`, `CLOSED`, and the signal's reason */
+  /** @throws EngineError `INVALID_REQUEST`, `RATE_LIMITED`, `CLOSED`, or the abort reason */
   constructor(owner: EmbeddedWatchOwner, span: KeySpan, options: WatchOptions) {
     this.#owner = owner;
     this.#span = span;
@@ -73,7 +70,6 @@ export class EmbeddedWatch implements Watch {
     return this.#revision;
   }
 
-  /** Whether nothing will come any more. */
   get isOver(): boolean {
     return this.#local === undefined;
   }
@@ -89,7 +85,7 @@ export class EmbeddedWatch implements Watch {
     return this;
   }
 
-  /** Thousands of them may wait at once, so that one that waits is a promise and no more. */
+  /** Thousands of watches may be waiting, so a pending call allocates only its promise. */
   next(): Promise<Result> {
     if (this.#waiting !== undefined) return Promise.reject(secondConsumer());
     try {
@@ -109,14 +105,14 @@ export class EmbeddedWatch implements Watch {
     return { done: true, value: undefined };
   }
 
-  /** Ends it without an error; what is unread is dropped. Idempotent. */
+  /** Ends the watch without an error and drops unread events. Idempotent. */
   close(): void {
     this.#failure = undefined;
     this.#end();
     this.#settle();
   }
 
-  /** Gives who waits in `next` what there is, if anything. */
+  /** Settles the pending `next` call, if a result is available. */
   #settle(): void {
     const waiting = this.#waiting;
     if (waiting === undefined) return;
@@ -133,7 +129,7 @@ export class EmbeddedWatch implements Watch {
     this.#owner.keepAlive.leave();
   }
 
-  /** What there is now; `undefined`: nothing yet. */
+  /** Returns the next result, or `undefined` if none is ready yet. */
   #take(): Result | undefined {
     if (this.#large === undefined) return this.#takeFromNode();
     const { signal } = this.#options;
@@ -147,7 +143,7 @@ export class EmbeddedWatch implements Watch {
       try {
         const message = this.#local.take();
         if (message === undefined) return undefined;
-        if (message.kind === "events" && message.events.length > eventsAtOnce) {
+        if (message.kind === "events" && message.events.length > eventsPerSlice) {
           this.#copyLater({ revision: message.revision, events: message.events, copies: [] });
           return undefined;
         }
@@ -173,7 +169,7 @@ export class EmbeddedWatch implements Watch {
     this.#large = large;
     this.#owner.tasks.add(() => {
       if (this.#large !== large) return true;
-      copies.push(...this.#copiesOf(events.slice(copies.length, copies.length + eventsAtOnce)));
+      copies.push(...this.#copiesOf(events.slice(copies.length, copies.length + eventsPerSlice)));
       this.#settle();
       return copies.length === events.length;
     });
@@ -186,7 +182,7 @@ export class EmbeddedWatch implements Watch {
     return { done: false, value: { revision, events: copies } };
   }
 
-  /** Goes on from the history where that is the way out; whoever closes an engine needs no error. */
+  /** Resumes from the history after an overflow. An engine shutdown ends the watch cleanly. */
   #afterEnd(error: unknown): void {
     try {
       if (!isEngineError(error, "WATCH_BUFFER_OVERFLOW")) throw error;
@@ -233,7 +229,7 @@ export class EmbeddedWatch implements Watch {
     return { kind: "put", revision, record: this.#recordOf(key, record), previous };
   }
 
-  /** The state's bytes are not for users: each event gets its own. */
+  /** Copies the record, because users must not get references to the store's bytes. */
   #recordOf(key: Uint8Array, record: KvRecord): KeyRecord {
     const { createRevision, modRevision, version } = record;
     const lease = visibleLease(record.lease);

@@ -10,11 +10,10 @@ import { ForwardingClient, mayBeForwarded } from "./forwarding-client.js";
 
 interface Forwarding {
   readonly client: ForwardingClient;
-  /** How often the client reached out to the others. */
   readonly connections: () => number;
 }
 
-/** A client of `at` that reaches `leader` where the production client reaches it over gRPC. */
+/** Creates a client on node `at` that forwards to `leader` in memory instead of over gRPC. */
 function clientOf({ clock }: Cluster, at: RunningKvNode, leader: RunningKvNode): Forwarding {
   let connections = 0;
   const client = new ForwardingClient({
@@ -40,12 +39,13 @@ async function start() {
   const cluster = await startCluster();
   const leader = cluster.leader();
   const follower = cluster.nodes.find(({ node }) => node.status().role === "follower");
-  if (leader === undefined || follower === undefined) throw new Error("no leader, or no follower");
+  if (leader === undefined || follower === undefined)
+    throw new Error("the cluster lacks a leader or a follower");
   return { cluster, leader, follower, ...clientOf(cluster, follower, leader) };
 }
 
 describe("ForwardingClient", () => {
-  it("looks up no addresses for calls that its own node serves", async () => {
+  it("does not look up addresses for calls that the local node serves", async () => {
     const { cluster, leader } = await start();
     const { client } = clientOf(cluster, leader, leader);
     const shown = vi.spyOn(MemberPlaces.prototype, "shown");
@@ -55,7 +55,7 @@ describe("ForwardingClient", () => {
     await settled(cluster, calls);
   });
 
-  it("does every operation on a follower, over one connection", async () => {
+  it("supports every operation on a follower over a single connection", async () => {
     const { cluster, client, connections } = await start();
     const done = <T>(promise: Promise<T>) => settled(cluster, promise);
     expect(await done(client.put("a/1", "one"))).toEqual({ revision: 1 });
@@ -67,14 +67,14 @@ describe("ForwardingClient", () => {
       expect(await done(client.scanPrefix("a/", { consistency }))).toMatchObject({ revision: 2 });
     }
     expect(await done(client.delete("a/1"))).toBe(true);
-    // What the leader alone can stamp is not judged here.
+    // The follower does not validate commands that only the leader can timestamp.
     expect(await done(client.put("a/3", "3", { ttlMs: 60_000 }))).toEqual({ revision: 4 });
     const lease = await done(client.grantLease(60_000, { keepAlive: false }));
     expect(await done(client.put("a/4", "4", { lease }))).toEqual({ revision: 5 });
     expect(connections()).toBe(1);
   });
 
-  it("asks nobody else for what this node can serve itself", async () => {
+  it("does not forward calls that the local node can serve", async () => {
     const { cluster, leader, client, connections } = await start();
     const atLeader = clientOf(cluster, leader, leader);
     await settled(cluster, atLeader.client.put("k", "1"));
@@ -84,11 +84,11 @@ describe("ForwardingClient", () => {
     expect([connections(), atLeader.connections()]).toEqual([0, 0]);
   });
 
-  // Whatever the class of the array: `slice` of a Buffer is a view of it.
+  // Test both classes, because `slice` on a Buffer returns a view instead of a copy.
   it.each([
     { name: "Uint8Array", make: (text: string) => new Uint8Array(Buffer.from(text)) },
     { name: "Buffer", make: (text: string) => Buffer.from(text) },
-  ])("sends on what a $name held when the call was made", async ({ make }) => {
+  ])("forwards the contents that a $name had at the time of the call", async ({ make }) => {
     const { cluster, leader, client } = await start();
     const [key, expected, value, swapped] = ["k", "1", "1", "2"].map(make);
     const written = client.put(key!, value!);
@@ -101,14 +101,14 @@ describe("ForwardingClient", () => {
     expect(Buffer.from(leader.store.get(make("k")) ?? []).toString()).toBe("2");
   });
 
-  it("does not send on what breaks a rule, nor what may have had an effect here (C2)", async () => {
+  it("does not forward an invalid write or one that may have taken effect locally", async () => {
     const { cluster, leader, follower, client, connections } = await start();
     const bad = await settled(
       cluster,
       client.put("", "1").catch((error: unknown) => error),
     );
     expect(isEngineError(bad, "INVALID_REQUEST") && connections()).toBe(0);
-    // A leader that is cut off takes the write into its log and never hears of it again.
+    // A partitioned leader appends the write but never learns its outcome.
     const atOld = clientOf(cluster, leader, follower);
     cluster.network.cut(leader.node.status().nodeId);
     const lost = atOld.client.put("k", "1", { timeoutMs: 300 }).catch((error: unknown) => error);
@@ -116,7 +116,7 @@ describe("ForwardingClient", () => {
     expect(atOld.connections()).toBe(0);
   });
 
-  it("gives the leader what is left of the caller's time, and asks nobody when none is", async () => {
+  it("forwards with the remaining timeout, and not at all once it has expired", async () => {
     const { cluster, follower } = await start();
     const { clock } = cluster;
     const local = new EmbeddedClient(follower.node);
@@ -144,26 +144,30 @@ describe("ForwardingClient", () => {
 
 describe("mayBeForwarded", () => {
   it.each([
-    { name: "another node leads", error: new EngineError("NOT_LEADER", "m"), may: true },
-    { name: "nobody led in time", error: new EngineError("CLUSTER_UNAVAILABLE", "m"), may: true },
+    { name: "another node is the leader", error: new EngineError("NOT_LEADER", "m"), may: true },
     {
-      name: "the leader changed under a write that is in the log",
+      name: "no leader was elected in time",
+      error: new EngineError("CLUSTER_UNAVAILABLE", "m"),
+      may: true,
+    },
+    {
+      name: "the leader changed after the write was appended",
       error: new EngineError("LEADER_CHANGED", "m", { outcome: "unknown" }),
       may: false,
     },
     {
-      name: "no leader was there any more for a write that is in the log",
+      name: "the leader was lost after the write was appended",
       error: new EngineError("CLUSTER_UNAVAILABLE", "m", { outcome: "unknown" }),
       may: false,
     },
-    { name: "nobody knows", error: new EngineError("OUTCOME_UNKNOWN", "m"), may: false },
+    { name: "the outcome is unknown", error: new EngineError("OUTCOME_UNKNOWN", "m"), may: false },
     {
-      name: "the command breaks a rule",
+      name: "the command is invalid",
       error: new EngineError("INVALID_REQUEST", "m"),
       may: false,
     },
-    { name: "a bug of ours", error: new TypeError("m"), may: false },
-  ])("is $may when $name (C2)", ({ error, may }) => {
+    { name: "the error is an internal bug", error: new TypeError("m"), may: false },
+  ])("returns $may when $name", ({ error, may }) => {
     expect(mayBeForwarded(error)).toBe(may);
   });
 });

@@ -28,16 +28,16 @@ export interface ForwardingClientSetup {
   readonly node: KvNode;
   readonly local: EmbeddedClient;
   readonly clock: Clock;
-  /** For calls that state no time of their own, in milliseconds. */
+  /** Timeout for calls that do not set their own. */
   readonly timeoutMs: number;
-  /** Makes a client of the other members; called once, when the first call needs it. */
+  /** Creates a client for the other members. Called once, on first use. */
   readonly connectPeers: () => EncodingClient;
 }
 
 /**
- * The client of an engine that is one of several: what this node can serve it serves, at once and
- * in memory; what only the leader can do goes there, whichever node that is by then. Servers never
- * forward, so that a call takes one hop at most and cannot go in circles.
+ * Client for an engine in a multi-node cluster. It serves calls in memory where the local node can,
+ * and forwards the rest to the current leader. Servers never forward, so a call takes at most one
+ * hop and cannot loop.
  */
 export class ForwardingClient extends EncodingClient {
   protected readonly clock: Clock;
@@ -55,8 +55,8 @@ export class ForwardingClient extends EncodingClient {
   }
 
   /**
-   * A node that leads tries here, and sends on what surely had no effect here (C2): leadership may
-   * end at any moment. One that does not lead would only refuse.
+   * A follower forwards the write. The leader tries it locally, but may lose leadership at any
+   * time, and then forwards it only if it definitely had no effect.
    * @internal
    */
   write<T>(
@@ -67,7 +67,7 @@ export class ForwardingClient extends EncodingClient {
     const { node } = this.#setup;
     if (this.#leadsAlone) return this.#local.write(command, finish, options);
     try {
-      // What no node takes is not worth a hop. What only the leader stamps can only be judged there.
+      // Reject invalid commands before the hop. Only the leader can validate timestamped ones.
       if (!node.driver.leads && !node.store.demandsOf(command).stamp) node.store.validate(command);
     } catch (error) {
       return Promise.reject(error);
@@ -82,8 +82,8 @@ export class ForwardingClient extends EncodingClient {
       return Promise.reject(error);
     }
     const level = this.#levelOf(options);
-    // The shortest way, as it is the most frequent one: nothing of the call has to be kept.
-    if ((level === "eventual" || level === "lease") && !isBounded(options)) {
+    // Fast path for the most common reads, which need no copy of the arguments.
+    if ((level === "eventual" || level === "lease") && !hasTimeoutOrSignal(options)) {
       const answer = this.#local.getAtOnce(key, level);
       if (answer !== undefined) return answer;
     }
@@ -94,7 +94,7 @@ export class ForwardingClient extends EncodingClient {
 
   getMulti(keys: readonly Bytes[], options?: ReadOptions): Promise<(Uint8Array | undefined)[]> {
     if (this.#servesAlone(options)) return this.#local.getMulti(keys, options);
-    // What is no array is refused by the client that is called.
+    // Pass a non-array through, for the target client to reject.
     const owned = Array.isArray(keys) ? keys.map((key) => this.#own(key)) : keys;
     return this.#read(options, (client, rest) => client.getMulti(owned, rest));
   }
@@ -113,14 +113,14 @@ export class ForwardingClient extends EncodingClient {
     return this.#read(options, (client, rest) => client.query(query, rest));
   }
 
-  /** What this node applies, whatever its role: no other node is asked. */
+  /** Watches the changes that this node applies, in any role, without contacting other nodes. */
   watch(selection: KeySelection, options?: WatchOptions): Watch {
     return this.#local.watch(selection, options);
   }
 
   /**
-   * The value of `key` as this node has applied it, at once: an `eventual` read without a promise.
-   * Throws `EngineError` `CLOSED` when the engine does not serve.
+   * Returns this node's current value for `key`, like a synchronous `eventual` read. Throws
+   * `EngineError` `CLOSED` if the engine is not running.
    */
   getLocal(key: Bytes): Uint8Array | undefined {
     return this.#local.getLocal(key);
@@ -147,21 +147,21 @@ export class ForwardingClient extends EncodingClient {
     await this.#remote?.close();
   }
 
-  /** The common case of a single node, and the fast one: nobody else could be asked. */
+  /** True for a single-node cluster, the common fast case, where nothing can be forwarded. */
   get #leadsAlone(): boolean {
     return this.#setup.node.isOnlyMember;
   }
 
   /**
-   * Bytes that stay as they are while a call is under way. What is no array cannot change, or is
-   * refused by the call itself.
+   * Copies a byte array, so that the caller cannot change it while the call is in flight. Any other
+   * value is either immutable or rejected by the call.
    */
   #own(bytes: Bytes): Bytes {
-    // Not `slice`: of a Buffer that is a view, which the caller may still write to.
+    // Avoid `slice`: on a Buffer it returns a view that the caller can still modify.
     return bytes instanceof Uint8Array ? this.#copies.copy(bytes) : bytes;
   }
 
-  /** Whether a read ends here whatever comes of it: the state of this node is all that it asks for. */
+  /** Whether the read needs only this node's state, and so is never forwarded. */
   #servesAlone(options: ReadOptions | undefined): boolean {
     return this.#levelOf(options) === "eventual" || this.#leadsAlone;
   }
@@ -170,26 +170,25 @@ export class ForwardingClient extends EncodingClient {
     return options?.consistency ?? this.#setup.node.driver.options.defaultConsistency;
   }
 
-  /** Any node serves a linearizable read; a lease is the leader's alone. */
+  /** Any node can serve a linearizable read, but only the leader can serve a lease read. */
   #read<T>(options: ReadOptions | undefined, call: Call<T>): Promise<T> {
     if (this.#levelOf(options) === "lease") return this.#atLeader(options, call);
-    return this.#here(options, call);
+    return this.#localFirst(options, call);
   }
 
-  /** Calls the leader, which is here or elsewhere. */
   #atLeader<T>(options: CallOptions | undefined, call: Call<T>): Promise<T> {
     const { driver } = this.#setup.node;
-    // A client or a node that ended says so itself.
-    if (driver.leads || this.#closed || !driver.serving) return this.#here(options, call);
+    // If the client or node is closed, let the local call report the error.
+    if (driver.leads || this.#closed || !driver.serving) return this.#localFirst(options, call);
     const { timeoutMs } = this.#setup;
     return call(this.#others, { ...options, timeoutMs: options?.timeoutMs ?? timeoutMs });
   }
 
   /**
-   * Calls this node, and the leader when that turns out to be another. Only what surely had no effect
-   * here is sent on (C2), within the time that the caller gave.
+   * Runs the call locally. If it definitely had no effect and another node may be the leader,
+   * forwards it with the remaining timeout.
    */
-  #here<T>(options: CallOptions | undefined, call: Call<T>): Promise<T> {
+  #localFirst<T>(options: CallOptions | undefined, call: Call<T>): Promise<T> {
     const { clock, timeoutMs } = this.#setup;
     const deadlineMs = clock.nowMs() + (options?.timeoutMs ?? timeoutMs);
     return call(this.#local, options).then(undefined, (error: unknown) => {
@@ -208,13 +207,13 @@ export class ForwardingClient extends EncodingClient {
 
 type Call<T> = (client: EncodingClient, options: CallOptions | undefined) => Promise<T>;
 
-/** Whether a call surely had no effect here, and may have one at another node (C2). */
+/** Whether the failed call definitely had no effect and could succeed on another node. */
 export function mayBeForwarded(error: unknown): error is EngineError {
   if (!isEngineError(error) || error.outcome !== "rejected") return false;
   const { code } = error;
   return code === "NOT_LEADER" || code === "LEADER_CHANGED" || code === "CLUSTER_UNAVAILABLE";
 }
 
-function isBounded(options: CallOptions | undefined): boolean {
+function hasTimeoutOrSignal(options: CallOptions | undefined): boolean {
   return options?.signal !== undefined || options?.timeoutMs !== undefined;
 }

@@ -21,15 +21,15 @@ import type { LocalWatch, WatchSpec } from "../watch/local-watch.js";
 import { mayBeForwarded } from "./forwarding-client.js";
 
 /**
- * A node for callers that know no other, such as the processes that share its data directory: what only
- * the leader can do it has done there, as its own program would.
+ * A `LocalNode` that forwards leader-only calls to the leader. It serves callers that cannot reach
+ * other nodes, such as processes that share the data directory.
  */
 export class ForwardingNode implements LocalNode {
   readonly #node: KvNode;
   readonly #client: EncodingClient;
   readonly #clock: Clock;
 
-  /** `client` is one of the node's own program: nobody else may call this node. */
+  /** `client` acts as the embedding program, so only that program may call this node. */
   constructor(node: KvNode, client: EncodingClient, clock: Clock) {
     this.#node = node;
     this.#client = client;
@@ -61,7 +61,7 @@ export class ForwardingNode implements LocalNode {
   }
 
   write(command: Uint8Array, options: WriteRequestOptions = {}): Promise<WriteOutcome> {
-    return this.#orElsewhere(
+    return this.#orForward(
       this.#node.write(command, options),
       options,
       async (bounds) => (await this.#client.carry(command, bounds)) as WriteOutcome,
@@ -72,7 +72,7 @@ export class ForwardingNode implements LocalNode {
     keys: readonly Uint8Array[],
     options: ReadRequestOptions = {},
   ): Promise<readonly (Uint8Array | undefined)[]> {
-    return this.#orElsewhere(this.#node.read(keys, options), options, (bounds) =>
+    return this.#orForward(this.#node.read(keys, options), options, (bounds) =>
       this.#client.getMulti(keys, bounds),
     );
   }
@@ -81,13 +81,13 @@ export class ForwardingNode implements LocalNode {
     prefix: Uint8Array,
     options: ScanRequestOptions = {},
   ): Promise<{ readonly entries: readonly KeyValue[]; readonly revision: number }> {
-    return this.#orElsewhere(this.#node.scan(prefix, options), options, (bounds) =>
+    return this.#orForward(this.#node.scan(prefix, options), options, (bounds) =>
       this.#client.scanPrefix(prefix, bounds),
     );
   }
 
   query(query: Uint8Array | KvQuery, options: QueryRequestOptions = {}): Promise<KvQueryResult> {
-    return this.#orElsewhere(this.#node.query(query, options), options, (bounds) =>
+    return this.#orForward(this.#node.query(query, options), options, (bounds) =>
       this.#client.query(query instanceof Uint8Array ? decodeKvQuery(query) : query, bounds),
     );
   }
@@ -96,8 +96,8 @@ export class ForwardingNode implements LocalNode {
     return this.#node.watch(spec, options);
   }
 
-  /** Sends on what surely had no effect here (C2), within the caller's time. */
-  async #orElsewhere<T>(
+  /** Forwards the call with the remaining timeout if it definitely had no effect locally. */
+  async #orForward<T>(
     here: Promise<T>,
     { timeoutMs, signal, ...rest }: DeadlineOptions & ReadRequestOptions,
     elsewhere: (bounds: CallOptions & ReadOptions) => Promise<T>,

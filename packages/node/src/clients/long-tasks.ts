@@ -1,12 +1,12 @@
 import type { Clock } from "@d-engine/core";
 import { Fifo } from "../driver/fifo.js";
 
-/** Does a part of its work, and returns whether that was the last. */
+/** Runs one slice of a task. Returns true when the task is done. */
 export type LongTask = () => boolean;
 
 /**
- * Runs one part of one task in each turn of the event loop. A task is finished before the next begins, so that only one
- * holds half-made results. It is bounded by its users, each of which has at most one task here.
+ * Runs one slice of one task per event-loop iteration. Tasks run one after another, so that only
+ * one holds partial results. The queue is bounded because each user has at most one task in it.
  */
 export class LongTasks {
   readonly #clock: Clock;
@@ -18,13 +18,13 @@ export class LongTasks {
   }
 
   add(task: LongTask): void {
-    if (this.#current === undefined) this.#goOnWith(task);
+    if (this.#current === undefined) this.#schedule(task);
     else this.#tasks.push(task);
   }
 
-  #goOnWith(task: LongTask | undefined): void {
+  #schedule(task: LongTask | undefined): void {
     this.#current = task;
     if (task === undefined) return;
-    this.#clock.defer(() => this.#goOnWith(task() ? this.#tasks.shift() : task));
+    this.#clock.defer(() => this.#schedule(task() ? this.#tasks.shift() : task));
   }
 }

@@ -1,9 +1,8 @@
 import type { Clock, Timer } from "@d-engine/core";
 
 /**
- * Keeps the process from exiting while somebody waits for something that only background timers
- * bring about. Node ends a process whose remaining timers are all `unref`ed, even when a promise
- * is being awaited.
+ * Keeps the process alive while a caller awaits something driven by background timers. Node.js
+ * exits once all remaining timers are `unref`ed, even if a promise is pending.
  */
 export class ProcessRef {
   #holds = 0;
@@ -14,7 +13,7 @@ export class ProcessRef {
     this.#clock = clock;
   }
 
-  /** Holds until the returned function is called; calling it again does nothing. */
+  /** Keeps the process alive until the returned function is called. That function is idempotent. */
   hold(): () => void {
     this.enter();
     let held = true;
@@ -25,7 +24,7 @@ export class ProcessRef {
     };
   }
 
-  /** As `hold`, for who counts by itself: each is followed by one `leave`. */
+  /** Like `hold`, but the caller must pair each call with exactly one `leave`. */
   enter(): void {
     this.#holds += 1;
     this.#timer ??= this.#clock.keepProcess?.();
@@ -38,7 +37,7 @@ export class ProcessRef {
     this.#timer = undefined;
   }
 
-  /** Holds while `promise` is pending. */
+  /** Keeps the process alive while `promise` is pending. */
   async during<T>(promise: Promise<T>): Promise<T> {
     const release = this.hold();
     try {

@@ -9,24 +9,24 @@ import type {
 import type { DeadlineOptions } from "../driver/request-options.js";
 import type { LocalNode } from "./local-node.js";
 
-/** What one node can do for operators, without forwarding: a `Driver` is one. */
+/** Admin operations that a node performs without forwarding. `Driver` implements this interface. */
 export interface AdminNode {
-  /** Resolves when the change is committed and applied here. */
+  /** Resolves once the change is committed and applied on this node. */
   changeMembership(
     change: MembershipChange,
     options?: DeadlineOptions & { readonly version?: LogIndex | undefined },
   ): Promise<MembershipConfiguration>;
   transferLeadership(target: NodeId): Promise<void>;
   saveSnapshot(options?: Pick<DeadlineOptions, "signal">): Promise<SnapshotLabel>;
-  /** Of the newest complete snapshot; `undefined` when there is none. */
+  /** Label of the latest complete snapshot, if any. */
   readonly newestSnapshot: SnapshotLabel | undefined;
-  /** The newest; one is made when there is none. Closed by the caller. */
+  /** Opens the latest snapshot, creating one if there is none. The caller must close it. */
   openSnapshot(): Promise<SnapshotFile>;
 }
 
 /**
- * Makes a snapshot of this node's state. Unless it may be `eventual`, it holds every write that was
- * acknowledged anywhere before the call.
+ * Takes a snapshot of this node's state. Unless `eventual` is set, it includes every write that was
+ * acknowledged before the call.
  */
 export async function saveFreshSnapshot(
   node: LocalNode,

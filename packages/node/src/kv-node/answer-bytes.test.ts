@@ -4,19 +4,19 @@ import fc from "fast-check";
 import { expect, it } from "vitest";
 import { AnswerBytes } from "./answer-bytes.js";
 
-/** Keys and values by their sizes; small ones cost more than themselves. */
+/** Key and value sizes. For small entries, the framing outweighs the data. */
 const entries = fc.array(
   fc.record({ key: fc.integer({ min: 1, max: 200 }), value: fc.integer({ min: 0, max: 70_000 }) }),
   { minLength: 1, maxLength: 40 },
 );
 
-it("accepts no answer that its reader, with the same bound, refuses", () => {
+it("never accepts a response that exceeds the limit once encoded", () => {
   fc.assert(
     fc.property(entries, (sizes) => {
       const pairs = sizes.map(({ key, value }) => {
         return { key: new Uint8Array(key), value: new Uint8Array(value) };
       });
-      // The least bound that accepts it all.
+      // The smallest limit that accepts all entries.
       let max = 0;
       for (const { key, value } of pairs) max += key.length + value.length + 24;
       const size = new AnswerBytes(max, "");

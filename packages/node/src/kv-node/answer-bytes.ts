@@ -1,10 +1,10 @@
 import type { KvQueryResult } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
 
-/** Bytes that a key and a value cost in an answer besides themselves, at most. */
+/** Maximum framing overhead per key-value pair in a response, in bytes. */
 const frameBytes = 24;
 
-/** Keeps an answer within its bound before it is built. */
+/** Enforces the size limit of a response before the response is built. */
 export class AnswerBytes {
   readonly #max: number;
   readonly #advice: string;
@@ -19,18 +19,18 @@ export class AnswerBytes {
     return this.#bytes;
   }
 
-  /** Throws `INVALID_REQUEST` when the answer would grow beyond its bound. */
+  /** Throws `INVALID_REQUEST` if the entry would push the response over the limit. */
   add(key: Uint8Array, value: Uint8Array): void {
     this.#bytes += key.length + value.length + frameBytes;
     if (this.#bytes <= this.#max) return;
     throw new EngineError(
       "INVALID_REQUEST",
-      `the answer would be larger than ${this.#max} bytes (answerBytesMax); ${this.#advice}`,
+      `the response would be larger than ${this.#max} bytes (answerBytesMax); ${this.#advice}`,
     );
   }
 }
 
-/** About how many bytes the answer to a query has when it is encoded. */
+/** Estimates the encoded size of a query result, in bytes. */
 export function queryAnswerBytes(result: KvQueryResult): number {
   if (result.kind === "leases") return frameBytes * result.ids.length;
   if (result.kind === "lease") {

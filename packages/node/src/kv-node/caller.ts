@@ -3,20 +3,20 @@ import { EngineError } from "@d-engine/core";
 import { type Access, type AuthState, NOBODY, type WriteRefusal } from "@d-engine/kv";
 
 /**
- * Who makes a request; where none is named, the program that the node runs in, which may do
- * everything. Asked for its identity each time that something is decided, by the state in which it
- * is decided: what was taken away in between does not count any more.
+ * The sender of a request. A request without a caller comes from the embedding program, which has
+ * full access. The identity is resolved again for every access check, so revocations take effect
+ * immediately.
  */
 export interface Caller {
   /**
-   * To be asked only while users are asked for.
+   * Call only while authentication is enabled.
    *
-   * @throws EngineError `UNAUTHENTICATED`; `CLUSTER_UNAVAILABLE` when this node has not caught up
+   * @throws EngineError `UNAUTHENTICATED`, or `CLUSTER_UNAVAILABLE` if this node has not caught up
    */
   identityIn(auth: AuthState): Identity;
 }
 
-/** Somebody who sent nothing. */
+/** A caller that sent no credentials. */
 export const ANONYMOUS: Caller = Object.freeze({
   identityIn: () => {
     throw errorOf(NOBODY);
@@ -25,18 +25,18 @@ export const ANONYMOUS: Caller = Object.freeze({
 
 export const LOCAL_IDENTITY: Identity = Object.freeze({ user: "", epoch: 0, local: true });
 
-/** The program that the node runs in, or another on its machine that may open the same files. */
+/** The embedding program, or another local process with access to the same files. */
 export const PROGRAM: Caller = Object.freeze({ identityIn: () => LOCAL_IDENTITY });
 
-/** Of a request's caller. */
 export function identityOf(auth: AuthState, caller: Caller | undefined): Identity {
   return caller === undefined ? LOCAL_IDENTITY : caller.identityIn(auth);
 }
 
 /**
- * What a caller may do; `undefined`: everything, as nobody is asked for, or as it is the program.
+ * Returns the caller's permissions, or `undefined` for full access (authentication is disabled, or
+ * the caller is the embedding program).
  *
- * @throws EngineError as `Caller.identityIn`
+ * @throws EngineError the same errors as `Caller.identityIn`
  */
 export function accessOf(auth: AuthState, caller: Caller | undefined): Access | undefined {
   if (!auth.enabled || caller === undefined) return undefined;
@@ -45,7 +45,6 @@ export function accessOf(auth: AuthState, caller: Caller | undefined): Access | 
   return access;
 }
 
-/** Throws what speaks against a request, if anything does. */
 export function throwDenial(denial: WriteRefusal | undefined): void {
   if (denial !== undefined) throw errorOf(denial);
 }

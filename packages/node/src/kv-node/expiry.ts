@@ -1,37 +1,37 @@
 import type { LeaseDeadline } from "@d-engine/codec";
 import type { ClusterTime } from "../driver/cluster-time.js";
-import type { ProposeUpkeep, TimedStore } from "./timed-store.js";
+import type { ProposeMaintenance, TimedStore } from "./timed-store.js";
 
 /**
- * Commands under way at once. Each waits for a majority's disks, so some thousand leases a round trip:
- * enough that the members always have some to apply when a million end together. A client's write
- * that comes meanwhile waits for no more than these, some hundredths of a second (scenario 70).
+ * Maximum number of expire commands in flight. This allows a few thousand leases per round trip,
+ * enough to keep the members busy when a million leases expire together. It also limits the delay
+ * of a concurrent client write to tens of milliseconds.
  */
 const expiriesInFlightMax = 16;
 
 /**
- * Proposes the end of leases that are due, for one leadership. A lease that is renewed meanwhile
- * keeps its life, as the command names the deadline that was seen (rule R15): so it does no harm
- * that a command is lost, comes twice, or was proposed by a leader that is none any more.
+ * Proposes the expiry of due leases during one leadership term. Each command names the deadline it
+ * saw, so a lease renewed in the meantime survives. This makes lost, duplicated and stale-leader
+ * commands harmless (rule: cluster-time).
  */
 export class Expiry {
   readonly #store: TimedStore;
   readonly #time: ClusterTime;
-  readonly #propose: ProposeUpkeep;
+  readonly #propose: ProposeMaintenance;
   #inFlight = 0;
-  /** The last of the leases under way: they are in the state until their command is applied. */
+  /** The last lease proposed so far. Leases stay in the store until their command is applied. */
   #after: LeaseDeadline | undefined;
-  /** Something was not proposed, or may be lost: what follows it must wait for its turn. */
+  /** True if a proposal failed or may be lost. Later leases wait, to preserve the order. */
   #failed = false;
   #ended = false;
 
-  constructor(store: TimedStore, time: ClusterTime, propose: ProposeUpkeep) {
+  constructor(store: TimedStore, time: ClusterTime, propose: ProposeMaintenance) {
     this.#store = store;
     this.#time = time;
     this.#propose = propose;
   }
 
-  /** Proposes what is due, as far as there may be more under way. */
+  /** Proposes the expiry of due leases, up to the in-flight limit. */
   pump(): void {
     if (this.#inFlight === 0) {
       this.#after = undefined;
@@ -50,18 +50,18 @@ export class Expiry {
     }
   }
 
-  /** This node leads no more, or not in the same term: what is under way is of no concern. */
+  /** Stops proposing, because the leadership term has ended. Commands in flight are ignored. */
   end(): void {
     this.#ended = true;
   }
 
   #done(): void {
     this.#inFlight -= 1;
-    // Without waiting for a tick: of a hundred thousand that are due, the last one is late.
+    // Continue without waiting for a tick, or a large backlog of leases would expire late.
     if (!this.#failed) this.pump();
   }
 
-  /** A later tick begins anew, when nothing is under way any more. */
+  /** A later tick starts over once no command is in flight. */
   #lost(): void {
     this.#inFlight -= 1;
     this.#failed = true;

@@ -1,10 +1,14 @@
 import type { EngineError } from "@d-engine/core";
 
 /**
- * What a build may find in the log, and so what all members must know before one of them proposes
- * it (rule R14). 1: the three writes of the contract, without a time to live. 2: the commands of
- * `d_engine.kv.v1`, times to live, sessions, and stamps. 3: users and roles, and who writes. 4: puts
- * that keep the lease of their key. 5: where members are. 6: what is there for etcd's API alone.
+ * Feature levels say which commands a build can apply. All members must support a level before its
+ * commands are proposed (rule: feature-levels).
+ * - 1: the three basic writes, without TTLs
+ * - 2: the `d_engine.kv.v1` commands, TTLs, sessions and timestamps
+ * - 3: users, roles and the writer's identity
+ * - 4: puts that keep their key's lease
+ * - 5: member addresses
+ * - 6: commands used only by the etcd API
  */
 export const KV_COMMANDS_LEVEL = 2;
 export const AUTH_LEVEL = 3;
@@ -12,17 +16,16 @@ export const KEEP_LEASE_LEVEL = 4;
 export const PLACES_LEVEL = 5;
 export const ETCD_LEVEL = 6;
 
-/** The level of this build. */
 export const FEATURE_LEVEL = 6;
 
-/** Knows what the other members know. */
+/** Checks whether all members support a feature level. */
 export interface FeatureGate {
   /**
-   * Why the leader must not propose what needs this level; `undefined` when it may, which the
-   * cluster then remembers.
+   * Returns an error if the leader must not propose commands of this level yet. Otherwise returns
+   * `undefined`, and the cluster records the level.
    */
   refusal(level: number): EngineError | undefined;
 }
 
-/** Where all nodes are of one build: a node alone in its process, or a simulated cluster. */
+/** Allows every level. For a single node or a simulated cluster, where all nodes run one build. */
 export const openGate: FeatureGate = { refusal: () => undefined };

@@ -1,6 +1,6 @@
 import type { Clock } from "@d-engine/core";
 
-/** Revisions that are remembered for the time of retention: how exactly ages are known. */
+/** Number of samples per retention period, which determines the precision of ages. */
 const samplesMax = 16;
 
 interface Sample {
@@ -9,22 +9,22 @@ interface Sample {
 }
 
 /**
- * How old revisions are, by the monotonic clock of this node, counted from when they were seen
- * here: history is never given up sooner than promised, and after a start somewhat later.
+ * Tracks the age of revisions on this node's monotonic clock, from when it first saw them. History
+ * is therefore never compacted early, but is kept somewhat longer after a restart.
  */
 export class HistoryAge {
   readonly #clock: Clock;
   readonly #retentionMs: number;
-  /** Ascending; the first may be older than the retention. */
+  /** Oldest first. The first sample may be older than the retention period. */
   readonly #samples: Sample[] = [];
 
-  /** `retentionMs` 0: for ever. */
+  /** A `retentionMs` of 0 keeps history forever. */
   constructor(clock: Clock, retentionMs: number) {
     this.#clock = clock;
     this.#retentionMs = retentionMs;
   }
 
-  /** Takes note of the newest revision. Called every now and then. */
+  /** Samples the current revision. Called periodically. */
   see(revision: number): void {
     if (this.#retentionMs === 0) return;
     const atMs = this.#clock.nowMs();
@@ -34,7 +34,7 @@ export class HistoryAge {
     this.#samples.push({ revision, atMs });
   }
 
-  /** The newest revision known to be as old as the retention; 0 when none is. */
+  /** The latest revision known to be older than the retention period, or 0 if there is none. */
   get retired(): number {
     const upToMs = this.#clock.nowMs() - this.#retentionMs;
     const isOld = (sample: Sample | undefined) => sample !== undefined && sample.atMs <= upToMs;

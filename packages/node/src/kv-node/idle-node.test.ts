@@ -4,8 +4,8 @@ import { putFor } from "../driver/testing/kv-commands.js";
 import { follow } from "../driver/testing/outcome.js";
 import { startLeader } from "../driver/testing/start-kv-node.js";
 
-describe("A node that nobody asks for anything", () => {
-  it("wakes up four times a second", async () => {
+describe("An idle node", () => {
+  it("wakes up four times per second", async () => {
     const { clock, node } = await startLeader();
     await clock.advance(1_000);
     const { steps } = node.driver.metrics();
@@ -13,7 +13,7 @@ describe("A node that nobody asks for anything", () => {
     expect(node.driver.metrics().steps - steps).toBe(40);
   });
 
-  it("ends a key in time all the same, and rests again", async () => {
+  it("still expires a key on time, then goes idle again", async () => {
     const { clock, node, store } = await startLeader();
     await clock.advance(1_000);
     const written = follow(node.write(putFor("k", "v", 333)));
@@ -28,7 +28,7 @@ describe("A node that nobody asks for anything", () => {
     expect(node.driver.metrics().steps - steps).toBeLessThan(50);
   });
 
-  it("gives up a write in time that cannot be durable", async () => {
+  it("times out a write on schedule when the disk never syncs", async () => {
     const { clock, node, storage } = await startLeader();
     await clock.advance(1_000);
     storage.automatic = false;

@@ -12,26 +12,24 @@ import {
   KV_COMMANDS_LEVEL,
 } from "./feature-gate.js";
 
-/** Of the node, as much as decides about commands. */
 export interface KvIntakeDriver {
   readonly time: ClusterTime;
-  /** Whether this node leads and its noop is applied. */
+  /** Whether this node is the leader and has applied its no-op entry. */
   readonly leads: boolean;
   leaderHint(): LeaderHint | undefined;
   status(): { readonly role: string };
   checkServing(): void;
 }
 
-/** A client's command as it is to be proposed. */
 export interface KvProposal {
   readonly command: Uint8Array;
   readonly admission: Admission;
 }
 
 /**
- * Decides about what clients want written, beyond the sizes that the store looks at: what only a
- * leader may propose is refused (rule R14), what lives by the time of the cluster is stamped (R15),
- * what older versions do not know waits for all members to be newer (R14).
+ * Checks and prepares client writes, beyond the store's size limits. It rejects commands reserved
+ * for the leader, timestamps those that depend on cluster time, and rejects those that some
+ * member's version does not support (rule: validate-before-append).
  */
 export class KvIntake {
   readonly #driver: KvIntakeDriver;
@@ -46,22 +44,22 @@ export class KvIntake {
   }
 
   /**
-   * `undefined` for a plain write of the contract, which is proposed as it is; nearly all are, unless
-   * users are asked for: then the command says on whose behalf it is. The bytes given are never
-   * changed: another node may get them next.
+   * Returns the proposal, or `undefined` if the command is a plain write that can be proposed
+   * unchanged, as most can. With authentication enabled, it adds the caller's identity. It never
+   * modifies `command`, which may be forwarded to another node later.
    *
-   * @throws EngineError `INVALID_REQUEST`; `NOT_LEADER`, `LEADER_CHANGED`, `VERSION_MISMATCH`,
-   *   `CLUSTER_UNAVAILABLE`, `UNAUTHENTICATED`, `PERMISSION_DENIED`: no effect
+   * @throws EngineError `INVALID_REQUEST`, `NOT_LEADER`, `LEADER_CHANGED`, `VERSION_MISMATCH`,
+   *   `CLUSTER_UNAVAILABLE`, `UNAUTHENTICATED` or `PERMISSION_DENIED`; the write had no effect
    */
   admit(command: Uint8Array, caller?: Caller): KvProposal | undefined {
     const { auth } = this.#store;
     if (auth.enabled) {
-      // The leader goes first, as a follower may not know the token yet; then the caller, before any decoding.
+      // Check leadership first (a follower may not know the token), then the caller, then decode.
       this.#checkLeads();
       const access = accessOf(auth, caller);
       return this.#admitAs(command, caller, this.#store.admitClient(command, access));
     }
-    const isPlain = isContractAlone(command);
+    const isPlain = isBasicWrite(command);
     if (isPlain && command[0] !== insertTag) return undefined;
     const demands = this.#store.admitClient(command);
     if (isPlain && !demands.stamp) return undefined;
@@ -70,7 +68,7 @@ export class KvIntake {
     return this.#stampedIf(demands.stamp, command);
   }
 
-  /** As `admit`, of a change of users and roles, which only nodes make. */
+  /** Like `admit`, for changes to users and roles, whose commands only nodes create. */
   admitAuth(command: Uint8Array, caller: Caller | undefined): KvProposal {
     this.#checkLeads();
     const access = accessOf(this.#store.auth, caller);
@@ -78,9 +76,9 @@ export class KvIntake {
     return this.#admitAs(command, caller, this.#store.demandsOf(command));
   }
 
-  /** Adds the caller's identity, so that its rights are checked again when the command is applied. */
+  /** Adds the caller's identity, so that permissions are checked again at apply time. */
   #admitAs(command: Uint8Array, caller: Caller | undefined, demands: CommandDemands): KvProposal {
-    // Of a restored backup, which may ask from its first entry on, it is not recorded yet.
+    // A restored backup may have authentication enabled before this level has been recorded.
     this.#checkLevel(levelOf(demands) ?? AUTH_LEVEL);
     const { auth } = this.#store;
     if (!auth.enabled) return this.#stampedIf(demands.stamp, command);
@@ -104,9 +102,9 @@ export class KvIntake {
   }
 
   /**
-   * Until its noop is applied a new leader knows neither the highest stamp nor what was renewed. A
-   * node that does not lead refuses here and does not leave it to the core, which decides at the end
-   * of the turn: the node may lead by then, and would propose a command without a stamp.
+   * Throws unless this node is the leader and has applied its no-op entry. Before that, it knows
+   * neither the highest timestamp nor the latest renewals. The check cannot be left to the core,
+   * which runs later: the node may be the leader by then, and would propose an unstamped command.
    */
   #checkLeads(): void {
     const driver = this.#driver;
@@ -119,27 +117,27 @@ export class KvIntake {
       );
     }
     const leader = driver.leaderHint();
-    throw new EngineError("NOT_LEADER", "this node does not lead", { leader });
+    throw new EngineError("NOT_LEADER", "this node is not the leader", { leader });
   }
 }
 
-/** Of members that know what is new in a command. */
+/** Returns the feature level that the command's newer options require, if it uses any. */
 function levelOf({ etcd, keepLease }: CommandDemands): number | undefined {
   if (etcd) return ETCD_LEVEL;
   return keepLease ? KEEP_LEASE_LEVEL : undefined;
 }
 
-/** Anything longer is not a renewal, and need not be decoded again to find that out. */
+/** Longer commands cannot be lease renewals, so they need not be decoded to check. */
 const renewalBytesMax = 1_024;
 
 const insertTag = 0x0a;
 const compareAndSwapTag = 0x1a;
 
 /**
- * Whether the bytes are one of the contract's three operations and nothing else: neither mark nor
- * stamp nor a command of the store's own. A tag, and a length that takes up the rest.
+ * Whether the command is exactly one of the three basic operations, with no marker, timestamp or
+ * store-specific command: a single tag whose length covers the remaining bytes.
  */
-function isContractAlone(command: Uint8Array): boolean {
+function isBasicWrite(command: Uint8Array): boolean {
   const tag = command[0];
   if (tag === undefined || tag < insertTag || tag > compareAndSwapTag || (tag & 7) !== 2) {
     return false;

@@ -10,7 +10,7 @@ const put = (key: string, value: string): Uint8Array =>
 const del = (key: string): Uint8Array => encodeDelete(slab, stringToKey(key));
 
 describe("KvNode.watch", () => {
-  it("gets what is applied, from the past and from now on, without gap or repeat", async () => {
+  it("delivers past and live events without gaps or duplicates", async () => {
     const running = await startLeader();
     await write(running, put("k", "1"), put("other", "2"), put("k", "3"));
     const past = running.node.watch(oneKey("k", { startRevision: 1, prevKv: true }));
@@ -22,11 +22,11 @@ describe("KvNode.watch", () => {
     await closed(running);
   });
 
-  it("works on every role: a follower tells the same, in the same order", async () => {
+  it("delivers the same events in the same order on leader and followers", async () => {
     const { clock, nodes, leader } = await startCluster();
     const watches = nodes.map(({ node }) => node.watch(prefixed("")));
     const leading = leader();
-    if (leading === undefined) throw new Error("nobody leads");
+    if (leading === undefined) throw new Error("the cluster has no leader");
     await write(leading, put("a", "1"), put("b", "2"), del("a"));
     await clock.advanceUntil(() => nodes.every(({ store }) => store.revision === 3));
     for (const watch of watches) {
@@ -35,7 +35,7 @@ describe("KvNode.watch", () => {
     for (const running of nodes) await closed(running);
   });
 
-  it("goes on behind a state that was installed in place of the old one (R16)", async () => {
+  it("continues after a snapshot is installed", async () => {
     const ahead = await startLeader();
     await write(ahead, put("k", "1"), put("k", "2"), del("k"), put("k", "4"));
     const behind = await startLeader();
@@ -48,7 +48,7 @@ describe("KvNode.watch", () => {
     await closed(behind);
   });
 
-  it("ends with CLOSED when the node closes, after what there was", async () => {
+  it("delivers buffered events, then ends with CLOSED when the node closes", async () => {
     const running = await startLeader();
     const watch = running.node.watch(oneKey("k"));
     await write(running, put("k", "1"));
@@ -62,7 +62,7 @@ describe("KvNode.watch", () => {
 });
 
 describe("KvNode.query", () => {
-  it("answers at the level that is asked for, also of the past", async () => {
+  it("serves current and past revisions at the requested consistency level", async () => {
     const running = await startLeader();
     await write(running, put("k", "1"), put("k", "2"));
     const range = {
@@ -99,7 +99,7 @@ async function write({ node, clock }: RunningKvNode, ...commands: Uint8Array[]):
   await Promise.all(results);
 }
 
-/** As a driver does with a snapshot of another node. */
+/** Installs another node's snapshot, as the driver would. */
 function install(into: RunningKvNode, from: RunningKvNode): void {
   const restoration = into.store.restore();
   const snapshot = from.store.snapshot();

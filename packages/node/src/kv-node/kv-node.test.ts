@@ -16,14 +16,12 @@ import { KvNode } from "./kv-node.js";
 
 const slab = new Slab();
 
-/** How a call of this moment ends. */
 async function outcomeOf({ clock }: RunningKvNode, call: Promise<unknown>) {
   const standing = follow(call);
   await clock.advanceUntil(() => standing().kind !== "pending");
   return standing();
 }
 
-/** The commands in the log that carry a stamp, and which. */
 function stampsIn({ storage, node }: RunningKvNode): number[] {
   const { time } = node.driver;
   expect(time.follows).toBe(true);
@@ -36,12 +34,12 @@ function stampsIn({ storage, node }: RunningKvNode): number[] {
   });
 }
 
-describe("KvNode.write, commands that live by the time of the cluster (R15)", () => {
+describe("KvNode.write with commands that depend on cluster time", () => {
   it.each([
-    { name: "a put with a time to live", command: putFor("k", "v", 5_000) },
+    { name: "a put with a TTL", command: putFor("k", "v", 5_000) },
     { name: "a grant", command: grant(1, 5_000) },
     {
-      name: "a transaction with such a put inside",
+      name: "a transaction that contains a put with a TTL",
       command: kv({
         kind: "txn",
         compares: [],
@@ -56,7 +54,7 @@ describe("KvNode.write, commands that live by the time of the cluster (R15)", ()
         failure: [],
       }),
     },
-  ])("stamps $name, in bytes of its own", async ({ command }) => {
+  ])("timestamps $name without modifying the caller's bytes", async ({ command }) => {
     const leader = await startLeader();
     const before = command.slice();
     const fromMs = leader.node.driver.time.nowMs();
@@ -68,7 +66,7 @@ describe("KvNode.write, commands that live by the time of the cluster (R15)", ()
     expect(leader.store.lastStampMs).toBe(stamp);
   });
 
-  it("leaves every other command as it is", async () => {
+  it("leaves other commands unchanged", async () => {
     const leader = await startLeader();
     const plain = [
       put("k", "v"),
@@ -80,7 +78,7 @@ describe("KvNode.write, commands that live by the time of the cluster (R15)", ()
     expect(leader.storage.durable.at(-1)?.payload).toMatchObject({ command: plain[2] });
   });
 
-  it("takes no value for a stamp that looks like one", async () => {
+  it("does not mistake a value for a timestamp", async () => {
     const leader = await startLeader();
     const looks = Uint8Array.of(0xa1, 0x06, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x0f, 0);
     const command = put("k", "");
@@ -91,7 +89,7 @@ describe("KvNode.write, commands that live by the time of the cluster (R15)", ()
     expect(leader.node.driver.time.newestStampMs).toBe(0);
   });
 
-  it("refuses them for the moment while its noop is not applied, in words to retry by", async () => {
+  it("rejects with a retryable error until the leader has applied its no-op entry", async () => {
     const running = await startKvNode();
     running.storage.automatic = false;
     await running.clock.advanceUntil(() => {
@@ -108,7 +106,7 @@ describe("KvNode.write, commands that live by the time of the cluster (R15)", ()
     expect(told(await outcomeOf(running, running.node.write(grant(1, 5_000))))).toBe("resolved");
   });
 
-  it("refuses them on a follower at once, so that none is proposed without a stamp", async () => {
+  it("rejects immediately on a follower, so that no command is proposed without a timestamp", async () => {
     const cluster = await startCluster();
     const follower = cluster.nodes.find(({ node }) => !node.status().leaderReady) as RunningKvNode;
     const refused = settled(follower.node.write(putFor("k", "v", 1_000)));
@@ -118,7 +116,7 @@ describe("KvNode.write, commands that live by the time of the cluster (R15)", ()
     expect(error).toMatchObject({ leader: { leaderId: nodeId } });
   });
 
-  it("gives stamps that never fall, over a change of leaders", async () => {
+  it("keeps timestamps monotonic across a leader change", async () => {
     const cluster = await startCluster();
     const { clock, network } = cluster;
     const first = cluster.leader() as RunningKvNode;
@@ -134,27 +132,30 @@ describe("KvNode.write, commands that live by the time of the cluster (R15)", ()
     const stamps = stampsIn(second);
     expect(stamps.length).toBeGreaterThan(3);
     expect(stamps).toEqual([...stamps].sort((a, b) => a - b));
-    // Nothing like the time since its start is lost, nor anything like it gained.
+    // Cluster time keeps advancing across the leader change.
     const spent = (stamps.at(-1) ?? 0) - (stamps[0] ?? 0);
     expect(spent).toBeGreaterThan(2_000);
   });
 });
 
-describe("KvNode.write, what only a leader proposes (R14)", () => {
+describe("KvNode.write with commands reserved for the leader", () => {
   it.each([
-    { name: "an expiry", command: kv({ kind: "expire", leases: [{ id: 1, deadlineMs: 1 }] }) },
-    { name: "a time entry", command: kv({ kind: "time" }) },
-    { name: "a stamped put", command: appendStamp(slab, put("k", "v"), 9_000_000) },
     {
-      name: "a stamped put with a time to live",
+      name: "an expire command",
+      command: kv({ kind: "expire", leases: [{ id: 1, deadlineMs: 1 }] }),
+    },
+    { name: "a time entry", command: kv({ kind: "time" }) },
+    { name: "a timestamped put", command: appendStamp(slab, put("k", "v"), 9_000_000) },
+    {
+      name: "a timestamped put with a TTL",
       command: appendStamp(slab, putFor("k", "v", 1), 9),
     },
-    { name: "a stamped grant", command: appendStamp(slab, grant(1, 1_000), 9_000_000) },
+    { name: "a timestamped lease grant", command: appendStamp(slab, grant(1, 1_000), 9_000_000) },
     {
-      name: "a stamp before the operation",
+      name: "a timestamp that precedes the operation",
       command: new Uint8Array([...appendStamp(slab, new Uint8Array(0), 9), ...put("k", "v")]),
     },
-  ])("refuses $name from a client", async ({ command }) => {
+  ])("rejects $name from a client", async ({ command }) => {
     const leader = await startLeader();
     const refused = await settled(leader.node.write(command));
     expect(told(refused)).toBe("INVALID_REQUEST rejected");
@@ -164,12 +165,12 @@ describe("KvNode.write, what only a leader proposes (R14)", () => {
   });
 });
 
-describe("KvNode.write, the feature gate (R14)", () => {
+describe("KvNode.write with a feature gate", () => {
   const closed: FeatureGate = {
     refusal: (level) => new EngineError("VERSION_MISMATCH", `node 2 does not know level ${level}`),
   };
 
-  it("lets only the contract's plain writes pass while a member is behind", async () => {
+  it("allows only basic writes while a member runs an older version", async () => {
     const leader = await startLeader();
     const node = new KvNode(leader.node.driver, leader.store, closed);
     for (const command of [
@@ -183,7 +184,7 @@ describe("KvNode.write, the feature gate (R14)", () => {
     expect(told(await outcomeOf(leader, node.write(put("k", "v"))))).toBe("resolved");
   });
 
-  it("asks for the level that a command needs, and for no other", async () => {
+  it("requires exactly the feature level that a command needs", async () => {
     const leader = await startLeader();
     const asked: number[] = [];
     const refusal = (level: number) => void asked.push(level);
@@ -202,14 +203,14 @@ describe("KvNode.write, the feature gate (R14)", () => {
     await resolved(leader.clock, node.write(kv(txn)));
     await resolved(leader.clock, node.write(kv({ kind: "begin" })));
     await resolved(leader.clock, node.write(kv({ ...kept, value: utf8(""), keepValue: true })));
-    // What the keeper of leases asks for is its own.
+    // Ignore level 2, which the maintenance proposer also checks.
     expect(asked.filter((level) => level > 2)).toEqual([4, 4, 6, 6]);
     expect(asked).toContain(2);
   });
 });
 
-describe("KvNode.write, refusals at apply", () => {
-  it("become errors for all callers, with their codes", async () => {
+describe("KvNode.write with commands that fail when applied", () => {
+  it("rejects with the matching error code from both write and writeWith", async () => {
     const leader = await startLeader();
     const { node, clock } = leader;
     expect(told(await outcomeOf(leader, node.write(putBound("k", 9))))).toBe(
@@ -235,7 +236,7 @@ describe("KvNode.query", () => {
     descending: false,
   });
 
-  it("answers from the past, encoded or not, at every level", async () => {
+  it("serves past revisions for encoded and decoded queries at every consistency level", async () => {
     const leader = await startLeader();
     const { node, clock } = leader;
     await resolved(clock, node.write(put("k", "1")));
@@ -248,7 +249,7 @@ describe("KvNode.query", () => {
     }
   });
 
-  it("refuses what cannot be decoded, is compacted, or is still to come", async () => {
+  it("rejects a malformed query, a compacted revision and a future revision", async () => {
     const leader = await startLeader();
     const { node, clock } = leader;
     for (const value of ["1", "2", "3"]) await resolved(clock, node.write(put("k", value)));
@@ -258,7 +259,7 @@ describe("KvNode.query", () => {
     expect(told(await outcomeOf(leader, node.query(range(9))))).toBe("INVALID_REQUEST rejected");
   });
 
-  it("tells what is left of a lease by the time of the cluster, on followers too", async () => {
+  it("reports a lease's remaining TTL in cluster time, on followers too", async () => {
     const cluster = await startCluster();
     const { clock } = cluster;
     await resolved(clock, (cluster.leader() as RunningKvNode).node.write(grant(7, 10_000)));
@@ -274,8 +275,8 @@ describe("KvNode.query", () => {
   });
 });
 
-describe("KvNode, automatic compaction (R16)", () => {
-  it("gives up history as old as the retention, by a command that all nodes apply", async () => {
+describe("KvNode automatic compaction", () => {
+  it("compacts history older than the retention period on all nodes", async () => {
     const cluster = await startCluster({ historyRetentionMs: 2_000 });
     const { clock, nodes } = cluster;
     for (const value of ["1", "2", "3"]) {
@@ -288,7 +289,7 @@ describe("KvNode, automatic compaction (R16)", () => {
     expect(nodes.map(({ store }) => store.oldestRevision)).toEqual([3, 3, 3]);
   });
 
-  it("gives up what exceeds the bounds of the store", async () => {
+  it("compacts history that exceeds the store's limits", async () => {
     const store = new KvStateMachine({ historyEventsMax: 100 });
     const { node, clock } = await startLeader({ store });
     for (let at = 0; at < 300; at += 1) node.write(put("k", `${at}`)).catch(() => undefined);

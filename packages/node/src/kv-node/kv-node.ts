@@ -43,31 +43,31 @@ import type {
 import { type Scanned, scanAll } from "./long-answers.js";
 import { MaintenanceProposer } from "./maintenance-proposer.js";
 import { type NodeAuth, StoreAuth } from "./node-auth.js";
-import type { UpkeepCommand } from "./timed-store.js";
+import type { MaintenanceCommand } from "./timed-store.js";
 
-/** The part of `MemberGuard` that follows the state of authentication. */
+/** The part of `MemberGuard` that tracks whether authentication is enabled. */
 export interface AuthGuard {
   readonly lacksClusterSecret: boolean;
   /** Called when authentication is enabled or disabled. */
   review(): void;
 }
 
-/** The key-value operations of one node: a driver, the store that it feeds and keeps, its watches. */
+/** The key-value operations of one node, which combine its driver, store and watches. */
 export class KvNode implements LocalNode {
   readonly driver: Driver<WriteOutcome>;
   readonly store: KvStateMachine;
   readonly membership: LocalMembership;
   readonly auth: NodeAuth;
   readonly #intake: KvIntake;
-  readonly #upkeep = new Slab();
+  readonly #maintenanceSlab = new Slab();
   readonly #watches: WatchHub;
   readonly #startedMs: number;
   readonly #guard: AuthGuard | undefined;
 
   /**
-   * The driver was started over the store, and with its stamps (`kvStamps`). `features` knows the
-   * versions of the other members; without it they are taken to be of this one's. `guard` is that of a
-   * member without a cluster secret.
+   * `driver` must have been started with `store` and `kvStamps(store)`. `features` checks the other
+   * members' versions, and by default assumes that they match this node's. `guard` protects a
+   * member that has no cluster secret.
    */
   constructor(
     driver: Driver<WriteOutcome>,
@@ -76,13 +76,13 @@ export class KvNode implements LocalNode {
     watchBounds: WatchBounds = WATCH_DEFAULTS,
     guard?: AuthGuard,
   ) {
-    invariant(driver.time.follows, "a driver of a key-value store needs its stamps");
+    invariant(driver.time.follows, "the driver of a key-value store must be started with kvStamps");
     this.driver = driver;
     this.store = store;
     this.#guard = guard;
     this.#startedMs = driver.time.clock.nowMs();
     this.#intake = new KvIntake(driver, store, features);
-    const keeper = new MaintenanceProposer({
+    const maintenance = new MaintenanceProposer({
       store,
       time: driver.time,
       clock: driver.time.clock,
@@ -93,12 +93,12 @@ export class KvNode implements LocalNode {
         const level = store.auth.enabled ? AUTH_LEVEL : KV_COMMANDS_LEVEL;
         return features.refusal(level) === undefined;
       },
-      propose: (command, stampMs) => this.#keep(command, stampMs),
+      propose: (command, stampMs) => this.#proposeMaintenance(command, stampMs),
       historyRetentionMs: driver.options.historyRetentionMs,
     });
     driver.ticks.subscribe(
-      () => keeper.tick(),
-      () => keeper.dueMs,
+      () => maintenance.tick(),
+      () => maintenance.dueMs,
     );
     this.#watches = new WatchHub({
       source: store,
@@ -162,7 +162,6 @@ export class KvNode implements LocalNode {
     return judgeHealth({ state, waitsFor, ...condition.facts() });
   }
 
-  /** Whether the cluster has no other member to ask. */
   get isOnlyMember(): boolean {
     return this.driver.isOnlyMember;
   }
@@ -179,7 +178,7 @@ export class KvNode implements LocalNode {
     keys: readonly Uint8Array[],
     options?: ReadRequestOptions,
   ): Promise<readonly (Uint8Array | undefined)[]> {
-    return this.#readInTurn((store) => {
+    return this.#readQueued((store) => {
       for (const key of keys) this.checkKey(key);
       const access = accessOf(store.auth, options?.caller);
       if (access !== undefined) {
@@ -194,14 +193,14 @@ export class KvNode implements LocalNode {
     return this.scanWith(prefix, (key, value) => ({ key, value }), options);
   }
 
-  /** The same with entries as `take` makes them, from views of the state, which it may not keep. */
+  /** Like `scan`, but builds each entry with `take`, which must not retain its arguments. */
   scanWith<Entry>(
     givenPrefix: Uint8Array,
     take: (key: Uint8Array, value: Uint8Array) => Entry,
     options?: ScanRequestOptions,
   ): Promise<Scanned<Entry>> {
     const prefix = shortBound(givenPrefix);
-    return this.#readInTurn((store) => {
+    return this.#readQueued((store) => {
       const access = accessOf(store.auth, options?.caller);
       if (access !== undefined) throwDenial(readDenialOf(access, prefixRange(keyToString(prefix))));
       return scanAll(store, { prefix, take, bytesMax: options?.bytesMax });
@@ -220,8 +219,8 @@ export class KvNode implements LocalNode {
   }
 
   /**
-   * Like `write`, resolving with what `finish` makes of the outcome. What was refused when it was
-   * applied rejects with that refusal, here for all callers.
+   * Like `write`, but resolves with the result of `finish`. Rejects if the state machine refuses
+   * the command when applying it.
    */
   writeWith<T>(
     command: Uint8Array,
@@ -258,10 +257,10 @@ export class KvNode implements LocalNode {
   }
 
   /**
-   * Answers a query (`d_engine.kv.v1.Query`, encoded or not) from a state as fresh as asked. Bytes
-   * of the answer are views of the state.
+   * Runs a query (`d_engine.kv.v1.Query`, encoded or not) at the requested consistency level. Byte
+   * arrays in the result are views into the store.
    *
-   * @throws EngineError `COMPACTED`, `INVALID_REQUEST`, and as `read`
+   * @throws EngineError `COMPACTED`, `INVALID_REQUEST`, or any error of `read`
    */
   query(query: Uint8Array | KvQuery, options?: QueryRequestOptions): Promise<KvQueryResult> {
     let decoded: KvQuery;
@@ -273,7 +272,7 @@ export class KvNode implements LocalNode {
     if (decoded.kind === "range") decoded = shortSpan(decoded);
     const bytesMax = options?.bytesMax ?? queryBytesDefault;
     const { time } = this.driver;
-    return this.#readInTurn((store) => {
+    return this.#readQueued((store) => {
       const access = accessOf(store.auth, options?.caller);
       if (access !== undefined) throwDenial(store.queryDenialOf(decoded, access));
       const answer = store.queryInParts(decoded, bytesMax, time.nowMs());
@@ -282,38 +281,38 @@ export class KvNode implements LocalNode {
   }
 
   /**
-   * Calls `serve` once, when the store is as fresh as asked; resolves with its value. An `eventual`
-   * read is served before this returns.
+   * Calls `serve` once the store satisfies the requested consistency level, and resolves with its
+   * result. An `eventual` read is served before this method returns.
    */
   readWith<T>(serve: (store: KvStateMachine) => T, options?: ReadRequestOptions): Promise<T> {
     return this.driver.read(() => serve(this.store), options);
   }
 
-  /** The same when the event loop has time for it: many that ask at once must not keep it busy. */
-  #readInTurn<T>(
+  /** Like `readWith`, but queued, so that a burst of reads cannot block the event loop. */
+  #readQueued<T>(
     serve: (store: KvStateMachine) => T | LongRead<T>,
     options: ReadRequestOptions | undefined,
   ): Promise<T> {
     return this.driver.readInTurn(() => serve(this.store), options);
   }
 
-  /** Throws `INVALID_REQUEST` for what can not be a key of this store. */
+  /** Throws `INVALID_REQUEST` if the key is empty or too long. */
   checkKey(key: Uint8Array): void {
     const { keyBytesMax } = this.store.limits;
     if (key.length > 0 && key.length <= keyBytesMax) return;
-    const message = `a key has 1 to ${keyBytesMax} bytes (keyBytesMax), got ${key.length}`;
+    const message = `a key must be 1 to ${keyBytesMax} bytes long (keyBytesMax), got ${key.length}`;
     throw new EngineError("INVALID_REQUEST", message);
   }
 
-  /** Compaction can wait for room on the disk, the end of leases can not (rule R10). */
-  #keep(command: UpkeepCommand, stampMs: number): Promise<void> {
-    const bytes = encodeKvWrite(this.#upkeep, command);
+  /** Compaction can wait for free disk space, but lease expiry cannot (rule: disk-full). */
+  #proposeMaintenance(command: MaintenanceCommand, stampMs: number): Promise<void> {
+    const bytes = encodeKvWrite(this.#maintenanceSlab, command);
     if (command.kind === "compact") {
       const { enabled } = this.store.auth;
-      const named = enabled ? withIdentity(this.#upkeep, bytes, LOCAL_IDENTITY) : bytes;
+      const named = enabled ? withIdentity(this.#maintenanceSlab, bytes, LOCAL_IDENTITY) : bytes;
       return this.driver.proposeSystem(named);
     }
-    return this.driver.proposeSystem(appendStamp(this.#upkeep, bytes, stampMs), "upkeep");
+    return this.driver.proposeSystem(appendStamp(this.#maintenanceSlab, bytes, stampMs), "upkeep");
   }
 
   #changeAuth(command: Uint8Array, options: WriteRequestOptions): Promise<unknown> {
@@ -326,7 +325,7 @@ export class KvNode implements LocalNode {
     return this.#propose(proposal, asIs, options);
   }
 
-  /** Throws when the keys of a watch are not (any more) to be read by whoever watches. */
+  /** Throws if the caller may not, or may no longer, read the watched keys. */
   #checkWatcher(spec: WatchSpec, caller: Caller): void {
     const access = accessOf(this.store.auth, caller);
     if (access !== undefined) throwDenial(readDenialOf(access, spanRange(shortSpan(spec))));
@@ -340,7 +339,7 @@ export class KvNode implements LocalNode {
   }
 }
 
-/** An answer of this size fits into every message of ours. */
+/** Default size limit of a query result, which fits into any of our messages. */
 const queryBytesDefault = 2 * 1024 * 1024;
 
 function decodedQuery(bytes: Uint8Array): KvQuery {
@@ -353,7 +352,7 @@ function decodedQuery(bytes: Uint8Array): KvQuery {
   }
 }
 
-/** Proposed while authentication was off, and applied behind the change that enabled it. */
+/** The error for a write that was proposed before authentication was enabled but applied after. */
 function enabledMeanwhile(): EngineError {
   const message = "authentication was enabled during this write; it had no effect";
   return new EngineError("PROPOSE_FAILED", message);

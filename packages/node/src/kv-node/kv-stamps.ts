@@ -1,7 +1,7 @@
 import { stampOf } from "@d-engine/codec";
 import type { StampSource } from "../driver/cluster-time.js";
 
-/** What the driver of a key-value store needs to follow the time of the cluster (rule R15). */
+/** Gives the driver the store's timestamps, from which it derives cluster time. */
 export function kvStamps(store: { readonly lastStampMs: number }): StampSource {
   return {
     stampOf,

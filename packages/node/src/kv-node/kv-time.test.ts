@@ -20,7 +20,7 @@ function deletes(seen: readonly SeenEvent[], key: string): SeenEvent[] {
   return seen.filter((event) => event.deleted && event.key === key);
 }
 
-/** Lets the cluster elect another leader while the present one is cut off. */
+/** Partitions the leader and waits for a new one. Returns the old leader's id. */
 async function deposed(cluster: SnapshotCluster): Promise<NodeId> {
   const { nodeId } = cluster.leader().node.status();
   cluster.network.cut(nodeId);
@@ -29,8 +29,8 @@ async function deposed(cluster: SnapshotCluster): Promise<NodeId> {
   return nodeId;
 }
 
-describe("A key with a time to live", () => {
-  it("goes by one delete event, at one log position on all nodes, in time (T1-T4)", async () => {
+describe("A key with a TTL", () => {
+  it("expires on time with one delete event, at the same log index on all nodes", async () => {
     const cluster = await startCluster();
     const { clock, nodes } = cluster;
     const events = nodes.map(watchEvents);
@@ -52,7 +52,7 @@ describe("A key with a time to live", () => {
     expect(nodes.map(({ store }) => store.stateHash())).toEqual([hash, hash, hash]);
   });
 
-  it("is neither extended for ever nor cut short by leaders that come and go (scenario 64)", async () => {
+  it("expires neither early nor much too late across repeated leader changes", async () => {
     const cluster = await SnapshotCluster.start();
     const { clock } = cluster;
     const calledMs = clock.nowMs();
@@ -68,7 +68,7 @@ describe("A key with a time to live", () => {
       await clock.advanceUntil(() => cluster.leads() !== undefined);
     }
     expect(leaders).toBeGreaterThan(3);
-    // Time goes on while nobody leads; what a new leader loses is the way of the last stamp to it.
+    // Cluster time advances during elections. A new leader loses only the last timestamp's latency.
     await clock.advanceUntil(() => cluster.leader().store.get(utf8("k")) === undefined);
     const livedMs = clock.nowMs() - calledMs;
     expect(livedMs).toBeGreaterThanOrEqual(20_000);
@@ -76,7 +76,7 @@ describe("A key with a time to live", () => {
     expect(await cluster.agreed(10_000)).toBe(true);
   });
 
-  it("lives on over a restart of all nodes, whose time while down does not count", async () => {
+  it("survives a restart of all nodes, and does not count the downtime", async () => {
     const cluster = await SnapshotCluster.start();
     const { clock } = cluster;
     await resolved(clock, cluster.leader().node.write(putFor("k", "v", 10_000)));
@@ -90,12 +90,12 @@ describe("A key with a time to live", () => {
     expect(text(cluster.leader().store.get(utf8("k")))).toBe("v");
     const gone = () => cluster.leader().store.get(utf8("k")) === undefined;
     expect(await clock.advanceUntil(gone, 20_000)).toBe(true);
-    // Of ten seconds between three and four were left, as the time is written every half second.
+    // About six of the ten seconds remain, since the time is logged every half second.
     expect(clock.nowMs() - restartedMs).toBeGreaterThan(5_500);
     expect(clock.nowMs() - restartedMs).toBeLessThan(8_000);
   });
 
-  it("is in a snapshot with its deadline, and goes at a node that was sent that (scenario 64)", async () => {
+  it("keeps its deadline in a snapshot and expires on the node that installs it", async () => {
     const cluster = await SnapshotCluster.start();
     const { clock } = cluster;
     const calledMs = clock.nowMs();
@@ -108,7 +108,7 @@ describe("A key with a time to live", () => {
     expect(node.driver.metrics().snapshotsInstalled).toBe(1);
     expect(text(store.get(utf8("k")))).toBe("v");
     expect(node.driver.time.newestStampMs).toBeGreaterThan(0);
-    // The node that was sent the snapshot is made to lead, and ends the lease in time.
+    // Make the node that installed the snapshot the leader. It must expire the lease on time.
     const { nodeId } = cluster.leader().node.status();
     await resolved(clock, cluster.node(nodeId).node.driver.transferLeadership(behind));
     expect(await clock.advanceUntil(() => store.get(utf8("k")) === undefined, 20_000)).toBe(true);
@@ -117,7 +117,7 @@ describe("A key with a time to live", () => {
     expect(await cluster.agreed()).toBe(true);
   });
 
-  it("never sees the wall clock (scenario 41)", async () => {
+  it("is unaffected by wall-clock jumps", async () => {
     const leader = await startLeader();
     const { clock, node, store } = leader;
     await resolved(clock, node.write(putFor("k", "v", 3_000)));
@@ -129,7 +129,7 @@ describe("A key with a time to live", () => {
     expect(store.get(utf8("k"))).toBeUndefined();
   });
 
-  it("goes after a pause of the leader that outlasted it, once that may speak again", async () => {
+  it("expires once the leader resumes from a pause longer than the TTL", async () => {
     const leader = await startLeader();
     const { clock, node, store } = leader;
     await resolved(clock, node.write(putFor("k", "v", 3_000)));
@@ -139,7 +139,7 @@ describe("A key with a time to live", () => {
     expect(store.get(utf8("k"))).toBeUndefined();
   });
 
-  it("loses its deadline to a plain put, also one in the way of the expiry (scenario 66)", async () => {
+  it("loses its TTL when overwritten by a plain put, even just before expiry", async () => {
     const { clock, node, store } = await startLeader();
     await resolved(clock, node.write(putFor("k", "1", 2_000)));
     await clock.advance(1_900);
@@ -151,7 +151,7 @@ describe("A key with a time to live", () => {
 });
 
 describe("A lease", () => {
-  it("lives as long as it is kept alive, whoever leads meanwhile", async () => {
+  it("stays alive across leader changes as long as it is renewed", async () => {
     const cluster = await SnapshotCluster.start();
     const { clock } = cluster;
     await resolved(clock, cluster.leader().node.write(grant(7, 4_000)));
@@ -169,13 +169,13 @@ describe("A lease", () => {
     const late = follow(cluster.leader().node.write(keepAlive(7)));
     await clock.advanceUntil(() => late().kind !== "pending");
     expect(told(late())).toBe("LEASE_NOT_FOUND rejected");
-    // T5: it never comes back.
+    // An expired lease never comes back.
     await clock.advance(10_000);
     expect(await cluster.agreed()).toBe(true);
     expect(cluster.leader().store.get(utf8("lock"))).toBeUndefined();
   });
 
-  it("that was renewed outlives the expiry of a leader that was deposed (scenario 65)", async () => {
+  it("survives a deposed leader's expire command if it was renewed", async () => {
     const cluster = await SnapshotCluster.start();
     const { clock } = cluster;
     const old = cluster.leader();
@@ -190,7 +190,7 @@ describe("A lease", () => {
     expect(tail).toContainEqual(
       expect.objectContaining({ kind: "expire", leases: [expect.objectContaining({ id: 7 })] }),
     );
-    // Another takes over, and hears of the client before it comes to look at deadlines.
+    // A new leader takes over and receives the renewal before it checks deadlines.
     const others = ids.filter((id) => id !== nodeId).map((id) => cluster.node(id));
     const fresh = () => others.find(({ node }) => node.status().leaderReady);
     await clock.advanceUntil(() => fresh() !== undefined);
@@ -204,7 +204,7 @@ describe("A lease", () => {
     expect(await cluster.agreed()).toBe(true);
   });
 
-  it("is kept alive, and ended, while the disk is full (R10)", async () => {
+  it("can be renewed and can expire while the disk is full", async () => {
     const { clock, node, store, storage } = await startLeader();
     await resolved(clock, node.write(grant(1, 3_000)));
     await resolved(clock, node.write(grant(2, 3_000)));
@@ -225,7 +225,7 @@ describe("A lease", () => {
     );
   });
 
-  it("is ended though the queue of writes is full (R10)", async () => {
+  it("expires even while the write queue is full", async () => {
     const { clock, node, store } = await startLeader({ options: { pendingProposalsMax: 1 } });
     await resolved(clock, node.write(grant(1, 2_000)));
     for (let at = 0; at < 600; at += 1) {
@@ -236,8 +236,8 @@ describe("A lease", () => {
   });
 });
 
-describe("Many times to live that end at once (scenario 70)", () => {
-  it("end within a second, in bounded commands, and leave the loop to others", async () => {
+describe("Many TTLs that expire together", () => {
+  it("expires them within a second in size-limited commands, without blocking the event loop", async () => {
     const leader = await startLeader();
     const { clock, node, store } = leader;
     const events = watchEvents(leader);

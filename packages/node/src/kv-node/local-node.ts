@@ -26,74 +26,73 @@ import type { NodeAuth } from "./node-auth.js";
 
 export type { WriteOutcome } from "@d-engine/kv";
 
-/** What one node knows about itself at this moment. */
+/** A node's current view of itself. */
 export interface LocalNodeStatus {
   readonly nodeId: NodeId;
   readonly clusterId: string;
   readonly role: RoleKind;
   readonly term: Term;
   readonly leaderId: NodeId | undefined;
-  /** A leader whose noop is committed and applied: it can serve. */
+  /** Whether this node is the leader and has applied its no-op entry, so that it can serve. */
   readonly leaderReady: boolean;
   readonly commitIndex: LogIndex;
   readonly lastApplied: LogIndex;
   readonly lastLogIndex: LogIndex;
-  /** The one in effect, which may not be committed yet. */
+  /** The configuration in effect, which may not be committed yet. */
   readonly configuration: MembershipConfiguration;
-  /** The entry that made the newest committed configuration; 0 for the first members. */
+  /** Log index of the latest committed configuration, or 0 for the initial members. */
   readonly configurationVersion: LogIndex;
   /** Store revision of the applied state. */
   readonly revision: number;
   readonly logBytes: number;
   readonly keys: number;
-  /** Of the newest snapshot; 0 without one. */
+  /** Size of the latest snapshot, or 0 if there is none. */
   readonly snapshotBytes: number;
   readonly leases: number;
   readonly watches: number;
-  /** Since the start. */
   readonly uptimeMs: number;
-  /** Of a leader: how far the others are. */
+  /** Replication progress of the other members. Only the leader has it. */
   readonly peers: readonly Pick<PeerStatus, "id" | "matchIndex" | "silentMs">[];
-  /** Whether clients need a user. @defaultValue false */
+  /** Whether clients must authenticate. @defaultValue false */
   readonly authEnabled?: boolean;
-  /** Whether the cluster has several members and this node has no cluster secret. @defaultValue false */
+  /** Whether this node of a multi-node cluster has no cluster secret. @defaultValue false */
   readonly lacksClusterSecret?: boolean;
 }
 
 export interface WriteRequestOptions extends DeadlineOptions {
-  /** @defaultValue the program that the node runs in */
+  /** @defaultValue the embedding program */
   readonly caller?: Caller | undefined;
 }
 
 export interface WatchRequestOptions {
-  /** As in `WriteRequestOptions`. */
+  /** @defaultValue the embedding program */
   readonly caller?: Caller | undefined;
   /** Aborting ends the watch with the signal's reason. */
   readonly signal?: CancelSignal | undefined;
 }
 
 export interface ReadRequestOptions extends DriverReadOptions {
-  /** As in `WriteRequestOptions`. */
+  /** @defaultValue the embedding program */
   readonly caller?: Caller | undefined;
 }
 
 export interface QueryRequestOptions extends ReadRequestOptions {
-  /** About as many bytes of entries are answered at most, but at least one entry. */
+  /** Approximate size limit for the returned entries. At least one entry is always returned. */
   readonly bytesMax?: number | undefined;
 }
 
 export interface ScanRequestOptions extends ReadRequestOptions {
-  /** A larger answer is refused with `INVALID_REQUEST` before it is built; no bound without it. */
+  /** Size limit. A larger result is rejected with `INVALID_REQUEST`. Unlimited by default. */
   readonly bytesMax?: number | undefined;
 }
 
-/** The members as a node has applied them, and the way to change them. */
+/** Reads and changes the membership that a node has applied. */
 export interface LocalMembership {
-  /** Committed; the version is the index of its entry. */
+  /** The committed configuration. Its version is the index of its log entry. */
   readonly configuration: MembershipConfiguration;
-  /** Calls back with each later one, in order; the returned function ends that. */
+  /** Calls `listener` with each new configuration, in order. Returns an unsubscribe function. */
   subscribe(listener: MembershipListener): () => void;
-  /** As `Driver.changeMembership`. */
+  /** See `Driver.changeMembership`. */
   change(
     change: MembershipChange,
     options?: MembershipChangeOptions,
@@ -101,22 +100,21 @@ export interface LocalMembership {
 }
 
 /**
- * The operations that one node serves by itself, without forwarding: what the gRPC services and
- * the embedded client both stand on. Everything rejects with `EngineError`; on a node that does
- * not lead writes reject with `NOT_LEADER` and a hint.
+ * The operations that a node serves without forwarding, used by both the gRPC services and the
+ * embedded client. All failures are `EngineError`s. On a non-leader, writes reject with
+ * `NOT_LEADER` and a leader hint.
  */
 export interface LocalNode {
   status(): LocalNodeStatus;
-  /** Whether it can do its work, as every port tells it; also of a node that has ended. */
+  /** The health that every endpoint reports. Also works after the node has stopped. */
   health(): Health;
   readonly identity: NodeIdentity;
   readonly membership: LocalMembership;
   readonly auth: NodeAuth;
-  /** Address and id of the leader, as far as known here. */
   leaderHint(): LeaderHint | undefined;
-  /** Checks, appends and applies one encoded `WriteCommand`; the bytes are owned by the node. */
+  /** Validates, appends and applies an encoded `WriteCommand`, taking ownership of its bytes. */
   write(command: Uint8Array, options?: WriteRequestOptions): Promise<WriteOutcome>;
-  /** One consistent view. Results are views of the state: copy before handing them to users. */
+  /** Reads keys at one revision. The values are views into the store, so copy them for users. */
   read(
     keys: readonly Uint8Array[],
     options?: ReadRequestOptions,
@@ -126,15 +124,14 @@ export interface LocalNode {
     options?: ScanRequestOptions,
   ): Promise<{ readonly entries: readonly KeyValue[]; readonly revision: number }>;
   /**
-   * Answers one query, encoded or not: ranges, also of the past, and leases. A range is cut off
-   * (`more`) where the answer would become too large. Rejects with `COMPACTED` for a revision that is
-   * no longer kept.
+   * Runs a range or lease query, encoded or not. A range that is too large is truncated and sets
+   * `more`. Rejects with `COMPACTED` if the requested revision has been compacted.
    */
   query(query: Uint8Array | KvQuery, options?: QueryRequestOptions): Promise<KvQueryResult>;
   /**
-   * Watches what this node applies, on every role.
+   * Watches the changes that this node applies, in any role.
    *
-   * @throws EngineError at once: `INVALID_REQUEST`, `COMPACTED`, `RATE_LIMITED`, `CLOSED`
+   * @throws EngineError synchronously: `INVALID_REQUEST`, `COMPACTED`, `RATE_LIMITED`, `CLOSED`
    */
   watch(spec: WatchSpec, options?: WatchRequestOptions): LocalWatch;
 }

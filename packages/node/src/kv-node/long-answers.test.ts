@@ -5,7 +5,6 @@ import { grant } from "../driver/testing/kv-commands.js";
 import { follow, resolved, told } from "../driver/testing/outcome.js";
 import { startLeader } from "../driver/testing/start-kv-node.js";
 
-/** A leader with so many keys below `k/`. */
 async function startWith(keys: number) {
   const running = await startLeader();
   const { clock, node } = running;
@@ -17,7 +16,7 @@ async function startWith(keys: number) {
 }
 
 describe("KvNode.scan", () => {
-  it("reads many keys over several turns, all as they were when it began", async () => {
+  it("reads a consistent view of many keys across several event-loop iterations", async () => {
     const { clock, node } = await startWith(14_000);
     const take = (key: Uint8Array, value: Uint8Array) => {
       clock.stall(0.01);
@@ -34,7 +33,7 @@ describe("KvNode.scan", () => {
     expect(seen).toBe(revision);
   });
 
-  it("stops when its answer becomes larger than allowed, and reads no more", async () => {
+  it("stops reading as soon as the result exceeds the size limit", async () => {
     const { clock, node } = await startWith(7_000);
     const before = workDone();
     const scan = follow(node.scan(utf8("k/"), { bytesMax: 20_000, consistency: "eventual" }));
@@ -46,7 +45,7 @@ describe("KvNode.scan", () => {
 });
 
 describe("KvNode.query", () => {
-  it("lists thousands of leases in parts, without those of single puts", async () => {
+  it("lists thousands of leases in slices, excluding the implicit leases of TTL puts", async () => {
     const { clock, node } = await startLeader();
     const ids = Array.from({ length: 5_000 }, (_, at) => at + 1);
     await resolved(clock, Promise.all(ids.map((id) => node.write(grant(id, 60_000)))));

@@ -2,10 +2,10 @@ import type { KvStateMachine } from "@d-engine/kv";
 import { LongRead } from "../driver/reads/pending-read.js";
 import { AnswerBytes } from "./answer-bytes.js";
 
-/** Keys that are read in one part: about a millisecond of work. */
+/** Number of keys read per slice, which takes about a millisecond. */
 const PART = 1_000;
 
-/** The keys below a prefix, all from one revision. */
+/** The entries under a prefix, all at the same revision. */
 export interface Scanned<Entry> {
   readonly entries: readonly Entry[];
   readonly revision: number;
@@ -13,17 +13,17 @@ export interface Scanned<Entry> {
 
 export interface ScanParts<Entry> {
   readonly prefix: Uint8Array;
-  /** Makes an entry of the answer; key and value are views of the state. */
+  /** Builds a result entry. `key` and `value` are views into the store. */
   readonly take: (key: Uint8Array, value: Uint8Array) => Entry;
-  /** The answer may have about so many bytes; no bound without it. */
+  /** Approximate size limit of the result. Unlimited by default. */
   readonly bytesMax?: number | undefined;
 }
 
 /**
- * Reads all keys below a prefix: at once if they are few, otherwise in parts, from a view of the state
- * as it is now.
+ * Reads all keys under a prefix. A few keys are read immediately, and many in slices from a frozen
+ * view of the current state.
  *
- * @throws EngineError `INVALID_REQUEST` when the answer would be larger than allowed, before it is built
+ * @throws EngineError `INVALID_REQUEST` as soon as the result would exceed `bytesMax`
  */
 export function scanAll<Entry>(
   store: KvStateMachine,
@@ -31,7 +31,7 @@ export function scanAll<Entry>(
 ): Scanned<Entry> | LongRead<Scanned<Entry>> {
   const size = new AnswerBytes(bytesMax, "scan a longer prefix");
   const entries: Entry[] = [];
-  /** Takes the next part over; where to go on, unless that was the last. */
+  /** Reads the next slice. Returns the key to continue after, or `undefined` at the end. */
   const add = (source: Pick<KvStateMachine, "scanPrefix">, after?: Uint8Array) => {
     const part = source.scanPrefix(prefix, PART, after);
     for (const { key, value } of part.entries) {

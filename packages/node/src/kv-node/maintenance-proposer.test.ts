@@ -5,7 +5,7 @@ import { Counters } from "../driver/metrics/metrics.js";
 import { VirtualClock } from "../driver/testing/virtual-clock.js";
 import { MaintenanceProposer } from "./maintenance-proposer.js";
 import { LeaseBook } from "./testing/lease-book.js";
-import type { UpkeepCommand } from "./timed-store.js";
+import type { MaintenanceCommand } from "./timed-store.js";
 
 const tickMs = 10;
 
@@ -14,7 +14,7 @@ interface Options {
   readonly historyRetentionMs?: number;
 }
 
-/** A keeper over a lease book, whose log takes `commitMs` for each command. */
+/** A `MaintenanceProposer` with a fake store, and a log that takes `commitMs` per command. */
 class Bench {
   readonly clock = new VirtualClock();
   readonly store = new LeaseBook();
@@ -23,20 +23,20 @@ class Bench {
     lastStampMs: 0,
     stampOf: (command) => command[0],
   });
-  readonly proposed: UpkeepCommand[] = [];
+  readonly proposed: MaintenanceCommand[] = [];
   readonly stamps: number[] = [];
   term: Term | undefined = 1 as Term;
   allowed = true;
-  /** Why the log takes nothing, and whether it may have taken it all the same. */
+  /** The error that proposals fail with, and whether they are applied anyway. */
   fault: { readonly error: EngineError; readonly applied: boolean } | undefined;
-  underWay = 0;
-  underWayMax = 0;
-  readonly keeper: MaintenanceProposer;
+  inFlight = 0;
+  inFlightMax = 0;
+  readonly proposer: MaintenanceProposer;
   readonly #commitMs: number;
 
   constructor({ commitMs = 5, historyRetentionMs = 0 }: Options = {}) {
     this.#commitMs = commitMs;
-    this.keeper = new MaintenanceProposer({
+    this.proposer = new MaintenanceProposer({
       store: this.store,
       time: this.time,
       clock: this.clock,
@@ -50,7 +50,7 @@ class Bench {
 
   async run(forMs: number): Promise<void> {
     for (let passed = 0; passed < forMs; passed += tickMs) {
-      this.keeper.tick();
+      this.proposer.tick();
       await this.clock.advance(tickMs);
     }
   }
@@ -59,7 +59,7 @@ class Bench {
     return this.proposed.map(({ kind }) => kind);
   }
 
-  #propose(command: UpkeepCommand, stampMs: number): Promise<void> {
+  #propose(command: MaintenanceCommand, stampMs: number): Promise<void> {
     const { fault } = this;
     this.proposed.push(command);
     this.stamps.push(stampMs);
@@ -74,11 +74,11 @@ class Bench {
       >[0][number];
       this.time.received([entry], true);
     }
-    this.underWay += 1;
-    this.underWayMax = Math.max(this.underWayMax, this.underWay);
+    this.inFlight += 1;
+    this.inFlightMax = Math.max(this.inFlightMax, this.inFlight);
     return new Promise((resolve) => {
       this.clock.setTimer(this.#commitMs, () => {
-        this.underWay -= 1;
+        this.inFlight -= 1;
         this.store.apply(command);
         resolve();
       });
@@ -86,8 +86,8 @@ class Bench {
   }
 }
 
-describe("MaintenanceProposer, expiry", () => {
-  it("ends a lease when its deadline has come, never early, and soon (T1, T2)", async () => {
+describe("MaintenanceProposer: lease expiry", () => {
+  it("expires a lease soon after its deadline and never before", async () => {
     const bench = new Bench();
     bench.store.grant(7, 1_000);
     let endedAtMs = 0;
@@ -102,28 +102,28 @@ describe("MaintenanceProposer, expiry", () => {
     expect(bench.stamps[expire]).toBeGreaterThanOrEqual(1_000);
   });
 
-  it("ends thousands at once in bounded commands, few of them under way (scenario 70)", async () => {
+  it("expires thousands of leases in size-limited commands, with few in flight", async () => {
     const bench = new Bench({ commitMs: 5 });
     const leases = 20_000;
     for (let id = 1; id <= leases; id += 1) bench.store.grant(id, 1);
-    // Five round trips, and no waiting for a tick in between.
+    // Enough for five round trips, provided that none waits for a tick.
     await bench.run(30);
     expect(bench.store.ended).toHaveLength(leases);
     expect(new Set(bench.store.ended).size).toBe(leases);
-    expect(bench.underWayMax).toBe(16);
+    expect(bench.inFlightMax).toBe(16);
     expect(bench.counters.expiries).toBe(Math.ceil(leases / 256));
     const sizes = bench.proposed.map((command) =>
       command.kind === "expire" ? command.leases.length : 0,
     );
     expect(Math.max(...sizes)).toBe(256);
-    // Each lease was named once: what is under way is not proposed again.
+    // Each lease appears once, because leases in flight are not proposed again.
     expect(sizes.reduce((sum, size) => sum + size)).toBe(leases);
   });
 
-  it("leaves a lease alone that was renewed while its end was under way (scenario 65)", async () => {
+  it("keeps a lease that was renewed while its expire command was in flight", async () => {
     const bench = new Bench({ commitMs: 30 });
     bench.store.grant(1, 1);
-    bench.keeper.tick();
+    bench.proposer.tick();
     await bench.clock.advance(10);
     bench.store.grant(1, 10_000);
     await bench.run(100);
@@ -134,9 +134,13 @@ describe("MaintenanceProposer, expiry", () => {
 
   it.each([
     { name: "refused", error: new EngineError("RATE_LIMITED", "full"), applied: false },
-    { name: "of unknown outcome", error: new EngineError("OUTCOME_UNKNOWN", "?"), applied: true },
+    {
+      name: "reported with an unknown outcome",
+      error: new EngineError("OUTCOME_UNKNOWN", "?"),
+      applied: true,
+    },
     { name: "lost", error: new EngineError("OUTCOME_UNKNOWN", "?"), applied: false },
-  ])("tries again by and by what was $name", async ({ error, applied }) => {
+  ])("retries with a delay after a proposal was $name", async ({ error, applied }) => {
     const bench = new Bench();
     bench.store.grant(1, 1);
     bench.fault = { error, applied };
@@ -152,7 +156,7 @@ describe("MaintenanceProposer, expiry", () => {
     expect(bench.store.ended).toEqual([1]);
   });
 
-  it("does nothing while the node does not lead, and begins anew in a new term", async () => {
+  it("does nothing on a non-leader and starts over in a new term", async () => {
     const bench = new Bench({ commitMs: 1_000_000 });
     bench.term = undefined;
     bench.store.grant(1, 1);
@@ -161,7 +165,7 @@ describe("MaintenanceProposer, expiry", () => {
     bench.term = 2 as Term;
     await bench.run(100);
     expect(bench.kinds()).toEqual(["expire"]);
-    // What was under way in term 2 may never be heard of.
+    // The proposal from term 2 may never settle.
     bench.term = undefined;
     await bench.run(20);
     bench.term = 4 as Term;
@@ -170,8 +174,8 @@ describe("MaintenanceProposer, expiry", () => {
   });
 });
 
-describe("MaintenanceProposer, a leader of the past", () => {
-  it("proposes no more when what it had under way ends", async () => {
+describe("MaintenanceProposer: deposed leader", () => {
+  it("stops proposing when its in-flight commands complete", async () => {
     const bench = new Bench({ commitMs: 25 });
     for (let id = 1; id <= 5_000; id += 1) bench.store.grant(id, 1);
     await bench.run(10);
@@ -183,8 +187,8 @@ describe("MaintenanceProposer, a leader of the past", () => {
   });
 });
 
-describe("MaintenanceProposer, time", () => {
-  it("writes the time at least every second while there are leases, and only then (R15)", async () => {
+describe("MaintenanceProposer: time entries", () => {
+  it("logs the time at least once per second, but only while leases exist", async () => {
     const bench = new Bench();
     await bench.run(3_000);
     expect(bench.proposed).toEqual([]);
@@ -197,7 +201,7 @@ describe("MaintenanceProposer, time", () => {
     expect(bench.counters.timeEntries).toBe(bench.proposed.length);
   });
 
-  it("has at most one of them under way", async () => {
+  it("keeps at most one time entry in flight", async () => {
     const bench = new Bench({ commitMs: 10_000 });
     bench.store.grant(1, 1_000_000);
     await bench.run(5_000);
@@ -205,8 +209,8 @@ describe("MaintenanceProposer, time", () => {
   });
 });
 
-describe("MaintenanceProposer, compaction", () => {
-  it("gives up what the store has too much of", async () => {
+describe("MaintenanceProposer: compaction", () => {
+  it("compacts when the store has too much history", async () => {
     const bench = new Bench();
     bench.store.wantsCompaction = 40;
     await bench.run(100);
@@ -214,19 +218,19 @@ describe("MaintenanceProposer, compaction", () => {
     expect(bench.counters.compactions).toBe(1);
   });
 
-  it("gives up history as old as the retention, not sooner, and not much later (R16)", async () => {
+  it("compacts history soon after the retention period and never before", async () => {
     const bench = new Bench({ historyRetentionMs: 1_600 });
     for (let second = 1; second <= 4; second += 1) {
       bench.store.revision = second * 10;
       await bench.run(1_000);
     }
-    // Revision 10 was seen 4 s ago, 20 for 3 s, 30 for 2 s, 40 for 1 s.
+    // Revisions 10, 20, 30 and 40 were first seen 4, 3, 2 and 1 s ago.
     expect(bench.store.oldestRevision).toBe(30);
     await bench.run(800);
     expect(bench.store.oldestRevision).toBe(40);
   });
 
-  it("knows ages from before it led, and leaves the store alone while members are behind (R14)", async () => {
+  it("tracks ages as a follower, and does not compact while members run an older version", async () => {
     const bench = new Bench({ historyRetentionMs: 1_000 });
     bench.term = undefined;
     bench.store.revision = 10;
@@ -240,7 +244,7 @@ describe("MaintenanceProposer, compaction", () => {
     expect(bench.proposed).toEqual([{ kind: "compact", revision: 10 }]);
   });
 
-  it("keeps history for ever with a retention of 0", async () => {
+  it("keeps history forever if the retention is 0", async () => {
     const bench = new Bench({ historyRetentionMs: 0 });
     bench.store.revision = 10;
     await bench.run(10_000);

@@ -3,61 +3,62 @@ import type { ClusterTime } from "../driver/cluster-time.js";
 import type { Counters } from "../driver/metrics/metrics.js";
 import { HistoryAge } from "./history-age.js";
 import { StoreMaintenance } from "./store-maintenance.js";
-import type { ProposeUpkeep, TimedStore, UpkeepCommand } from "./timed-store.js";
+import type { MaintenanceCommand, ProposeMaintenance, TimedStore } from "./timed-store.js";
 
-export interface KvKeeperSetup {
+export interface MaintenanceProposerSetup {
   readonly store: TimedStore;
   readonly time: ClusterTime;
   readonly clock: Clock;
   readonly counters: Counters;
-  /** The term in which this node leads with its noop applied; `undefined` while it does not. */
+  /** Returns the current term if this node is the leader and has applied its no-op entry. */
   readonly leadsIn: () => Term | undefined;
-  /** Whether history may be compacted, for which every member must know that command (rule R14). */
+  /** Whether history may be compacted, which requires every member to support the command. */
   readonly allowed: () => boolean;
-  readonly propose: ProposeUpkeep;
-  /** How long history is kept, in milliseconds; 0: as long as the store wants. */
+  readonly propose: ProposeMaintenance;
+  /** How long to keep history. With 0, only the store's size limits apply. */
   readonly historyRetentionMs: number;
 }
 
 /**
- * Keeps the store while this node leads: ends what is due, writes the time while there are leases,
- * and gives up old history. It does nothing that a leader which was deposed could do harm with:
- * expiry names deadlines, a compaction is the promise of a revision, and time never goes back.
+ * Maintains the store while this node is the leader: expires due leases, logs the time while leases
+ * exist, and compacts old history. These commands are harmless even from a deposed leader, because
+ * expiry names deadlines, compaction names a revision, and time never goes back.
  */
 export class MaintenanceProposer {
-  readonly #setup: KvKeeperSetup;
+  readonly #setup: MaintenanceProposerSetup;
   readonly #age: HistoryAge;
   #term: Term | undefined;
-  #upkeep: StoreMaintenance | undefined;
+  #maintenance: StoreMaintenance | undefined;
 
-  constructor(setup: KvKeeperSetup) {
+  constructor(setup: MaintenanceProposerSetup) {
     this.#setup = setup;
     this.#age = new HistoryAge(setup.clock, setup.historyRetentionMs);
   }
 
-  /** Time has passed. Called on every node, so that one that begins to lead knows ages already. */
+  /** Runs on every node, so that a new leader already knows the age of revisions. */
   tick(): void {
     const { store, leadsIn } = this.#setup;
     this.#age.see(store.revision);
     const term = leadsIn();
     if (term !== this.#term) this.#begin(term);
-    this.#upkeep?.tick();
+    this.#maintenance?.tick();
   }
 
-  /** When `tick` should be called, on the clock, if that cannot wait. */
+  /** Clock time at which the next urgent `tick` is due. */
   get dueMs(): number {
-    return this.#upkeep?.dueMs ?? Number.POSITIVE_INFINITY;
+    return this.#maintenance?.dueMs ?? Number.POSITIVE_INFINITY;
   }
 
   #begin(term: Term | undefined): void {
     this.#term = term;
-    this.#upkeep?.end();
-    const propose = (command: UpkeepCommand, stampMs: number) => this.#propose(command, stampMs);
+    this.#maintenance?.end();
+    const propose = (command: MaintenanceCommand, stampMs: number) =>
+      this.#propose(command, stampMs);
     const parts = { ...this.#setup, age: this.#age, propose };
-    this.#upkeep = term === undefined ? undefined : new StoreMaintenance(parts);
+    this.#maintenance = term === undefined ? undefined : new StoreMaintenance(parts);
   }
 
-  async #propose(command: UpkeepCommand, stampMs: number): Promise<void> {
+  async #propose(command: MaintenanceCommand, stampMs: number): Promise<void> {
     const { counters, propose } = this.#setup;
     try {
       await propose(command, stampMs);

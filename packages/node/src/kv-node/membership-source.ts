@@ -3,7 +3,7 @@ import type { ChangeSource } from "@d-engine/client/internal";
 import type { MembershipConfiguration, NodeId } from "@d-engine/core";
 import type { Driver } from "../driver/driver.js";
 
-/** The members as `driver` applies them, until it ends. */
+/** Reports the membership that `driver` applies, until the driver stops. */
 export function membershipSource<Result>(driver: Driver<Result>): ChangeSource<MembershipSnapshot> {
   return {
     get current() {
@@ -26,7 +26,7 @@ export function membershipSource<Result>(driver: Driver<Result>): ChangeSource<M
   };
 }
 
-/** What clients are told of a configuration. */
+/** Converts a configuration to the form that clients see. */
 export function membershipSnapshotOf({
   logId,
   members,

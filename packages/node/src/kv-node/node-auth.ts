@@ -4,29 +4,28 @@ import type { DeadlineOptions } from "../driver/request-options.js";
 import { accessOf, type Caller, throwDenial } from "./caller.js";
 
 export interface AuthOptions extends DeadlineOptions {
-  /** `undefined`: the program that the node runs in. */
+  /** @defaultValue the embedding program */
   readonly caller?: Caller | undefined;
 }
 
-/** Who may do what on one node, and the way to change it. */
+/** Checks and changes access control on a node. */
 export interface NodeAuth {
-  /** As it is applied here. */
+  /** The users and roles that this node has applied. */
   readonly state: AuthState;
-  /** @throws EngineError `UNAUTHENTICATED`, `PERMISSION_DENIED` unless the caller may do everything */
+  /** @throws EngineError `UNAUTHENTICATED` or `PERMISSION_DENIED` unless the caller is root */
   checkRoot(caller: Caller | undefined, what: string): void;
-  /** @throws EngineError `UNAUTHENTICATED` unless the caller is a user, where those are asked for */
+  /** @throws EngineError `UNAUTHENTICATED` if a user is required and the caller is not one */
   checkUser(caller: Caller | undefined): void;
-  /** Resolves with the state when the change is applied here. Rejects as a write does. */
+  /** Resolves with the new state once the change is applied on this node. Rejects like a write. */
   change(command: AuthCommand, options?: AuthOptions): Promise<AuthState>;
 }
 
 export interface StoreAuthSetup {
   readonly store: KvStateMachine;
-  /** Proposes an encoded change; rejects with what it was refused for. */
+  /** Proposes an encoded change, and rejects if the change is refused. */
   readonly propose: (command: Uint8Array, options: AuthOptions) => Promise<unknown>;
 }
 
-/** As the key-value store has it. */
 export class StoreAuth implements NodeAuth {
   readonly #setup: StoreAuthSetup;
   readonly #commands = new Slab();

@@ -3,33 +3,33 @@ import type { Clock } from "@d-engine/core";
 import type { ClusterTime } from "../driver/cluster-time.js";
 import { Expiry } from "./expiry.js";
 import type { HistoryAge } from "./history-age.js";
-import type { ProposeUpkeep, TimedStore, UpkeepCommand } from "./timed-store.js";
+import type { MaintenanceCommand, ProposeMaintenance, TimedStore } from "./timed-store.js";
 
-/** A new leader loses no more of the time than passed since the last stamp: half of rule R15's. */
+/** Interval of time entries, which limits how much cluster time a leader change can lose. */
 const timeEntryEveryMs = 500;
-/** What was refused is not proposed again at once: the reason, a full disk perhaps, will last. */
-const pauseMs = 100;
+/** Delay after a failed proposal, since the cause, such as a full disk, tends to persist. */
+const retryDelayMs = 100;
 
-export interface KvUpkeepSetup {
+export interface StoreMaintenanceSetup {
   readonly store: TimedStore;
   readonly time: ClusterTime;
   readonly clock: Clock;
   readonly age: HistoryAge;
   readonly allowed: () => boolean;
-  readonly propose: ProposeUpkeep;
+  readonly propose: ProposeMaintenance;
 }
 
-/** What a leader does for the store in one term. Whatever fails is tried again by a later tick. */
+/** A leader's store maintenance for one term. A later tick retries anything that fails. */
 export class StoreMaintenance {
-  readonly #setup: KvUpkeepSetup;
+  readonly #setup: StoreMaintenanceSetup;
   readonly #expiry: Expiry;
-  /** What is under way besides expiry, at most one of each kind. */
-  readonly #underWay = new Set<UpkeepCommand["kind"]>();
+  /** The kinds of command in flight, other than expiry. Each kind has at most one. */
+  readonly #inFlight = new Set<MaintenanceCommand["kind"]>();
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(setup: KvUpkeepSetup) {
+  constructor(setup: StoreMaintenanceSetup) {
     this.#setup = setup;
-    const propose: ProposeUpkeep = (command, stampMs) => this.#propose(command, stampMs);
+    const propose: ProposeMaintenance = (command, stampMs) => this.#propose(command, stampMs);
     this.#expiry = new Expiry(setup.store, setup.time, propose);
   }
 
@@ -40,7 +40,7 @@ export class StoreMaintenance {
     this.#compact();
   }
 
-  /** When a lease ends; what else there is to do can wait. */
+  /** Clock time of the next lease expiry. Other maintenance is not urgent. */
   get dueMs(): number {
     const { store, time, clock } = this.#setup;
     const { nextDeadlineMs } = store;
@@ -62,28 +62,28 @@ export class StoreMaintenance {
   #compact(): void {
     const { store, age, time, allowed } = this.#setup;
     const revision = Math.max(store.compactionDue() ?? 0, age.retired);
-    // Leases need no such look: there are none before everybody knows them.
+    // Only compaction checks the feature level: leases cannot exist until all members support them.
     if (revision <= store.oldestRevision || !allowed()) return;
     const command: CompactCommand = { kind: "compact", revision };
     this.#start(command, time.nowMs());
   }
 
-  #start(command: UpkeepCommand, stampMs: number): void {
+  #start(command: MaintenanceCommand, stampMs: number): void {
     const { kind } = command;
-    if (this.#underWay.has(kind)) return;
-    this.#underWay.add(kind);
+    if (this.#inFlight.has(kind)) return;
+    this.#inFlight.add(kind);
     const done = (): void => {
-      this.#underWay.delete(kind);
+      this.#inFlight.delete(kind);
     };
     this.#propose(command, stampMs).then(done, done);
   }
 
-  async #propose(command: UpkeepCommand, stampMs: number): Promise<void> {
+  async #propose(command: MaintenanceCommand, stampMs: number): Promise<void> {
     const { clock, propose } = this.#setup;
     try {
       await propose(command, stampMs);
     } catch (error) {
-      this.#pausedUntilMs = clock.nowMs() + pauseMs;
+      this.#pausedUntilMs = clock.nowMs() + retryDelayMs;
       throw error;
     }
   }

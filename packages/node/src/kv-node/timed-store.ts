@@ -1,27 +1,26 @@
 import type { CompactCommand, ExpireCommand, LeaseDeadline, TimeCommand } from "@d-engine/codec";
 
-/** What the upkeep of a key-value store asks of it. */
+/** The part of the key-value store that maintenance needs. */
 export interface TimedStore {
   readonly revision: number;
-  /** The oldest one that can be read. */
   readonly oldestRevision: number;
   readonly leaseCount: number;
-  /** When the next lease ends, by the time of the cluster; `undefined`: there is none. */
+  /** Cluster time at which the next lease expires, or `undefined` if there are no leases. */
   readonly nextDeadlineMs: number | undefined;
   /**
-   * Ends leases whose deadline has come by `nowMs`, as many as one command may, in the order of
-   * (deadline, id); `after` names the last of those that are being ended already.
+   * Builds one command that expires leases due by `nowMs`, in (deadline, id) order. It starts after
+   * `after`, the last lease whose expiry is already in flight.
    */
   expiredAt(nowMs: number, after?: LeaseDeadline): ExpireCommand | undefined;
-  /** The revision to compact at, when there is more history than wanted. */
+  /** Returns the revision to compact to, if the history exceeds its limits. */
   compactionDue(): number | undefined;
 }
 
-/** What a leader proposes of its own accord (rule R14). */
-export type UpkeepCommand = ExpireCommand | TimeCommand | CompactCommand;
+/** Commands that the leader proposes without a client request. */
+export type MaintenanceCommand = ExpireCommand | TimeCommand | CompactCommand;
 
 /**
- * Proposes one of them, with this stamp if it takes one. Resolves when it is applied, rejects when
- * it was refused or when it is not known what came of it.
+ * Proposes a maintenance command, with `stampMs` if it needs a timestamp. Resolves once it is
+ * applied, and rejects if it is refused or its outcome is unknown.
  */
-export type ProposeUpkeep = (command: UpkeepCommand, stampMs: number) => Promise<void>;
+export type ProposeMaintenance = (command: MaintenanceCommand, stampMs: number) => Promise<void>;

@@ -4,9 +4,9 @@ import { client, create, toBinary, error as wire } from "@d-engine/proto";
 import type { Answer } from "../streams/served-call.js";
 
 /**
- * The `ClientResponse` for an error. Rethrows what must travel as a gRPC status: bugs, codes that
- * the contract has no number for, and writes of unknown outcome whose code would read as
- * "nothing happened".
+ * Encodes an error as a `ClientResponse`. Rethrows errors that must be sent as a gRPC status: bugs,
+ * codes without a wire number, and writes with an unknown outcome whose code would suggest that
+ * they had no effect.
  */
 export function errorAnswer(thrown: unknown, operation: "read" | "write"): Answer {
   if (!isEngineError(thrown)) throw thrown;
@@ -26,7 +26,7 @@ export function errorAnswer(thrown: unknown, operation: "read" | "write"): Answe
   return { body: toBinary(client.ClientResponseSchema, response), leader };
 }
 
-/** Whether the reader of this code takes the outcome for unknown without being told. */
+/** Whether the error code alone implies an unknown outcome. */
 function codeSaysUnknown(error: EngineError): boolean {
   return ENGINE_ERRORS[error.code].outcome === "unknown";
 }

@@ -3,22 +3,20 @@ import { cluster, common, create } from "@d-engine/proto";
 import type { LocalNodeStatus } from "../kv-node/local-node.js";
 
 /**
- * Tells which address clients can reach this node at. Its own listener knows that best: the
- * configuration in the log may still name the address of an earlier start.
+ * Returns the address at which clients can reach this node. It comes from the listener, because the
+ * configuration in the log may still hold the address from an earlier run.
  */
 export type OwnAddress = (authority: string) => string;
 
 /**
- * The leader that clients may be sent to: known, a member, and, if it is this node, able to
- * serve. Clients take an id in the answer for a promise, so a leader whose noop is not applied is
- * not named yet.
+ * Returns the leader to send clients to, if it is a known member. Clients expect that leader to
+ * serve them, so this node does not name itself until it has applied its no-op entry.
  */
 export function usableLeader(status: LocalNodeStatus): Member | undefined {
   if (status.role === "leader" && !status.leaderReady) return undefined;
   return status.configuration.members.find((member) => member.id === status.leaderId);
 }
 
-/** The cluster as this node knows it. */
 export function clusterMembership(
   status: LocalNodeStatus,
   ownAddress: string,
@@ -39,7 +37,7 @@ export function clusterMembership(
   });
 }
 
-/** The members before the first entry of the log, for one that joins. */
+/** Builds the initial membership, which precedes the first log entry, for a joining node. */
 export function bootstrapMembership(members: readonly Member[]): cluster.ClusterMembership {
   const nodes = members.map(({ id, address, status }) => ({
     id,
@@ -60,11 +58,11 @@ const STATUSES: Readonly<Record<NodeStatus, common.NodeStatus>> = {
   active: common.NodeStatus.ACTIVE,
 };
 
-/** Of others a node knows only who leads and who votes; of itself also whether it stands. */
+/** A node knows who the leader and the voters are, but can only report itself as a candidate. */
 function roleOf(member: Member, status: LocalNodeStatus): common.NodeRole {
   if (member.id === status.leaderId) return common.NodeRole.LEADER;
   if (member.status !== "active") return common.NodeRole.LEARNER;
-  const stands = status.role === "candidate" || status.role === "preCandidate";
-  if (member.id === status.nodeId && stands) return common.NodeRole.CANDIDATE;
+  const isCandidate = status.role === "candidate" || status.role === "preCandidate";
+  if (member.id === status.nodeId && isCandidate) return common.NodeRole.CANDIDATE;
   return common.NodeRole.FOLLOWER;
 }

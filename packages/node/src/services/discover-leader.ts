@@ -6,7 +6,7 @@ import { decodeRequest } from "../streams/decode-request.js";
 import type { ServeUnary } from "../streams/served-call.js";
 import { addressOf, type OwnAddress, usableLeader } from "./cluster-view.js";
 
-/** Says who leads; ends with UNAVAILABLE while nobody that this node knows of can serve. */
+/** Returns the leader, or fails with UNAVAILABLE if this node knows of none that is ready. */
 export function discoverLeader(node: LocalNode, ownAddress: OwnAddress): ServeUnary {
   return (bytes, { authority, greet }) => {
     decodeRequest(cluster.LeaderDiscoveryRequestSchema, bytes);
@@ -15,10 +15,10 @@ export function discoverLeader(node: LocalNode, ownAddress: OwnAddress): ServeUn
     if (leader === undefined) {
       throw new EngineError(
         "CLUSTER_UNAVAILABLE",
-        `node ${status.nodeId} knows no leader that can serve (term ${status.term})`,
+        `node ${status.nodeId} knows of no leader that is ready to serve (term ${status.term})`,
       );
     }
-    // Whoever joins must not end up with a leader of another cluster.
+    // Send the cluster id, so that a joining node cannot follow the leader of another cluster.
     greet({ [CLUSTER_HEADER]: node.identity.clusterId });
     const response = create(cluster.LeaderDiscoveryResponseSchema, {
       leaderId: leader.id,

@@ -4,7 +4,7 @@ import { decodeRequest } from "../streams/decode-request.js";
 import type { ServeUnary } from "../streams/served-call.js";
 import { clusterMembership, type OwnAddress } from "./cluster-view.js";
 
-/** What clients ask first. Any node answers, from what it knows, without asking others. */
+/** Serves a client's first request. Any node responds from its local state. */
 export function getClusterMetadata(node: LocalNode, ownAddress: OwnAddress): ServeUnary {
   return (bytes, { authority }) => {
     decodeRequest(cluster.MetadataRequestSchema, bytes);

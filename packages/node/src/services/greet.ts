@@ -6,7 +6,7 @@ import type { PeerProof, Proven } from "../members/peer-proof.js";
 import { decodeRequest } from "../streams/decode-request.js";
 import type { ServeUnary } from "../streams/served-call.js";
 
-/** Tells a node that has yet to take part what is known of it. */
+/** Serves the bootstrap handshake, which reports what this node knows about the calling node. */
 export function greet(
   founding: Pick<ClusterBootstrap, "greeted">,
   self: Proven,
@@ -15,7 +15,7 @@ export function greet(
   return (bytes, call) => {
     const from = introductionOf(decodeRequest(peer.GreetRequestSchema, bytes).from);
     if (from === undefined) {
-      throw new EngineError("INVALID_REQUEST", "the greeting does not say who greets");
+      throw new EngineError("INVALID_REQUEST", "handshake request has no sender identity");
     }
     const unproved = secret?.refuse(call.headers, from);
     if (unproved !== undefined) throw new EngineError("PERMISSION_DENIED", unproved);

@@ -8,8 +8,8 @@ import type { ServeUnary } from "../streams/served-call.js";
 import { errorAnswer } from "./client-response.js";
 
 /**
- * Reads keys from one consistent view. Keys that do not exist are left out of `read_data`, which
- * itself is always there: its absence would mean that the answer is broken.
+ * Reads keys at one revision. Missing keys are omitted from `read_data`, but the field itself is
+ * always set, because clients treat a response without it as malformed.
  */
 export function handleClientRead(node: LocalNode, limits: StreamLimits): ServeUnary {
   const answers = new Slab();
@@ -32,13 +32,13 @@ export function handleClientRead(node: LocalNode, limits: StreamLimits): ServeUn
   };
 }
 
-/** @throws EngineError if the answer would be too large */
+/** @throws EngineError if the response would be too large */
 function checkedSize(
   keys: readonly Uint8Array[],
   values: readonly (Uint8Array | undefined)[],
   limits: StreamLimits,
 ): number {
-  const size = new AnswerBytes(limits.answerBytesMax, "ask for fewer keys at once");
+  const size = new AnswerBytes(limits.answerBytesMax, "request fewer keys at a time");
   keys.forEach((key, at) => {
     const value = values[at];
     if (value !== undefined) size.add(key, value);

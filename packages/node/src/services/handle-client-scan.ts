@@ -5,7 +5,7 @@ import { consistencyOf, decodeRequest } from "../streams/decode-request.js";
 import type { StreamLimits } from "../streams/limits.js";
 import type { ServeUnary } from "../streams/served-call.js";
 
-/** Reads all keys below a prefix from one revision. `ScanResponse` has no error: see `ServeUnary`. */
+/** Reads all keys under a prefix at one revision. Errors are sent as a gRPC status. */
 export function handleClientScan(node: LocalNode, limits: StreamLimits): ServeUnary {
   return async (bytes, call) => {
     const { caller, signal, timeoutMs } = call;

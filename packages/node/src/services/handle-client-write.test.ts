@@ -16,7 +16,7 @@ const context = {
 };
 
 describe("handleClientWrite", () => {
-  it("hands the node bytes of its own, which the connection does not write to", async () => {
+  it("gives the node a copy of the command instead of a view into the connection's buffer", async () => {
     const node = new MapNode(1, sharedState([]));
     let command: Uint8Array | undefined;
     const write = node.write.bind(node);
@@ -30,7 +30,7 @@ describe("handleClientWrite", () => {
     expect(Buffer.from(command ?? []).toString("hex")).toBe("0a060a016b120176");
   });
 
-  it("hands on the deadline and the end of the call in options that can be copied", async () => {
+  it("passes the timeout and cancellation signal in options that survive a spread copy", async () => {
     const node = new MapNode(1, sharedState([]));
     let copied: unknown;
     const write = node.write.bind(node);
@@ -38,7 +38,7 @@ describe("handleClientWrite", () => {
       copied = { ...options };
       return write(bytes, options);
     };
-    // The calls of a port are objects of classes, whose getters a copy lacks.
+    // Real calls are class instances, and a spread copy drops their getters.
     const cancellation = new Cancellation();
     await handleClientWrite(node)(put(), Object.create({ ...context, timeoutMs: 7, cancellation }));
     expect(copied).toEqual({ caller: ANONYMOUS, timeoutMs: 7, signal: cancellation });

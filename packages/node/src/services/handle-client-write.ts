@@ -6,8 +6,8 @@ import type { ServeUnary } from "../streams/served-call.js";
 import { errorAnswer } from "./client-response.js";
 
 /**
- * Executes one write. The command's bytes are taken as they are; the leader's state machine
- * decodes and validates them before they enter the log (rule R14).
+ * Executes one write without decoding the command. The leader's state machine validates it before
+ * it is appended (rule: validate-before-append).
  */
 export function handleClientWrite(node: LocalNode): ServeUnary {
   const commands = new Slab();
@@ -16,13 +16,10 @@ export function handleClientWrite(node: LocalNode): ServeUnary {
     try {
       const command = commandOfWriteRequest(request);
       if (command.length === 0) {
-        throw new EngineError(
-          "INVALID_REQUEST",
-          "the request has no command, or one that is empty",
-        );
+        throw new EngineError("INVALID_REQUEST", "the request's command is missing or empty");
       }
-      // A copy: the entry lives as long as the log, and a view would keep the buffer that the
-      // connection was read into alive with it.
+      // Copy the command. A view would keep the connection's read buffer alive for as long as the
+      // entry stays in the log.
       const owned = commands.copy(command);
       const { caller, timeoutMs } = call;
       const options = { caller, timeoutMs, signal: call.cancellation ?? call.signal };

@@ -23,14 +23,14 @@ import { type ServeStream, type ServeUnary, StatusError } from "../streams/serve
 type ServingStatus = health.HealthCheckResponse_ServingStatus;
 const ServingStatus = health.HealthCheckResponse_ServingStatus;
 
-/** Services that need a node that is ready; `""` stands for the whole node. */
+/** Services that require a ready node. `""` stands for the node as a whole. */
 const NEED_READY: ReadonlySet<string> = new Set([
   "",
   client.RaftClientService.typeName,
   session.SessionService.typeName,
   kvService.KvService.typeName,
 ]);
-/** Services that answer without a leader too, as long as the node is live. */
+/** Services that work without a leader, as long as the node is live. */
 const NEED_LIVE: ReadonlySet<string> = new Set([
   cluster.ClusterManagementService.typeName,
   health.Health.typeName,
@@ -43,11 +43,11 @@ const NEED_LIVE: ReadonlySet<string> = new Set([
   storage.SnapshotService.typeName,
 ]);
 
-/** One look at a service's health; ends with NOT_FOUND for a name that is none of ours. */
+/** Returns a service's current health, or fails with NOT_FOUND for an unknown service. */
 export function healthCheck(node: LocalNode): ServeUnary {
   return (bytes, call) => {
     const { service } = decodeRequest(health.HealthCheckRequestSchema, bytes);
-    // By which clients know from their first answer on whom they speak to.
+    // Send the cluster id, so that clients learn it from their first response.
     call.greet({ [CLUSTER_HEADER]: node.identity.clusterId });
     const status = servingStatus(node, service);
     if (status === ServingStatus.SERVICE_UNKNOWN) {
@@ -57,35 +57,35 @@ export function healthCheck(node: LocalNode): ServeUnary {
   };
 }
 
-/** How often an open stream looks whether the node has changed. */
-const lookEveryMs = 100;
+/** How often open health streams poll the node's status. */
+const pollIntervalMs = 100;
 
-/** Streams a service's health: at once, then whenever it changes. All share one timer. */
+/** Streams a service's current health and every later change. All streams share one timer. */
 export function healthWatch(node: LocalNode, clock: Pick<Clock, "setTimer">): ServeStream {
   const open = new Set<() => void>();
   let timer: Timer | undefined;
-  const lookLater = (): void => {
-    timer = clock.setTimer(lookEveryMs, () => {
-      for (const look of [...open]) look();
-      lookLater();
+  const schedulePoll = (): void => {
+    timer = clock.setTimer(pollIntervalMs, () => {
+      for (const sendIfChanged of [...open]) sendIfChanged();
+      schedulePoll();
     });
   };
   return afterRequest((bytes, call) => {
     const { service } = decodeRequest(health.HealthCheckRequestSchema, bytes);
     const send = sendBounded(call);
     let sent: ServingStatus | undefined;
-    const look = (): void => {
+    const sendIfChanged = (): void => {
       const status = servingStatus(node, service);
       if (status === sent) return;
       sent = status;
       send(encode(status));
     };
-    look();
-    const lookAgain = (): void => call.during(look);
-    open.add(lookAgain);
-    if (timer === undefined) lookLater();
+    sendIfChanged();
+    const poll = (): void => call.during(sendIfChanged);
+    open.add(poll);
+    if (timer === undefined) schedulePoll();
     return () => {
-      open.delete(lookAgain);
+      open.delete(poll);
       if (open.size > 0) return;
       timer?.cancel();
       timer = undefined;

@@ -7,25 +7,25 @@ import { ANONYMOUS } from "../kv-node/caller.js";
 import type { PeerProof } from "../members/peer-proof.js";
 import { type InstanceRecords, joinCluster, NO_RECORDS } from "./join-cluster.js";
 
-/** A word instead of a proof. */
+/** A fake cluster secret that checks a plain password. */
 const secret: PeerProof = {
   sign: (headers) => headers,
-  refuse: (headers) => (headers.get("word")[0] === "sesame" ? undefined : "it has another word"),
+  refuse: (headers) => (headers.get("word")[0] === "sesame" ? undefined : "wrong password"),
 };
 
 interface Setup {
   readonly shared: SharedState;
   readonly records?: InstanceRecords;
   readonly secret?: PeerProof;
-  /** For how long node 2 has said nothing; `undefined`: it is not connected. */
+  /** Time since node 2 last responded, or `undefined` if it is not connected. */
   readonly silentMs?: number;
-  readonly asksForUsers?: boolean;
+  readonly authEnabled?: boolean;
 }
 
-/** Asks node 1, which leads, to let node 2 in. */
-function joining({ shared, records = NO_RECORDS, secret, silentMs, asksForUsers }: Setup) {
+/** Returns a function that asks the leader, node 1, to admit node 2. */
+function joining({ shared, records = NO_RECORDS, secret, silentMs, authEnabled }: Setup) {
   const node = new MapNode(1, shared);
-  if (asksForUsers === true) {
+  if (authEnabled === true) {
     Object.defineProperty(node, "auth", { value: { ...node.auth, state: { enabled: true } } });
   }
   const status = node.status();
@@ -56,11 +56,10 @@ function joining({ shared, records = NO_RECORDS, secret, silentMs, asksForUsers 
 
 const [old, fresh] = ["1".repeat(32), "2".repeat(32)];
 
-/** Who is known under which id. */
 class Records implements InstanceRecords {
   readonly known = new Map<NodeId, string>();
   readonly removed = new Map<NodeId, string>();
-  /** What speaks against the place of a lost directory. */
+  /** The error, if any, that blocks replacing a lost data directory. */
   objection: EngineError | undefined;
 
   objectionTo(): EngineError | undefined {
@@ -87,7 +86,7 @@ class Records implements InstanceRecords {
 }
 
 describe("joinCluster", () => {
-  it("lets nobody in who does not know what members know", async () => {
+  it("rejects a node that does not know the cluster secret", async () => {
     const shared = sharedState(["a:1"]);
     const join = joining({ shared, secret });
     await expect(join({}, "open")).rejects.toMatchObject({ code: "PERMISSION_DENIED" });
@@ -96,7 +95,7 @@ describe("joinCluster", () => {
     expect(shared.members).toHaveLength(2);
   });
 
-  it("takes a member in again as a learner, when its new directory names the outdated one", async () => {
+  it("readmits a member as a learner when its new directory replaces the outdated one", async () => {
     const shared = sharedState(["a:1", "b:1"]);
     const records = new Records();
     records.known.set(2 as NodeId, old);
@@ -107,7 +106,7 @@ describe("joinCluster", () => {
     expect(records.known.get(2 as NodeId)).toBe(fresh);
   });
 
-  it("removes no member that runs, for what has a copy of its data directory", async () => {
+  it("does not remove a running member for a node with a copy of its data directory", async () => {
     const shared = sharedState(["a:1", "b:1"]);
     const records = new Records();
     records.known.set(2 as NodeId, old);
@@ -120,20 +119,20 @@ describe("joinCluster", () => {
     expect(shared.members.map(({ status }) => status)).toEqual(["active", "active"]);
   });
 
-  it("removes nobody for a caller without the secret, where users are asked for", async () => {
+  it("does not remove a member without the cluster secret when authentication is enabled", async () => {
     const shared = sharedState(["a:1", "b:1"]);
     const records = new Records();
     records.known.set(2 as NodeId, old);
-    const join = joining({ shared, records, asksForUsers: true });
+    const join = joining({ shared, records, authEnabled: true });
     const ids = { instanceId: fresh, replacesInstanceId: old };
     await expect(join(ids)).rejects.toMatchObject({ code: "INVALID_REQUEST" });
     expect(shared.members.map(({ status }) => status)).toEqual(["active", "active"]);
   });
 
-  it("tells one of two that join under one id at the same time that it is the member", async () => {
+  it("admits only one of two nodes that join concurrently with the same id", async () => {
     const shared = sharedState(["a:1"]);
     const records = new Records();
-    // The other one's record comes first in the log, and stands.
+    // The other node's record reaches the log first and wins.
     records.record = async (id) => {
       records.known.set(id, old);
     };
@@ -144,7 +143,7 @@ describe("joinCluster", () => {
     await join({ instanceId: old });
   });
 
-  it("removes nobody for a directory that it does not know", async () => {
+  it("does not remove a member when the joiner claims to replace an unknown directory", async () => {
     const shared = sharedState(["a:1", "b:1"]);
     const records = new Records();
     records.known.set(2 as NodeId, "3".repeat(32));
@@ -155,7 +154,7 @@ describe("joinCluster", () => {
   });
 });
 
-describe("joinCluster for a lost directory", () => {
+describe("joinCluster after a data directory was lost", () => {
   const lost = { instanceId: fresh, replacesInstanceId: old, hasLostDirectory: true };
 
   function cluster(setup: Partial<Setup> = {}, addresses = ["a:1", "b:1"]) {
@@ -166,7 +165,7 @@ describe("joinCluster for a lost directory", () => {
     return { records, statuses, join: joining({ shared, records, ...setup }) };
   }
 
-  it("gives its place to an empty one, which has asked first", async () => {
+  it("replaces the member with an empty node after a dry run", async () => {
     const { join, statuses, records } = cluster();
     await join({ ...lost, onlyAsks: true });
     expect(statuses()).toEqual(["active", "active"]);
@@ -175,7 +174,7 @@ describe("joinCluster for a lost directory", () => {
     expect(records.known.get(2 as NodeId)).toBe(fresh);
   });
 
-  it("changes nothing while something speaks against it", async () => {
+  it("changes nothing while the replacement is blocked", async () => {
     const { join, statuses, records } = cluster();
     records.objection = new EngineError("QUORUM_AT_RISK", "not now");
     await expect(join({ ...lost, onlyAsks: true })).rejects.toMatchObject({ message: "not now" });
@@ -183,7 +182,7 @@ describe("joinCluster for a lost directory", () => {
     expect(statuses()).toEqual(["active", "active"]);
   });
 
-  it("adds the node that was removed for it when a leader ended in between", async () => {
+  it("adds the node if a previous leader failed after removing the old member", async () => {
     const { join, statuses, records } = cluster({}, ["a:1"]);
     records.known.clear();
     records.removed.set(2 as NodeId, old);
@@ -192,20 +191,20 @@ describe("joinCluster for a lost directory", () => {
   });
 
   it.each([true, false])(
-    "lets it come back from another address than it was added anew with (lost: %s)",
+    "lets a re-added node rejoin from a different address (lost: %s)",
     async (hasLostDirectory) => {
       const { join, statuses, records } = cluster();
       await join(lost);
       records.known.clear();
       await join({ ...lost, hasLostDirectory, address: "c:1" });
-      // Its leader may have moved as well: then only this one can call the other.
+      // The leader may have moved too, in which case only the leader can open the connection.
       expect(records.addresses.get(2 as NodeId)).toBe("c:1");
       expect(statuses()).toEqual(["active", "promotable"]);
       expect(records.known.get(2 as NodeId)).toBe(fresh);
     },
   );
 
-  it("does the same for a node that joined, which does not know its former directory", async () => {
+  it("also replaces a node that joined later and does not know its former instance id", async () => {
     const joined = { instanceId: fresh, hasLostDirectory: true };
     const first = cluster({}, ["a:1"]);
     first.records.known.clear();
@@ -220,7 +219,7 @@ describe("joinCluster for a lost directory", () => {
     expect(records.known.get(2 as NodeId)).toBe(fresh);
   });
 
-  it("does not bring back what an operator has removed", async () => {
+  it("does not readmit a node that an operator removed", async () => {
     const { join, statuses, records } = cluster({}, ["a:1"]);
     records.known.clear();
     records.removed.set(2 as NodeId, old);
@@ -231,15 +230,15 @@ describe("joinCluster for a lost directory", () => {
     expect(statuses()).toEqual(["active"]);
   });
 
-  it("asks for the secret where users are asked for", async () => {
-    const { join, statuses } = cluster({ asksForUsers: true });
+  it("requires the cluster secret when authentication is enabled", async () => {
+    const { join, statuses } = cluster({ authEnabled: true });
     await expect(join({ ...lost, onlyAsks: true })).rejects.toMatchObject({
       code: "INVALID_REQUEST",
       message: expect.stringContaining('"d-engine member replace 2"'),
     });
     await expect(join(lost)).rejects.toMatchObject({ code: "INVALID_REQUEST" });
     expect(statuses()).toEqual(["active", "active"]);
-    const trusted = cluster({ asksForUsers: true, secret });
+    const trusted = cluster({ authEnabled: true, secret });
     await trusted.join(lost, "sesame");
     expect(trusted.statuses()).toEqual(["active", "promotable"]);
   });

@@ -18,20 +18,19 @@ import { decodeRequest } from "../streams/decode-request.js";
 import type { ServeUnary } from "../streams/served-call.js";
 import { bootstrapMembership, clusterMembership, type OwnAddress } from "./cluster-view.js";
 
-/** The replicated record of who each node id belongs to. */
+/** The replicated record of which instance (data directory) owns each node id. */
 export interface InstanceRecords {
   instanceOf(id: NodeId): string | undefined;
-  /** The entry that removed this directory from the cluster; `undefined` when none did. */
+  /** Returns the index of the entry that removed this instance from the cluster, if any. */
   removalOf(id: NodeId, instanceId: string): LogIndex | undefined;
-  /** Why nobody may take the place of this member's lost directory now. Without it nobody ever may. */
+  /** Returns any error that blocks replacing a lost directory. If omitted, it is always blocked. */
   objectionTo?(id: NodeId, status: LocalNodeStatus): EngineError | undefined;
-  /** Resolves when it is recorded that this directory has the id. */
   record(id: NodeId, instanceId: string): Promise<void>;
-  /** This member says where it is, which may be elsewhere than it was before. */
+  /** Reports a member's current address, which may have changed. */
   isAt?(id: NodeId, address: string): void;
 }
 
-/** For a node that keeps none, as in tests of other things. */
+/** Records nothing. For tests that do not depend on instance ids. */
 export const NO_RECORDS: InstanceRecords = {
   instanceOf: () => undefined,
   removalOf: () => undefined,
@@ -42,17 +41,17 @@ interface Joiner {
   readonly id: NodeId;
   readonly address: string;
   readonly status: NodeStatus;
-  /** Empty when it did not say. */
+  /** Empty if the request has none. */
   readonly instanceId: string;
-  /** The former directory of the same node; empty for one that does not know of any. */
+  /** Instance id of the node's former directory, or empty if unknown. */
   readonly replaces: string;
-  /** Whether that was lost; otherwise it is outdated, and the joiner has it. */
+  /** True if the former directory was lost, false if the joiner still has it but it is outdated. */
   readonly hasLostDirectory: boolean;
 }
 
 /**
- * Adds a learner. Only the leader does. To be repeated by the same directory, under the same id and
- * address, until an answer arrives: the answer to the first attempt may have been lost.
+ * Adds a learner, on the leader only. The request is idempotent for the same instance, id and
+ * address, so a joiner can retry after a lost response.
  */
 export function joinCluster(
   node: LocalNode,
@@ -67,17 +66,17 @@ export function joinCluster(
     refuseStranger(secret, headers, joiner);
     refuseUnlessLeader(node);
     const options = { signal, timeoutMs };
-    // Where users are asked for, only the secret shows that it is the member, and not somebody who knows its id.
+    // With authentication enabled, only the cluster secret proves that the caller is the member.
     const isTrusted = secret !== undefined || !node.auth.state.enabled;
     if (request.onlyAsks) {
-      if (joiner.hasLostDirectory) checkPlace(node, records, joiner, isTrusted);
+      if (joiner.hasLostDirectory) checkReplacement(node, records, joiner, isTrusted);
       return { body: toBinary(cluster.JoinResponseSchema, welcome) };
     }
-    const leave = joiner.hasLostDirectory ? vacate : retire;
+    const leave = joiner.hasLostDirectory ? removeLost : removeOutdated;
     const isReturn = isTrusted && (await leave(node, records, joiner, options));
     const joined = await admit(node, records, joiner, { ...options, isReturn });
     if (joiner.instanceId !== "") await recordJoiner(records, joiner);
-    // It may know no address of this node by which to say so itself, once it runs.
+    // Record the address now, since the joiner may be unable to reach this node to report it later.
     records.isAt?.(joiner.id, joiner.address);
     const status = node.status();
     const { clusterId, bootstrap } = node.identity;
@@ -96,18 +95,18 @@ export function joinCluster(
   };
 }
 
-/** Of two that join under one id at the same time, the one that is recorded first is the member. */
+/** If two nodes join concurrently with the same id, the first to be recorded wins. */
 async function recordJoiner(records: InstanceRecords, { id, instanceId }: Joiner): Promise<void> {
   await records.record(id, instanceId);
   const recorded = records.instanceOf(id);
   if (recorded === undefined || recorded === instanceId) return;
   throw new EngineError(
     "CLUSTER_UNAVAILABLE",
-    `another directory has joined as node ${id} just now`,
+    `another data directory has just joined as node ${id}`,
   );
 }
 
-/** Whoever joins is sent everything, and may vote later: it must know what members know. */
+/** Requires the cluster secret, because a joiner receives all data and may become a voter. */
 function refuseStranger(
   secret: PeerProof | undefined,
   headers: ReceivedHeaders,
@@ -117,25 +116,25 @@ function refuseStranger(
   if (reason !== undefined) throw new EngineError("PERMISSION_DENIED", reason);
 }
 
-interface ChangeBounds {
+interface ChangeOptions {
   readonly signal: AbortSignal;
   readonly timeoutMs: number | undefined;
 }
 
-/** Silence of a member after which nobody else runs on its directory. */
+/** How long a member must be unresponsive before it is assumed to have stopped. */
 const silentMs = 2_000;
 
 /**
- * Removes the member whose outdated directory the joiner takes the place of: from then on that one has no say,
- * and what it may have promised is void. Resolves to whether the joiner is that member.
+ * Removes the member whose outdated directory the joiner replaces, which voids that member's votes
+ * and acknowledgments. Resolves to whether the joiner is that member.
  *
- * @throws EngineError `CLUSTER_UNAVAILABLE` while a process answers as that member
+ * @throws EngineError `CLUSTER_UNAVAILABLE` if the member is still responding
  */
-async function retire(
+async function removeOutdated(
   node: LocalNode,
   records: InstanceRecords,
   { id, replaces, instanceId }: Joiner,
-  options: ChangeBounds,
+  options: ChangeOptions,
 ): Promise<boolean> {
   if (replaces === "" || replaces === instanceId) return false;
   if (records.instanceOf(id) !== replaces) return records.removalOf(id, replaces) !== undefined;
@@ -151,12 +150,12 @@ async function retire(
 }
 
 /**
- * Whether the place of a member whose directory was lost has to be made free for the joiner; it is free when
- * an operator has added the id anew.
+ * Whether the member that lost its directory must be removed before the joiner can be added. This
+ * is unnecessary if an operator has already re-added the id.
  *
- * @throws EngineError while the joiner must wait, and `INVALID_REQUEST` where waiting does not help
+ * @throws EngineError a retryable error if the joiner must wait, otherwise `INVALID_REQUEST`
  */
-function checkPlace(
+function checkReplacement(
   node: LocalNode,
   records: InstanceRecords,
   joiner: Joiner,
@@ -167,57 +166,60 @@ function checkPlace(
   if (known === undefined) throw notAdded(id);
   const recorded = records.instanceOf(id);
   if (recorded === undefined || recorded === instanceId) {
-    refuseOther(known, joiner, recorded);
+    checkSameInstance(known, joiner, recorded);
     return false;
   }
   if (!isTrusted) {
     throw refused(
-      `this cluster asks for users and has no cluster_secret, so node ${id} cannot prove who it is: somebody ` +
-        `with the role root has to run "d-engine member replace ${id}"; then start it again`,
+      `authentication is enabled but there is no cluster_secret, so node ${id} cannot prove ` +
+        `its identity: run "d-engine member replace ${id}" as a user with the root role, then ` +
+        "restart the node",
     );
   }
   if (replaces !== "" && recorded !== replaces) {
-    const message = `another directory has taken the place of node ${id} meanwhile`;
+    const message = `another data directory has replaced node ${id} in the meantime`;
     throw new EngineError("CLUSTER_UNAVAILABLE", message);
   }
   const objection = records.objectionTo?.(id, node.status());
   if (objection !== undefined) throw objection;
-  if (records.objectionTo === undefined) throw refused(`the place of node ${id} is not given away`);
+  if (records.objectionTo === undefined)
+    throw refused(`node ${id} cannot be replaced automatically`);
   return true;
 }
 
 /**
- * Removes the member whose lost directory the joiner takes the place of. Resolves to whether the joiner is
- * that member. The joiner has asked before, so one that is removed already was removed for it.
+ * Removes the member whose lost directory the joiner replaces. Resolves to whether the joiner is
+ * that member. The joiner has passed a dry run, so if the member is already gone, an earlier
+ * attempt removed it.
  */
-async function vacate(
+async function removeLost(
   node: LocalNode,
   records: InstanceRecords,
   joiner: Joiner,
-  options: ChangeBounds,
+  options: ChangeOptions,
 ): Promise<boolean> {
   const { id, replaces } = joiner;
   const isMember = node.membership.configuration.members.some((member) => member.id === id);
   if (!isMember && replaces === "") return false;
   if (!isMember && records.removalOf(id, replaces) !== undefined) return true;
-  if (!checkPlace(node, records, joiner, true)) return false;
+  if (!checkReplacement(node, records, joiner, true)) return false;
   await node.membership.change({ kind: "removeNode", nodeId: id }, options);
   return true;
 }
 
 function notAdded(id: NodeId): EngineError {
   return refused(
-    `node ${id} was removed from the cluster and not added again: run ` +
-      `"d-engine member replace ${id} HOST:PORT", then start it again`,
+    `node ${id} was removed from the cluster and not added again: run "d-engine member ` +
+      `replace ${id} HOST:PORT", then restart the node`,
   );
 }
 
-/** Resolves to a committed configuration in which the joiner is a learner. */
+/** Resolves to a committed configuration that includes the joiner as a learner. */
 async function admit(
   { membership, auth }: LocalNode,
   records: InstanceRecords,
   joiner: Joiner,
-  { isReturn, ...options }: ChangeBounds & { readonly isReturn: boolean },
+  { isReturn, ...options }: ChangeOptions & { readonly isReturn: boolean },
 ): Promise<MembershipConfiguration> {
   const { id, address, status } = joiner;
   const known = membership.configuration.members.find((member) => member.id === id);
@@ -226,23 +228,22 @@ async function admit(
     if (auth.state.enabled && !isReturn) throw toBeAdded(joiner);
     return await membership.change({ kind: "addNode", nodeId: id, address, status }, options);
   }
-  refuseOther(known, joiner, records.instanceOf(id));
+  checkSameInstance(known, joiner, records.instanceOf(id));
   return membership.configuration;
 }
 
 /**
- * Where users are asked for, who changes the members needs the role root: a stranger that let itself
- * in would be sent every key.
+ * With authentication enabled, only root may add members, because a new member receives every key.
  */
 function toBeAdded({ id, address, status }: Joiner): EngineError {
   const readOnly = status === "readOnly" ? " --read-only" : "";
   return refused(
-    `this cluster asks for users, and node ${id} is no member yet: somebody with the role root has ` +
-      `to run "d-engine member add ${id} ${address}${readOnly}" first`,
+    `authentication is enabled and node ${id} is not a member yet: first run "d-engine ` +
+      `member add ${id} ${address}${readOnly}" as a user with the root role`,
   );
 }
 
-/** Its log ends where it was removed: to come back it must begin anew (rule R12). */
+/** A removed node must rejoin with an empty directory, since its log ends at its removal. */
 function refuseRemoved(id: NodeId, removedAt: LogIndex | undefined): void {
   if (removedAt === undefined) return;
   throw refused(
@@ -252,55 +253,59 @@ function refuseRemoved(id: NodeId, removedAt: LogIndex | undefined): void {
 }
 
 /**
- * A voter was up and running: a directory that has to join under its id is another one, or has lost
- * what it once promised (scenario 35). A learner may come again, but only the same one.
+ * Rejects a joiner that conflicts with an existing member. A voter never needs to join, so the
+ * joiner is either another node or has lost its data. A learner may rejoin, but only as the same
+ * instance.
  */
-function refuseOther(known: Member, joiner: Joiner, recorded: string | undefined): void {
+function checkSameInstance(known: Member, joiner: Joiner, recorded: string | undefined): void {
   const { id } = known;
-  const wayOut = `run "d-engine member replace ${id}", then start it again on an empty directory`;
+  const advice = `run "d-engine member replace ${id}", then start it again on an empty directory`;
   if (known.status === "active") {
-    throw refused(
-      `node ${id} is a voter; a directory that lost its data is another node: ${wayOut}`,
-    );
+    throw refused(`node ${id} is a voter and cannot rejoin after losing its data: ${advice}`);
   }
-  // One that comes back empty says where it is once it runs, as every member does.
+  // A returning member may have moved. Like any member, it reports its address once it is running.
   const isReturn = joiner.hasLostDirectory || joiner.replaces !== "";
   if (known.address !== joiner.address && !isReturn) {
     throw refused(
       `node ${id} is a member at ${known.address}, not at ${joiner.address}: join from there, or ` +
-        wayOut,
+        advice,
     );
   }
   if (recorded !== undefined && recorded !== joiner.instanceId) {
     const shown = shortInstanceId(recorded);
-    throw refused(`node ${id} is known as instance ${shown}, another directory: ${wayOut}`);
+    throw refused(
+      `node ${id} is known as instance ${shown}, a different data directory: ${advice}`,
+    );
   }
 }
 
 function refuseUnlessLeader(node: LocalNode): void {
   const { role, leaderReady, nodeId } = node.status();
   if (role !== "leader") {
-    const message = `node ${nodeId} does not lead; only the leader lets nodes join`;
+    const message = `node ${nodeId} is not the leader; only the leader can admit nodes`;
     throw new EngineError("NOT_LEADER", message, { leader: node.leaderHint() });
   }
   if (leaderReady) return;
-  throw new EngineError("CLUSTER_UNAVAILABLE", `node ${nodeId} has just begun to lead`);
+  throw new EngineError(
+    "CLUSTER_UNAVAILABLE",
+    `node ${nodeId} has just become the leader and is not ready yet`,
+  );
 }
 
 function joinerOf(request: cluster.JoinRequest): Joiner {
-  if (request.nodeId === 0) throw refused("node id 0; ids begin at 1");
+  if (request.nodeId === 0) throw refused("invalid node id 0: ids start at 1");
   const id = nodeId(request.nodeId);
   const status = LEARNERS.get(request.status);
   if (status === undefined) {
     throw refused(
-      `node ${id} cannot join with status ${request.status}: promotable (1) becomes a voter when ` +
-        "it has caught up, readOnly (2) never",
+      `node ${id} cannot join with status ${request.status}: use promotable (1) to become a ` +
+        "voter after catching up, or readOnly (2) to remain a learner",
     );
   }
   const { instanceId, replacesInstanceId: replaces, hasLostDirectory } = request;
   for (const text of [instanceId, replaces]) {
     if (text === "" || /^[0-9a-f]{32}$/.test(text)) continue;
-    throw refused(`instance_id has 32 hexadecimal digits, got ${JSON.stringify(text)}`);
+    throw refused(`instance_id must be 32 hexadecimal digits, got ${JSON.stringify(text)}`);
   }
   const address = parseHostPort(request.address).text;
   return { id, address, instanceId, replaces, hasLostDirectory, status };

@@ -38,34 +38,33 @@ export interface MemberServicesSetup {
   readonly node: LocalNode;
   readonly clock: Clock;
   readonly limits: StreamLimits;
-  /** Where clients find this node. */
   readonly ownAddress: OwnAddress;
   readonly onBug: BugListener;
-  /** Counts watches that were refused because their connection had too many. */
+  /** Counts watches rejected by the per-connection limit. */
   readonly watchMetrics: { watchesRefused: number };
-  /** Counts what callers have not read. @defaultValue of these services alone */
+  /** Tracks unread response bytes. @defaultValue a tracker for these services only */
   readonly answers?: UnreadAnswers | undefined;
-  /** Who has which node id, asked and told when a node joins. @defaultValue nobody is recorded */
+  /** Instance records, checked and updated when a node joins. @defaultValue `NO_RECORDS` */
   readonly instances?: InstanceRecords | undefined;
-  /** What the node does for operators and learners; without it those calls are UNIMPLEMENTED. */
+  /** If omitted, admin and join calls fail with UNIMPLEMENTED. */
   readonly admin?: AdminNode | undefined;
-  /** What whoever joins must prove to know, if anything. */
+  /** The cluster secret, if any, that joining nodes must prove they know. */
   readonly secret?: PeerProof | undefined;
-  /** Answers nodes that have yet to take part; without it those calls are UNIMPLEMENTED. */
+  /** Serves bootstrap handshakes. If omitted, they fail with UNIMPLEMENTED. */
   readonly founding?: ClusterBootstrap | undefined;
 }
 
-/** For other services over the same node: theirs count among its own. */
+/** Lets other services on the same node count their streams against the same limits. */
 export interface SharedStreams {
   readonly watch: WatchSetup;
   readonly onBug: BugListener;
   readonly countedWatches: (serve: ServeStream) => ServeStream;
   readonly countedStreams: (serve: ServeStream) => ServeStream;
-  /** For calls with one answer that wait for others; with the streams. */
+  /** Counts long-waiting unary calls against the stream limit. */
   readonly countedWaits: (serve: ServeUnary) => ServeUnary;
 }
 
-/** Everything that a member answers to clients, load balancers and nodes that join, on every role. */
+/** The services that a member offers, in any role, to clients, load balancers and joining nodes. */
 export class MemberServices {
   readonly services: readonly ServedService[];
   readonly shared: SharedStreams;
@@ -116,7 +115,7 @@ export class MemberServices {
     this.services = services.map((service) => ofCluster(clusterId, service));
   }
 
-  /** Takes no more streams; ends readers with UNAVAILABLE and lets operations finish what they have. */
+  /** Rejects new streams and ends open ones with UNAVAILABLE. Operations in flight may finish. */
   close(): void {
     for (const calls of this.#open) calls.close();
   }

@@ -5,7 +5,7 @@ import type { LocalNode } from "../kv-node/local-node.js";
 import { bytesOfField, consistencyOf, decodeRequest, queryOf } from "../streams/decode-request.js";
 import type { ServeUnary } from "../streams/served-call.js";
 
-/** Answers one query. `QueryResult` has no error: see `ServeUnary`. */
+/** Serves one query. `QueryResult` has no error field; see `ServeUnary`. */
 export function query(node: LocalNode): ServeUnary {
   return async (bytes, call) => {
     const { caller, signal, timeoutMs } = call;

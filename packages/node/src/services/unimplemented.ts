@@ -1,8 +1,8 @@
 import { EngineError } from "@d-engine/core";
 
-/** The answer of every method that the contract has and this version has not. */
+/** Returns a handler for a method that the protocol defines but this version does not implement. */
 export function unimplemented(method: string): () => never {
   return () => {
-    throw new EngineError("UNIMPLEMENTED", `${method} is not part of this version`);
+    throw new EngineError("UNIMPLEMENTED", `${method} is not implemented in this version`);
   };
 }

@@ -18,8 +18,8 @@ import { decodeRequest } from "../streams/decode-request.js";
 import type { ServeUnary } from "../streams/served-call.js";
 
 /**
- * Changes the members, on the leader. A change that had no effect is an answer with its reason;
- * one whose outcome is open ends with a status, as a write does.
+ * Changes the membership, on the leader only. A rejected change returns a response with the reason.
+ * A change with an unknown outcome fails with a status, like a write.
  */
 export function updateClusterConf(node: LocalNode, admin: AdminNode): ServeUnary {
   return async (bytes, { caller, signal, timeoutMs }) => {
@@ -40,11 +40,11 @@ export function updateClusterConf(node: LocalNode, admin: AdminNode): ServeUnary
   };
 }
 
-/** What upstream's callers send along is their own term; a stale one knows a stale leader. */
+/** Upstream callers send their own term. A stale term means that they know an outdated leader. */
 function checkTerm(term: number, node: LocalNode): void {
   const { term: present } = node.status();
   if (term === 0 || term >= present) return;
-  const message = `the request is of term ${term}, the cluster is in term ${present}; read again`;
+  const message = `the request has term ${term}, but the cluster is in term ${present}; read the membership again`;
   throw new EngineError("LEADER_CHANGED", message);
 }
 
@@ -54,7 +54,7 @@ function versionOf(request: cluster.ClusterConfChangeRequest): LogIndex | undefi
   const wanted = expectedVersion ?? (version === 0n ? undefined : version);
   if (wanted === undefined) return undefined;
   if (wanted <= Number.MAX_SAFE_INTEGER) return logIndex(Number(wanted));
-  const message = `${wanted} cannot be a version of the members; read the present one again`;
+  const message = `invalid membership version ${wanted}; read the current version again`;
   throw new EngineError("INVALID_REQUEST", message);
 }
 
@@ -80,8 +80,8 @@ function changeOf(wire: common.MembershipChange | undefined): MembershipChange {
     case "batchRemove":
       return { kind: "batchRemove", nodeIds: change.value.nodeIds.map(idOf) };
     default:
-      // The entry that leaves a joint configuration looks like this, and only leaders propose it.
-      throw new EngineError("INVALID_REQUEST", "the request names no change of the members");
+      // An empty change would leave a joint configuration, which only the leader may propose.
+      throw new EngineError("INVALID_REQUEST", "the request contains no membership change");
   }
 }
 
@@ -104,12 +104,12 @@ function statusOf(status: common.NodeStatus): NodeStatus | "unspecified" {
     case common.NodeStatus.ACTIVE:
       return "active";
     default:
-      throw new EngineError("INVALID_REQUEST", `${status} is not a member status`);
+      throw new EngineError("INVALID_REQUEST", `invalid member status ${status}`);
   }
 }
 
 const WireCode = cluster.ClusterConfUpdateResponse_ErrorCode;
-/** Everything else is `INTERNAL` to a client that knows these alone. */
+/** Clients that know only these wire codes see every other error as `INTERNAL`. */
 const wireCodes: Partial<Record<EngineErrorCode, cluster.ClusterConfUpdateResponse_ErrorCode>> = {
   NOT_LEADER: WireCode.NOT_LEADER,
   VERSION_CONFLICT: WireCode.VERSION_CONFLICT,

@@ -7,18 +7,17 @@ import { afterRequest, sendBounded } from "../streams/one-request.js";
 import type { ServeStream } from "../streams/served-call.js";
 
 /**
- * Streams the committed members, on every role: the present ones at once, then each change as it
- * is applied here, in order.
+ * Streams the committed membership, in any role: first the current one, then each change in order.
  */
 export function watchMembership({ membership, auth }: LocalNode): ServeStream {
   return afterRequest((bytes, call) => {
     auth.checkUser(call.caller);
     decodeRequest(client.WatchMembershipRequestSchema, bytes);
     const send = sendBounded(call);
-    const tell = (configuration: MembershipConfiguration): void =>
+    const sendSnapshot = (configuration: MembershipConfiguration): void =>
       send(toBinary(client.MembershipSnapshotSchema, messageOf(configuration)));
-    tell(membership.configuration);
-    return membership.subscribe((configuration) => call.during(() => tell(configuration)));
+    sendSnapshot(membership.configuration);
+    return membership.subscribe((configuration) => call.during(() => sendSnapshot(configuration)));
   });
 }
 

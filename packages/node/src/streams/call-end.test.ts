@@ -5,13 +5,13 @@ import { describe, expect, it } from "vitest";
 import { endOf } from "./call-end.js";
 
 describe("endOf", () => {
-  it("tells an unknown outcome by the status alone, but on our own services (R20)", () => {
+  it("adds the OUTCOME_UNKNOWN code trailer only on our own services", () => {
     const error = new EngineError("OUTCOME_UNKNOWN", "lost");
     expect(endOf(error).trailers).toEqual({});
     expect(endOf(error, true).trailers).toEqual({ [CODE_TRAILER]: "10000" });
   });
 
-  it("names the leader, and when to come back", () => {
+  it("includes the leader hint and the retry delay in the trailers", () => {
     const leader = { leaderId: nodeId(2), address: "b:1" };
     const { trailers } = endOf(new EngineError("NOT_LEADER", "m", { leader, retryAfterMs: 0.5 }));
     expect(trailers).toEqual({
@@ -21,14 +21,14 @@ describe("endOf", () => {
     });
   });
 
-  it("tells nothing of what is a bug of ours", () => {
+  it("hides the details of an internal error", () => {
     const details = "internal error; see the node's log";
     const end = { code: CALL_STATUS.INTERNAL, details, trailers: {} };
     expect(endOf(new TypeError("secret"))).toEqual(end);
   });
 });
 
-it("shortens a message that quotes a long request, and keeps its end", () => {
+it("truncates the middle of a long error message", () => {
   const { details } = endOf(new EngineError("INVALID_REQUEST", `"${"x".repeat(9_000)}" is wrong`));
   expect(details).toMatch(/^"x{399}\.\.\.x{390}" is wrong$/);
 });

@@ -10,17 +10,17 @@ import { type EngineError, isEngineError, type LeaderHint } from "@d-engine/core
 import { CALL_STATUS, type CallHeaders } from "@d-engine/rpc";
 import { StatusError } from "./served-call.js";
 
-/** How a call ends, as its caller is told. */
+/** The status and trailers that end a call. */
 export interface ServedEnd {
-  /** A number of `CALL_STATUS`. */
+  /** A `CALL_STATUS` value. */
   readonly code: number;
   readonly details: string;
   readonly trailers: CallHeaders;
 }
 
 /**
- * How a thrown error ends a call. One that is no answer tells the caller nothing about us. `ownCodes`: each
- * code has a number, as on our own services (rule R20).
+ * Maps a thrown error to a call status, hiding the details of unexpected errors. Set `ownCodes` for
+ * our own services, whose trailers can carry every error code (rule: error-codes).
  */
 export function endOf(error: unknown, ownCodes = false): ServedEnd {
   if (error instanceof StatusError) {
@@ -37,7 +37,7 @@ export function endOf(error: unknown, ownCodes = false): ServedEnd {
 /** Errors may quote a request, and clients drop a response whose trailers exceed 8 KiB. */
 const detailsLengthMax = 800;
 
-/** Cuts the middle out of a long message, so that the advice at its end remains. */
+/** Truncates the middle of a long message, which keeps the advice at its end. */
 function detailsOf({ message }: Error): string {
   if (message.length <= detailsLengthMax) return message;
   const half = detailsLengthMax / 2;
@@ -45,13 +45,13 @@ function detailsOf({ message }: Error): string {
   return cut.replace(/\p{Surrogate}/gu, "");
 }
 
-/** The trailers of an answer to a call that another node should have been asked. */
+/** Builds the trailers that redirect a caller to the leader. */
 export function leaderTrailers(leader: LeaderHint | undefined): CallHeaders {
   return leader === undefined ? {} : { [LEADER_TRAILER]: formatLeaderTrailer(leader) };
 }
 
 function trailersOf({ code, leader, retryAfterMs }: EngineError, ownCodes: boolean): CallHeaders {
-  // On the contract's services what is unknown is told by its status alone, whoever reads it (R20).
+  // Upstream's services report an unknown outcome by status alone (rule: error-codes).
   const isHidden = code === "OUTCOME_UNKNOWN" && !ownCodes;
   return {
     ...leaderTrailers(leader),

@@ -1,21 +1,21 @@
 import type { Answer, ServedCall, ServedStream, UnaryRequest } from "./served-call.js";
 
-/** A call came from another member, which could not serve it: it is not to be passed on again. */
+/** Marks a call that another member has forwarded, so that it is not forwarded again. */
 export const PASSED_HEADER = "x-d-engine-passed";
 
-/** The way to other members, for calls that only one of them can serve. */
+/** Forwards calls that only a particular member can serve. */
 export interface CallPassing {
   /**
-   * Has a member answer a call, as its client made it.
+   * Forwards a unary call unchanged and returns the member's response.
    *
-   * @throws EngineError `CLUSTER_UNAVAILABLE` if it was not reached, so that nothing was done; StatusError
-   *   as it answers
+   * @throws EngineError `CLUSTER_UNAVAILABLE` if the member is unreachable (the call had no
+   *   effect), or a `StatusError` with the member's status
    */
   ask(address: string, request: Uint8Array, call: UnaryRequest): Promise<Answer>;
-  /** The same for a call in which messages go on. */
+  /** Forwards a streaming call. */
   serve(address: string, call: ServedCall): ServedStream;
   /**
-   * Resolves when there is a connection to the member.
+   * Resolves once the member is connected.
    *
    * @throws EngineError `CLUSTER_UNAVAILABLE`
    */

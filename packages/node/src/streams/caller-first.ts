@@ -7,13 +7,13 @@ import type { ServeUnary } from "./served-call.js";
 type Node = Pick<LocalNode, "auth" | "read" | "status">;
 
 /**
- * Requests up to this size go straight to their handler, which checks the caller itself. Decoding them
- * takes microseconds, and their contents decide the error: etcd reports a missing key before a missing
- * user, and an eventual read is refused without asking the leader.
+ * Requests up to this size go straight to their handler, which checks the caller itself. They
+ * decode in microseconds, and the error depends on their contents: etcd reports a missing key
+ * before a missing user, and an eventual read is rejected without contacting the leader.
  */
 export const UNCHECKED_BYTES_MAX = 1_024;
 
-/** Wraps a method that needs a user, so that it never decodes a large request from anyone else. */
+/** Wraps a method so that it authenticates the caller before decoding a large request. */
 export function callerFirst(node: Node, serve: ServeUnary): ServeUnary {
   return (request, call) => {
     if (request.length <= UNCHECKED_BYTES_MAX) return serve(request, call);
@@ -25,11 +25,11 @@ export function callerFirst(node: Node, serve: ServeUnary): ServeUnary {
 }
 
 /**
- * Returns `undefined` if the call may go ahead at once. Otherwise this node may just not have applied
- * the caller's token yet, so it catches up with the leader before it refuses. Without a leader it cannot
- * know, and leaves the verdict to the handler.
+ * Returns `undefined` if the call can proceed immediately. Otherwise this node may not have applied
+ * the caller's token yet, so it catches up with the leader and checks again. If there is no leader,
+ * the decision is left to the handler.
  *
- * Rejects with `UNAUTHENTICATED`, or as a linearizable read does.
+ * Rejects with `UNAUTHENTICATED` or any error of a linearizable read.
  */
 export function checkCaller(
   node: Node,

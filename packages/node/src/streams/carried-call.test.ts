@@ -3,21 +3,20 @@ import type { ServeStream } from "./served-call.js";
 import { RecordedCall } from "./testing/recorded-call.js";
 
 let call: RecordedCall;
-/** What whoever serves the call was told. */
-let heard: string[];
+let delivered: string[];
 beforeEach(() => {
   call = new RecordedCall();
-  heard = [];
+  delivered = [];
 });
 
 const serve: ServeStream = () => ({
-  received: (message) => void heard.push(Buffer.from(message).toString()),
-  inputEnded: () => void heard.push("input ended"),
-  closed: () => void heard.push("closed"),
+  received: (message) => void delivered.push(Buffer.from(message).toString()),
+  inputEnded: () => void delivered.push("input ended"),
+  closed: () => void delivered.push("closed"),
 });
 
 describe("CarriedCall", () => {
-  it("sends nothing behind its end, whoever ended it", () => {
+  it("sends nothing after the call has ended", () => {
     call.begin(serve);
     call.send(Buffer.from("one"));
     call.end();
@@ -26,37 +25,37 @@ describe("CarriedCall", () => {
     expect(call.told).toEqual(["one", "ended"]);
   });
 
-  it("tells nothing more of a caller that has gone", () => {
+  it("delivers no more events after the caller disconnects", () => {
     call.begin(serve);
     call.received(Buffer.from("one"));
     call.over();
     call.received(Buffer.from("two"));
     call.inputEnded();
     call.over();
-    expect(heard).toEqual(["one", "closed"]);
+    expect(delivered).toEqual(["one", "closed"]);
     expect(call.told).toEqual([]);
   });
 
-  it("lets go of a call that ended while it was taken up", () => {
+  it("closes a handler that ends the call during setup", () => {
     call.begin((taken) => {
       taken.end(new Error("not here"));
       return serve(taken);
     });
     call.received(Buffer.from("one"));
-    expect(heard).toEqual(["closed"]);
+    expect(delivered).toEqual(["closed"]);
     expect(call.told).toEqual(["ended: not here"]);
   });
 
-  it("ends with the error of whoever serves it", () => {
+  it("ends the call with the error that the handler throws", () => {
     call.begin(() => ({
       received: () => {
         throw new Error("unreadable");
       },
       inputEnded: () => undefined,
-      closed: () => void heard.push("closed"),
+      closed: () => void delivered.push("closed"),
     }));
     call.received(Buffer.from("one"));
-    expect(heard).toEqual(["closed"]);
+    expect(delivered).toEqual(["closed"]);
     expect(call.told).toEqual(["ended: unreadable"]);
   });
 });

@@ -3,8 +3,8 @@ import type { Caller } from "../kv-node/caller.js";
 import type { ServedCall, ServedStream, ServeStream } from "./served-call.js";
 
 /**
- * The life of a served call, whatever carries its messages: an error of whoever serves it ends it, and
- * after its end nothing is sent, received or told any more.
+ * Transport-independent lifecycle of a served call. A handler error ends the call, and nothing is
+ * sent or delivered after that.
  */
 export abstract class CarriedCall implements ServedCall {
   abstract readonly path: string;
@@ -19,11 +19,11 @@ export abstract class CarriedCall implements ServedCall {
     return this.#isOver;
   }
 
-  /** Lets `serve` take the call up. What is received before this, or after the end, is dropped. */
+  /** Starts the handler. Messages received before this, or after the call ends, are dropped. */
   begin(serve: ServeStream): void {
     this.during(() => {
       const stream = serve(this);
-      // It may have ended the call already.
+      // The handler may have ended the call already.
       if (this.#isOver) stream.closed();
       else this.#stream = stream;
     });
@@ -41,7 +41,7 @@ export abstract class CarriedCall implements ServedCall {
     this.during(() => this.#stream?.inputEnded());
   }
 
-  /** The caller has gone, or the connection broke. */
+  /** Called when the caller disconnects or the connection breaks. */
   over(): void {
     if (this.#isOver) return;
     this.#isOver = true;
@@ -79,8 +79,8 @@ export abstract class CarriedCall implements ServedCall {
 
   protected abstract write(message: Uint8Array, taken: (() => void) | undefined): void;
 
-  /** Tells the caller how the call ended, behind what was written. */
+  /** Sends the final status after all pending messages. */
   protected abstract finish(error: unknown): void;
-  /** Gives up what is not on its way yet. */
+  /** Discards unsent messages. */
   protected abstract abandon(): void;
 }

@@ -12,7 +12,7 @@ const methods = [etcd, ...Object.values(proto)]
 const size = 20_000;
 
 describe("decodeRequest", () => {
-  it("refuses floods of fields in the request of every method", () => {
+  it("rejects a request with too many fields, for every method", () => {
     expect(methods.length).toBeGreaterThan(70);
     for (const { input } of methods) {
       for (const { name, body } of binaryShapes(input, size)) {
@@ -32,13 +32,13 @@ describe("decodeRequest", () => {
 
   it.each([
     [
-      "a packed list",
+      "an oversized packed list",
       etcd.WatchRequestSchema,
       field(1, field(5, filled("\0", 1_025))),
       "1024 list items",
     ],
     [
-      "a long string",
+      "an oversized string",
       etcd.AuthenticateRequestSchema,
       field(1, filled("a", size)),
       '16384 bytes in "name"',
@@ -62,7 +62,7 @@ describe("decodeRequest", () => {
     expect(() => decodeRequest(schema, bytes)).toThrow(message);
   });
 
-  it("decodes a list up to its limit, and drops unknown fields", () => {
+  it("decodes a list up to its limit and drops unknown fields", () => {
     const schema = proto.client.ClientReadRequestSchema;
     const lists = { itemsMax: 10_000, refusal: () => new RangeError("one too many") };
     const keys = filled(field(2, "k"), 30_000);
@@ -74,13 +74,13 @@ describe("decodeRequest", () => {
   });
 });
 
-it("bounds the fields of a write's envelope and of a query", () => {
+it("limits the number of fields in a write envelope and in a query", () => {
   const schema = proto.client.ClientWriteRequestSchema;
   expect(() => bytesOfField(schema, 2, filled(field(2), size))).toThrow("more than 1024 fields");
   expect(() => queryOf(field(1, filled(field(1), 200)))).toThrow("more than 64 fields");
 });
 
-it("does not let a watch keep the padding of its request alive", () => {
+it("does not let a watch retain the padding of its request", () => {
   const key = Buffer.from("\x12\x03key", "latin1");
   const padding = Buffer.concat([Buffer.of(0x7a, 0x80, 0x80, 0x40), Buffer.alloc(2 ** 20)]);
   const request = decodeLastingRequest(

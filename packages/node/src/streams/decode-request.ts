@@ -12,17 +12,16 @@ import { EngineError } from "@d-engine/core";
 import { client, type DescMessage, fromBinary, type MessageShape, toBinary } from "@d-engine/proto";
 import { LIST_ITEMS, scanRequest } from "./scan-request.js";
 
-/** Bounds the items of all lists in a request together. */
+/** Limits the total number of list items in a request. */
 export interface ListLimit {
   readonly itemsMax: number;
-  /** Makes the error for a request that has more. */
   readonly refusal?: () => Error;
 }
 
 /** Enough for member ids, URLs and watch filters. */
 const shortLists: ListLimit = { itemsMax: 1_024 };
 
-/** Decodes a request after `checkRequest` has passed it, and throws as that does. */
+/** Validates a request with `checkRequest`, then decodes it. */
 export function decodeRequest<Desc extends DescMessage>(
   schema: Desc,
   bytes: Uint8Array,
@@ -37,8 +36,8 @@ export function decodeRequest<Desc extends DescMessage>(
 }
 
 /**
- * Like `decodeRequest`, for a request that outlives its message, such as a watch. Decoded keys are views of
- * `bytes`, so a request padded with other fields would otherwise keep megabytes alive.
+ * Like `decodeRequest`, for a long-lived request such as a watch. Decoded keys are views into
+ * `bytes`, so a request padded with other fields could otherwise retain megabytes.
  */
 export function decodeLastingRequest<Desc extends DescMessage>(
   schema: Desc,
@@ -53,7 +52,7 @@ export function decodeLastingRequest<Desc extends DescMessage>(
 const keptWholeBytesMax = 1_024;
 const dropUnknown = { readUnknownFields: false };
 
-/** Throws `INVALID_REQUEST` for bytes that are not that message, or would be too costly to decode. */
+/** Throws `INVALID_REQUEST` if the bytes do not match the schema or are too costly to decode. */
 export function checkRequest(schema: DescMessage, bytes: Uint8Array, lists: ListLimit): void {
   try {
     scanRequest(schema, bytes, lists.itemsMax);
@@ -63,7 +62,7 @@ export function checkRequest(schema: DescMessage, bytes: Uint8Array, lists: List
   }
 }
 
-/** The error for a read of more keys than allowed; `count` is unknown if counting stopped early. */
+/** The error for a read with too many keys. `count` is omitted if counting stopped early. */
 export function tooManyKeys(readKeysMax: number, count?: number): EngineError {
   const keys = count ?? `at least ${readKeysMax + 1}`;
   const message = `${keys} keys in one read, at most ${readKeysMax} allowed; split the read`;
@@ -71,8 +70,8 @@ export function tooManyKeys(readKeysMax: number, count?: number): EngineError {
 }
 
 /**
- * The bytes of `ClientWriteRequest.command`, as they arrived: they become the log entry, byte for
- * byte, fields of later versions included. Empty when the request has no command.
+ * Returns the raw bytes of `ClientWriteRequest.command`, or an empty array if it is missing. They
+ * become the log entry unchanged, including any fields from newer versions.
  */
 export function commandOfWriteRequest(bytes: Uint8Array): Uint8Array {
   const schema = client.ClientWriteRequestSchema;
@@ -80,8 +79,8 @@ export function commandOfWriteRequest(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * The bytes of a member that is itself a message. A field that appears twice means both halves
- * merged, which in this encoding is their concatenation. Empty when it is absent.
+ * Returns the raw bytes of a message field, or an empty array if it is missing. Protobuf merges
+ * repeated occurrences, which is equivalent to concatenating them.
  */
 export function bytesOfField(schema: DescMessage, wanted: number, bytes: Uint8Array): Uint8Array {
   const found: Uint8Array[] = [];
@@ -100,7 +99,7 @@ export function bytesOfField(schema: DescMessage, wanted: number, bytes: Uint8Ar
   return found.length === 1 && only !== undefined ? only : Buffer.concat(found);
 }
 
-/** Decodes a `d_engine.kv.v1.Query`. Throws `INVALID_REQUEST` for what is none. */
+/** Decodes a `d_engine.kv.v1.Query`. Throws `INVALID_REQUEST` if it is malformed. */
 export function queryOf(bytes: Uint8Array): KvQuery {
   try {
     return decodeKvQuery(bytes);
@@ -112,8 +111,8 @@ export function queryOf(bytes: Uint8Array): KvQuery {
 }
 
 /**
- * The level that a request asks for; `undefined` when it leaves that to this node. 0 is a level
- * (lease), so presence counts and not the value.
+ * Returns the requested consistency level, or `undefined` for the node's default. The value 0 means
+ * a lease read, so only an absent field selects the default.
  */
 export function consistencyOf(
   policy: client.ReadConsistencyPolicy | undefined,
@@ -130,7 +129,7 @@ export function consistencyOf(
     default:
       throw new EngineError(
         "INVALID_REQUEST",
-        `consistency_policy ${String(policy)} is none of 0 (lease), 1 (linearizable), 2 (eventual)`,
+        `invalid consistency_policy ${String(policy)}: must be 0 (lease), 1 (linearizable) or 2 (eventual)`,
       );
   }
 }

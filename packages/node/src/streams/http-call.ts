@@ -1,28 +1,29 @@
 import type { ServedRequest } from "./served-call.js";
 
-/** A plain HTTP/1.1 or HTTP/2 request. Its response is sent whole, or piece by piece. */
+/** A plain HTTP/1.1 or HTTP/2 request. Its response is either sent whole or streamed. */
 export interface HttpCall extends Omit<ServedRequest, "greet"> {
   readonly method: string;
-  /** Tells connections apart. */
+  /** Identifies the connection. */
   readonly connection: string;
-  /** What stands behind the `?`, without it. */
+  /** The query string, without the leading `?`. */
   readonly query: string;
   readonly body: Uint8Array;
-  /** Aborts when the caller has gone. */
+  /** Aborts when the caller disconnects. */
   readonly signal: AbortSignal;
   /**
-   * Counts a response of about this size against `unsentBytesMax`, before it is built. Only the first
-   * call counts.
+   * Counts a response of about this size against `unsentBytesMax` before it is built. Only the
+   * first call has an effect.
    *
-   * @throws EngineError `OUTCOME_UNKNOWN` if the caller has gone, or has too much left to read
+   * @throws EngineError `OUTCOME_UNKNOWN` if the caller has disconnected or has too much unread
+   *   data
    */
   reserve(bytes: number): void;
   answer(status: number, contentType: string, body: string | Uint8Array): void;
-  /** Sends a part of an answer that goes on; `taken`: the connection has room for more. */
+  /** Sends a chunk of a streaming response. Calls `taken` when the connection can accept more. */
   write(contentType: string, part: string, taken?: () => void): void;
-  /** Ends an answer that went on. */
+  /** Ends a streaming response. */
   end(): void;
-  /** Aborts the response of a caller that does not read. */
+  /** Aborts the response to a caller that has stopped reading. */
   drop(): void;
 }
 

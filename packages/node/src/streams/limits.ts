@@ -1,40 +1,40 @@
 import { CONNECT_DEFAULTS } from "@d-engine/client";
 
-/** Bounds of what callers may have open and unanswered. Writes and reads that wait are bounded by the node. */
+/** Limits on requests and open streams. The driver limits pending reads and writes separately. */
 export interface StreamLimits {
-  /** Bytes of the largest request that is taken. */
+  /** Maximum size of a request. */
   readonly requestBytesMax: number;
-  /** Bytes of keys and values in one answer. */
+  /** Maximum size of the keys and values in one response. */
   readonly answerBytesMax: number;
-  /** Keys in one read. */
+  /** Maximum number of keys in one read. */
   readonly readKeysMax: number;
-  /** Health and membership streams open at once; more are refused as `RATE_LIMITED`. */
+  /** Maximum number of open health and membership streams. More get `RATE_LIMITED`. */
   readonly streamsMax: number;
-  /** Streams of operations open at once, which users know as sessions; more are refused as `RATE_LIMITED`. */
+  /** Maximum number of open operation streams (sessions). More are rejected with `RATE_LIMITED`. */
   readonly sessionsMax: number;
-  /** Operations that one such stream may have unanswered; one more ends it. */
+  /** Maximum number of pending operations per operation stream. Exceeding it ends the stream. */
   readonly sessionOperationsMax: number;
-  /** Bytes of operations that one such stream may have unanswered; more end it. */
+  /** Maximum size of the pending operations per operation stream. Exceeding it ends the stream. */
   readonly sessionBytesMax: number;
-  /** Bytes of answers that one such stream may have unread; beyond, it is not read from either. */
+  /** Unsent response bytes at which the node stops reading from an operation stream. */
   readonly sessionUnsentBytesMax: number;
-  /** Bytes of answers that one such stream may have unread before its reads wait to be served. */
+  /** Unread response bytes at which the node defers further reads on an operation stream. */
   readonly sessionAnswerBytesMax: number;
-  /** Bytes of answers that all callers together may have unread; beyond, those end that do not read. */
+  /** Maximum unread response bytes across all callers. Above it, stalled calls are ended. */
   readonly unreadBytesMax: number;
-  /** Scans that one such stream runs at a time; more wait their turn. */
+  /** Maximum number of concurrent scans per operation stream. More are queued. */
   readonly sessionScansMax: number;
-  /** Watch streams open at once; more are refused as `RATE_LIMITED`. */
+  /** Maximum number of open watch streams. More are rejected with `RATE_LIMITED`. */
   readonly watchStreamsMax: number;
-  /** Watches that one connection may have open, over all of its streams. */
+  /** Maximum number of watches per connection, across all its streams. */
   readonly watchesPerConnectionMax: number;
-  /** Bytes that one watch stream may have unread; beyond, its watches keep what they have. */
+  /** Unsent bytes at which a watch stream pauses and leaves events in its watches' buffers. */
   readonly watchUnsentBytesMax: number;
 }
 
 export const STREAM_DEFAULTS: StreamLimits = Object.freeze({
   requestBytesMax: 4 * 1024 * 1024,
-  // What a client reads that sets nothing either.
+  // Matches the client's default limit.
   answerBytesMax: CONNECT_DEFAULTS.answerBytesMax,
   readKeysMax: 10_000,
   streamsMax: 1_024,

@@ -9,7 +9,7 @@ beforeEach(() => {
 });
 
 describe("afterRequest", () => {
-  it("does at the end what is to be done then, also when the first answer was the last", () => {
+  it("runs the cleanup when the call ends, even if the handler ends it immediately", () => {
     let open = 0;
     const subscribe = (): (() => void) => {
       open += 1;
@@ -34,7 +34,7 @@ describe("afterRequest", () => {
     expect(open).toBe(0);
   });
 
-  it("takes one request, and no fewer", () => {
+  it("requires exactly one request", () => {
     call.begin(afterRequest(() => () => undefined));
     call.received(request);
     call.received(request);
@@ -42,20 +42,20 @@ describe("afterRequest", () => {
     silent.begin(afterRequest(() => () => undefined));
     silent.inputEnded();
     expect([call.told, silent.told]).toEqual([
-      ["ended: one request is enough"],
+      ["ended: expected only one request"],
       ["ended: no request was sent"],
     ]);
   });
 });
 
 describe("sendBounded", () => {
-  it("never cuts off who reads, and who does not with 64 messages unread", () => {
+  it("fails a reader with 64 unread messages, but never one that keeps up", () => {
     const send = sendBounded(call);
     for (let at = 0; at < 1_000; at += 1) {
       send(request);
       call.taken.pop()?.();
     }
     for (let at = 0; at < 64; at += 1) send(request);
-    expect(() => send(request)).toThrow("64 messages wait for this reader");
+    expect(() => send(request)).toThrow("client has 64 unread messages");
   });
 });

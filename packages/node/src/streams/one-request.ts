@@ -2,7 +2,7 @@ import { EngineError } from "@d-engine/core";
 import { type ServedCall, type ServeStream, StatusError } from "./served-call.js";
 
 /**
- * Serves calls with one request, whose answer goes on. `open` returns what is to be done at the end.
+ * Serves a server-streaming call. `open` handles its single request and returns a cleanup function.
  */
 export function afterRequest(
   open: (request: Uint8Array, call: ServedCall) => () => void,
@@ -12,10 +12,11 @@ export function afterRequest(
     let atEnd: (() => void) | undefined;
     return {
       received: (request) => {
-        if (state !== "waiting") throw new StatusError("INVALID_ARGUMENT", "one request is enough");
+        if (state !== "waiting")
+          throw new StatusError("INVALID_ARGUMENT", "expected only one request");
         state = "open";
         const close = open(request, call);
-        // It may have ended the call already.
+        // `open` may have ended the call already.
         if (state === "open") atEnd = close;
         else close();
       },
@@ -30,12 +31,12 @@ export function afterRequest(
   };
 }
 
-/** Messages that a stream may have unsent; a reader that slow is cut off. */
+/** Maximum number of unsent messages before a slow reader's stream is ended. */
 const unsentMessagesMax = 64;
 
 /**
- * Sends what is told of a state as it changes. Throws `RATE_LIMITED` for a reader that does not keep up:
- * it loses nothing by beginning anew.
+ * Returns a function that sends state updates. It throws `RATE_LIMITED` if the reader falls behind,
+ * which loses nothing, because a new stream starts with the current state.
  */
 export function sendBounded(call: ServedCall): (message: Uint8Array) => void {
   let unsent = 0;
@@ -43,7 +44,7 @@ export function sendBounded(call: ServedCall): (message: Uint8Array) => void {
     if (unsent >= unsentMessagesMax) {
       throw new EngineError(
         "RATE_LIMITED",
-        `${unsentMessagesMax} messages wait for this reader; open the stream again to catch up`,
+        `client has ${unsentMessagesMax} unread messages; reopen the stream to catch up`,
       );
     }
     unsent += 1;

@@ -8,7 +8,7 @@ beforeEach(() => {
   calls = new OpenCalls({ max: 2, what: "sessions", setting: "sessionsMax" });
 });
 
-/** A call that is served with what `more` adds to a stream that does nothing. */
+/** Starts a call whose handler does nothing, apart from the overrides in `more`. */
 function begin(more: Partial<ServedStream> = {}): RecordedCall {
   const call = new RecordedCall();
   const nothing = (): void => undefined;
@@ -18,14 +18,14 @@ function begin(more: Partial<ServedStream> = {}): RecordedCall {
 }
 
 describe("OpenCalls", () => {
-  it("refuses one call too many, until another has ended", () => {
+  it("rejects calls over the limit until one ends", () => {
     const [first] = [begin(), begin()];
     expect(begin().told).toEqual([expect.stringMatching(/^ended: 2 sessions .*sessionsMax/)]);
     first?.over();
     expect(begin().told).toEqual(["greeted"]);
   });
 
-  it("ends readers when the node stops, lets operations finish, and takes nothing more", () => {
+  it("ends readers, drains operation streams and rejects new calls on shutdown", () => {
     let draining = false;
     const operations = begin({
       drain: () => {
@@ -41,7 +41,7 @@ describe("OpenCalls", () => {
     expect(begin().told).toEqual([goodbye]);
   });
 
-  it("counts calls that wait for their answer, and ends them as well", async () => {
+  it("counts long-waiting unary calls and aborts them on shutdown", async () => {
     const reasons: unknown[] = [];
     const waiting = calls.countedWaits(
       (_, { signal }) =>

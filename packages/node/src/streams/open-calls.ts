@@ -7,34 +7,31 @@ import type {
   UnaryRequest,
 } from "./served-call.js";
 
-export interface OpenCallsBound {
+export interface OpenCallsLimit {
   readonly max: number;
-  /** What the calls are, for whoever has too many: "watch streams". */
+  /** Plural name of the calls for the error message, such as "watch streams". */
   readonly what: string;
-  /** The name of the setting that bounds them. */
+  /** Name of the setting that configures `max`. */
   readonly setting: string;
 }
 
-/**
- * The calls of one kind that are open on this node. Bounded: one more than `max` is refused with
- * `RATE_LIMITED`.
- */
+/** Tracks a node's open calls of one kind, and rejects those over `max` with `RATE_LIMITED`. */
 export class OpenCalls {
-  readonly #bound: OpenCallsBound;
+  readonly #limit: OpenCallsLimit;
   readonly #calls = new Map<ServedCall, ServedStream>();
-  /** Of calls with one answer that wait for it. */
+  /** One controller for each waiting unary call. */
   readonly #waits = new Set<AbortController>();
   #closed = false;
 
-  constructor(bound: OpenCallsBound) {
-    this.#bound = bound;
+  constructor(bound: OpenCallsLimit) {
+    this.#limit = bound;
   }
 
-  /** Serves calls as `serve` does, as long as there is room for them. */
+  /** Wraps a streaming handler so that its calls count against the limit. */
   counted(serve: ServeStream): ServeStream {
     return (call) => {
       this.#admit();
-      // Before the first message: what clients wait for may be the headers alone.
+      // Send the headers now, since a client may wait for them before it sends anything.
       call.greet();
       const stream = serve(call);
       this.#calls.set(call, stream);
@@ -50,8 +47,8 @@ export class OpenCalls {
   }
 
   /**
-   * The same for calls with one answer, which may be long in coming. Their signal also aborts when the
-   * node is about to stop, with the error that they are to end with.
+   * Wraps a unary handler that may wait a long time. The call's signal also aborts on shutdown,
+   * with the error to return as its reason.
    */
   countedWaits(serve: ServeUnary): ServeUnary {
     return async (request, call) => {
@@ -68,8 +65,8 @@ export class OpenCalls {
   }
 
   /**
-   * Takes no more. A stream that can finish is asked to; the others end with UNAVAILABLE, which tells
-   * readers to come back.
+   * Rejects new calls and drains the streams that support it. The others end with UNAVAILABLE, so
+   * that their clients reconnect.
    */
   close(): void {
     this.#closed = true;
@@ -82,7 +79,7 @@ export class OpenCalls {
 
   #admit(): void {
     if (this.#closed) throw shuttingDown();
-    const { max, what, setting } = this.#bound;
+    const { max, what, setting } = this.#limit;
     if (this.#calls.size + this.#waits.size < max) return;
     throw new EngineError(
       "RATE_LIMITED",
@@ -92,7 +89,7 @@ export class OpenCalls {
   }
 }
 
-/** Carriers' calls are no plain objects, so they are not spread. */
+/** Copies the fields one by one, because a spread would drop the call's getters. */
 function withSignal(call: UnaryRequest, signal: AbortSignal): UnaryRequest {
   const { path, caller, authority, headers, greet, timeoutMs } = call;
   return { path, caller, authority, headers, greet, timeoutMs, signal };

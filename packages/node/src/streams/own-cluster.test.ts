@@ -4,7 +4,7 @@ import { received } from "../../../server/src/peers/testing/received-headers.js"
 import { ofCluster } from "./own-cluster.js";
 import type { ServedService } from "./served-call.js";
 
-it("refuses calls and streams that are meant for another cluster, before anything is done", () => {
+it("rejects calls and streams meant for another cluster without running their handlers", () => {
   const done: string[] = [];
   const service = {
     service: {},

@@ -2,15 +2,16 @@ import { CLUSTER_HEADER, FOR_CLUSTER_HEADER } from "@d-engine/client/internal";
 import { type ServedRequest, type ServedService, StatusError } from "./served-call.js";
 
 /**
- * The same service for callers that mean this cluster, or do not say: an address may lead to a node of
- * another one, and a write must not change that. Others are refused before anything is done.
+ * Wraps a service to reject calls that name a different cluster before they have any effect. An
+ * address may lead to a node of another cluster, whose data a write must not change. Calls that
+ * name no cluster pass.
  */
 export function ofCluster(clusterId: string, served: ServedService): ServedService {
   const { unary = {}, streams = {} } = served;
   const check = ({ headers }: ServedRequest): void => {
     const meant = headers.get(FOR_CLUSTER_HEADER)[0];
     if (meant === undefined || meant === clusterId) return;
-    const message = `this node belongs to cluster ${clusterId}, and the caller to another`;
+    const message = `this node belongs to cluster ${clusterId}, but the request is for a different cluster`;
     throw new StatusError("FAILED_PRECONDITION", message, { [CLUSTER_HEADER]: clusterId });
   };
   return {

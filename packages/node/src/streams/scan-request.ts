@@ -5,20 +5,20 @@ import type { DescMessage } from "@d-engine/proto";
 
 type Field = DescMessage["fields"][number];
 
-/** Strings in requests are names, passwords and addresses. Keys and values are `bytes`. */
+/** Maximum length of a string field (names, passwords, addresses). Keys and values are `bytes`. */
 export const REQUEST_STRING_BYTES_MAX = 16 * 1024;
 
-/** Messages inside one another. Eight nested etcd transactions take 17 levels. */
+/** Maximum message nesting depth. Eight nested etcd transactions need 17 levels. */
 export const REQUEST_DEPTH_MAX = 24;
 
-/** The value of `LimitError.what` when the lists of a request are too long. */
+/** The value of `LimitError.what` when a request has too many list items. */
 export const LIST_ITEMS = "list items";
 
 /**
- * Walks an encoded request without allocating, so that the generated decoder only gets requests that
- * it can decode quickly. `itemsMax` bounds the items of all lists together.
+ * Scans an encoded request without allocating, so that the generated decoder only sees requests
+ * that it can decode quickly. `itemsMax` limits the total number of list items.
  *
- * @throws LimitError for too many fields or items, too deep nesting, or too long a string
+ * @throws LimitError for too many fields or items, excessive nesting, or an oversized string
  * @throws CodecError for malformed bytes
  */
 export function scanRequest(schema: DescMessage, bytes: Uint8Array, itemsMax: number): void {
@@ -56,7 +56,7 @@ class RequestScan {
     const { name } = field;
     const isList = field.fieldKind === "list";
     if ((tag & 7) !== wireTypeOf(field)) {
-      // The generated decoder ignores the wire type, and would read other fields than were counted here.
+      // The generated decoder ignores wire types, so it would parse fields that we did not count.
       if (isList && (tag & 7) === WireType.LengthDelimited) return this.#packed(name);
       reader.fail(name, `unexpected wire type ${tag & 7}`);
     }
@@ -77,7 +77,7 @@ class RequestScan {
     }
   }
 
-  /** Every packed list in the contract holds varints. */
+  /** Every packed list in the protocol holds varints. */
   #packed(name: string): void {
     const reader = this.#reader;
     const outer = reader.enter(name);

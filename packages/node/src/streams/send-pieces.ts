@@ -1,8 +1,8 @@
 import type { ServedCall } from "./served-call.js";
 
 /**
- * Sends one message that lies in pieces, which many calls may share: a large one takes memory once, however
- * many are sent it. Only where the carrier takes no pieces is it copied for each.
+ * Sends one message made of chunks that many calls can share, so that a large message is in memory
+ * only once. The chunks are copied only if the transport cannot send them separately.
  */
 export function sendPieces(
   call: ServedCall,

@@ -3,108 +3,106 @@ import type { DescService } from "@d-engine/proto";
 import type { CallHeaders, CallStatus, ReceivedHeaders } from "@d-engine/rpc";
 import type { Caller } from "../kv-node/caller.js";
 
-/** What is known of a call before its first message. */
+/** The metadata of a call, available before its first message. */
 export interface ServedRequest {
   /** `/package.Service/Method`. */
   readonly path: string;
-  /** Who makes the call. */
   readonly caller: Caller;
-  /** `host:port` under which the caller reached this node; empty when it did not say. */
+  /** The `host:port` that the caller used to reach this node, or empty if it sent none. */
   readonly authority: string;
   readonly headers: ReceivedHeaders;
-  /** Tells the caller that its call was taken up, and with `headers` by whom. Before any answer. */
+  /** Sends the response headers. Must be called before any response message. */
   greet(headers?: CallHeaders): void;
 }
 
-/** A call with one request and one answer. */
+/** A call with one request and one response. */
 export interface UnaryRequest extends ServedRequest {
-  /** Aborts when the caller cancels, hangs up, or its deadline passes. */
+  /** Aborts when the caller cancels or disconnects, or when its deadline passes. */
   readonly signal: AbortSignal;
-  /** The same at a fraction of the cost, where the carrier has it: making an `AbortSignal` takes as long as a read. */
+  /** A cheap alternative to `signal`, whose creation takes as long as a read. */
   readonly cancellation?: CancelSignal;
-  /** Milliseconds until the caller's deadline; `undefined` when it set none. */
+  /** Time left until the caller's deadline, or `undefined` if there is none. */
   readonly timeoutMs: number | undefined;
   /**
    * Counts a response of about this size against `unsentBytesMax` before it is encoded, so that a burst of large
    * reads is not encoded only to be refused.
    *
-   * @throws EngineError `OUTCOME_UNKNOWN` if the caller has too much left to read
+   * @throws EngineError `OUTCOME_UNKNOWN` if the caller has too much unread data
    */
   reserve?(bytes: number): void;
 }
 
 export interface Answer {
   readonly body: Uint8Array;
-  /** Who should have been asked; sent as the trailer `x-raft-leader`. */
+  /** The leader to redirect to, sent in the `x-raft-leader` trailer. */
   readonly leader?: LeaderHint | undefined;
 }
 
 /**
- * Answers one call. An `EngineError` thrown becomes the status that `WIRE_ERRORS` names, a
- * `StatusError` its own; anything else is a bug of ours and becomes INTERNAL.
+ * Handles a unary call. A thrown `EngineError` maps to its status in `WIRE_ERRORS`, and a
+ * `StatusError` to its own status. Any other error is a bug and maps to INTERNAL.
  */
 export type ServeUnary = (request: Uint8Array, call: UnaryRequest) => Answer | Promise<Answer>;
 
-/** A call in which messages go on, in one direction or in both: the node's end of it. */
+/** The server side of a streaming call. */
 export interface ServedCall extends ServedRequest {
-  /** Tells connections apart. */
+  /** Identifies the connection. */
   readonly connection: string;
-  /** Sends a message, in order; nothing after the end. `taken`: the connection has room for more. */
+  /** Sends a message unless the call has ended. Calls `taken` when more can be sent. */
   send(message: Uint8Array, taken?: () => void): void;
   /**
-   * Sends one message that lies in pieces, where the carrier can do so without a copy. They must not
-   * change, and other calls may send them at the same time: see `sendPieces`.
+   * Sends one message made of chunks, without copying them. The chunks must not change, because
+   * other calls may share them. See `sendPieces`.
    */
   sendPieces?(pieces: readonly Uint8Array[], taken?: () => void): void;
   /**
-   * Says that messages need not wait for others until the end of the turn, where the carrier would let them:
-   * whoever serves the call gathers them itself, and the caller waits for each.
+   * Asks the transport to send messages immediately instead of batching them per event-loop
+   * iteration. For handlers that do their own batching.
    */
   hurry?(): void;
   /**
-   * Says that nothing of a message is kept once `received` has returned. The carrier may then use the
-   * memory again: V8 collects the whole heap for every few megabytes of new buffers.
+   * Promises not to retain a message after `received` returns, so that the transport can reuse its
+   * buffer. V8 runs a full GC for every few megabytes of new buffers.
    */
   lend?(): void;
-  /** While paused nothing more is received; what comes meanwhile stays with the caller. */
+  /** Pauses or resumes receiving, which applies backpressure to the caller. */
   setPaused(paused: boolean): void;
-  /** Ends the call behind what was sent: well, or as an error thrown by `ServeUnary`. Idempotent. */
+  /** Ends the call after pending messages, mapping `error` as `ServeUnary` does. Idempotent. */
   end(error?: unknown): void;
-  /** Runs what an event brings, in a turn of somebody else; an error of it ends the call. */
+  /** Runs `work` from an external callback. If it throws, the call ends with that error. */
   during(work: () => void): void;
-  /** Ends the call now, and drops what is not sent yet: of a caller that does not read. */
+  /** Aborts the call and discards unsent messages. For callers that have stopped reading. */
   drop(): void;
 }
 
-/** What serves a call. An error thrown by it ends the call. */
+/** The handler of a streaming call. If a method throws, the call ends with that error. */
 export interface ServedStream {
   received(message: Uint8Array): void;
-  /** The caller has sent its last message. */
   inputEnded(): void;
-  /** The call is over, whoever ended it. Called once, and last. */
+  /** Called exactly once when the call ends, whichever side ended it. No other method follows. */
   closed(): void;
-  /** The node is about to stop: finishes what it has taken in. Without it the call is ended at once. */
+  /** Finishes accepted work before shutdown. Without this method, the call is ended immediately. */
   drain?(): void;
 }
 
-/** Takes up one call. */
+/** Creates the handler for a streaming call. */
 export type ServeStream = (call: ServedCall) => ServedStream;
 
-/** What a node answers of one service of the contract; other methods are UNIMPLEMENTED. */
+/** The handlers of one gRPC service. Methods without a handler fail with UNIMPLEMENTED. */
 export interface ServedService {
   readonly service: DescService;
-  /** Whether its trailers have a number for every code, as on our own services (rule R20). */
+  /** Whether the service's trailers can carry every error code, as on our own services. */
   readonly ownCodes?: boolean;
-  /** By the methods' names in the contract. */
+  /** Handlers by protobuf method name. */
   readonly unary?: Readonly<Record<string, ServeUnary>>;
   readonly streams?: Readonly<Record<string, ServeStream>>;
 }
 
-/** A status that no error code of the engine stands for. */
+/** A gRPC status that has no corresponding engine error code. */
 export class StatusError extends Error {
   override readonly name = "StatusError";
   readonly status: CallStatus;
-  /** Go with it, as trailers. */
+  /** Sent as trailers with the status. */
   readonly headers: CallHeaders;
 
   constructor(status: CallStatus, message: string, headers: CallHeaders = {}) {
@@ -114,10 +112,10 @@ export class StatusError extends Error {
   }
 }
 
-/** Whether the error is an answer, and not a bug of ours. */
+/** Whether the error is an expected failure rather than a bug. */
 export function isAnswer(error: unknown): boolean {
   return isEngineError(error) || error instanceof StatusError;
 }
 
-/** Told of errors that are bugs of ours, before the caller gets INTERNAL. */
+/** Called with an unexpected error before the caller receives INTERNAL. */
 export type BugListener = (error: unknown, path: string) => void;

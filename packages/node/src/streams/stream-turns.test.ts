@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { StreamTurns } from "./stream-turns.js";
 
-it("does a little at once, and twice as much in each turn of the event loop", async () => {
+it("starts with a small slice and doubles it in each event-loop iteration", async () => {
   const turns: (() => void)[] = [];
   const work = new StreamTurns({ defer: (turn) => void turns.push(turn) });
   let done = 0;

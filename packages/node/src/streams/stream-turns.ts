@@ -1,18 +1,19 @@
 import type { Clock } from "@d-engine/core";
 import { Fifo } from "../driver/fifo.js";
 
-/** About ten milliseconds, with a step of a microsecond. */
+/** About 10 ms of work, at one microsecond per step. */
 const stepsMax = 10_000;
-/** Of the first slice, which whoever made the change may be waiting behind. */
+/** Size of the first slice, which may delay the response to the write that triggered it. */
 const firstStepsMax = 200;
 
-/** Does a part of its work, in at most about `stepsMax` steps; returns how many it took. */
+/** Does up to about `stepsMax` steps of work, and returns the number it did. */
 export type StreamWork = (stepsMax: number) => number;
 
 /**
- * What many streams have to do because of one change, done in slices between which the event loop
- * turns. The first slice does not wait for one. It is small, and each is twice as long as the one before:
- * few watches are told at once, and many do not hold up the answer to the change itself.
+ * Runs the work that one change causes on many streams in slices, yielding to the event loop
+ * between them. The first slice is small and runs in a microtask, and each later one doubles in
+ * size. So a few watches are notified immediately, while many do not delay the response to the
+ * write.
  */
 export class StreamTurns {
   readonly #clock: Pick<Clock, "defer">;
@@ -24,7 +25,7 @@ export class StreamTurns {
     this.#clock = clock;
   }
 
-  /** Runs `work` soon. It must not throw. */
+  /** Schedules `work`, which must not throw. */
   add(work: StreamWork): void {
     this.#waiting.push(work);
     if (this.#scheduled) return;

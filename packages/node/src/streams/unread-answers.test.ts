@@ -13,9 +13,8 @@ beforeEach(() => {
   answers = new UnreadAnswers({ clock, bytesMax: 100, onEnded });
 });
 
-/** Scenario 88. */
-describe("answers that nobody reads", () => {
-  it("end the calls that have stood still longest when there is no more room", () => {
+describe("Unread responses", () => {
+  it("ends the longest-stalled calls when the limit is exceeded", () => {
     const first = open("first", 40);
     clock.stall(500);
     open("second", 40);
@@ -32,7 +31,7 @@ describe("answers that nobody reads", () => {
     expect(answers.bytes).toBe(70);
   });
 
-  it("end nobody who has just taken something, and leave no room then", () => {
+  it("spares calls that made progress recently, and reports no capacity meanwhile", () => {
     open("one", 60);
     open("other", 60);
     clock.stall(999);
@@ -42,7 +41,7 @@ describe("answers that nobody reads", () => {
     expect(dropped).toEqual(["one"]);
   });
 
-  it("count once where many calls are sent the same", () => {
+  it("counts a shared response only once", () => {
     const shared = { bytes: 70, holders: 0 };
     const readers = ["a", "b", "c"].map((name) => open(name, 1));
     for (const reader of readers) reader.hold(shared);

@@ -2,35 +2,35 @@ import type { Clock } from "@d-engine/core";
 
 export interface UnreadAnswersSetup {
   readonly clock: Pick<Clock, "nowMs">;
-  /** Bytes of answers that may wait for their readers, over all calls of the node. */
+  /** Maximum size of the unread responses across all calls on the node. */
   readonly bytesMax: number;
-  /** Told how many calls were ended at once for want of room, and for how long they had stood still at least. */
+  /** Called with the number of calls ended to free memory, and their shortest stall time. */
   readonly onEnded?: ((calls: number, stillMs: number) => void) | undefined;
 }
 
-/** An answer that several calls are sent, and that takes memory once. */
+/** A response that several calls share, and that is counted only once. */
 export interface SharedAnswer {
   readonly bytes: number;
-  /** Calls that have not taken it; kept by the node's `UnreadAnswers`. */
+  /** Number of calls that have not consumed the response. Maintained by `UnreadAnswers`. */
   holders: number;
 }
 
-/** A reader that takes something every now and then is never ended for others. */
-const stillMsMin = 1_000;
-/** Nobody is looked for more often. */
-const pauseMs = 100;
+/** A call must be stalled for at least this long before it is ended to free memory. */
+const stalledMsMin = 1_000;
+/** Minimum interval between two sweeps for stalled calls. */
+const sweepIntervalMs = 100;
 
 /**
- * What a node has answered and nobody has taken yet. When that becomes too much, the calls end that have
- * stood still longest: their callers are stopped, gone or stuck, and would take the memory from those who
- * read. Beyond the bound nothing more is read for a caller who has unread answers already.
+ * Tracks the responses that a node's callers have not read yet. Above the limit, it ends the calls
+ * that have been stalled longest, so that stuck callers cannot take memory from active ones. It
+ * also defers further reads for callers that already have unread responses.
  */
 export class UnreadAnswers {
   readonly #setup: UnreadAnswersSetup;
   readonly #readers = new Set<AnswerReader>();
   #bytes = 0;
   #endedCalls = 0;
-  #lookedMs = Number.NEGATIVE_INFINITY;
+  #lastSweepMs = Number.NEGATIVE_INFINITY;
 
   constructor(setup: UnreadAnswersSetup) {
     this.#setup = setup;
@@ -40,28 +40,27 @@ export class UnreadAnswers {
     return this.#bytes;
   }
 
-  /** Calls that were ended for want of room. */
   get endedCalls(): number {
     return this.#endedCalls;
   }
 
-  /** Whether more may be answered to a caller who has not read everything. Makes room if it can. */
+  /** Whether callers with unread responses may get more. Ends stalled calls if necessary. */
   get hasRoom(): boolean {
-    if (this.#bytes >= this.#setup.bytesMax) this.#relieve();
+    if (this.#bytes >= this.#setup.bytesMax) this.#evictStalled();
     return this.#bytes < this.#setup.bytesMax;
   }
 
-  /** One call and its caller. `drop` ends the call at once, with all that is unread. */
+  /** Registers a call. `drop` must abort the call and discard its unread responses. */
   open(drop: () => void): AnswerReader {
     return new AnswerReader(drop, this);
   }
 
-  /** To be called by readers. */
+  /** Called only by `AnswerReader`. */
   hold(answer: SharedAnswer): void {
     answer.holders += 1;
     if (answer.holders > 1) return;
     this.#bytes += answer.bytes;
-    if (this.#bytes >= this.#setup.bytesMax) this.#relieve();
+    if (this.#bytes >= this.#setup.bytesMax) this.#evictStalled();
   }
 
   release(answer: SharedAnswer): void {
@@ -76,16 +75,16 @@ export class UnreadAnswers {
     if (bytes === 0) this.#readers.delete(reader);
     const hasGrown = bytes > reader.bytes;
     reader.bytes = bytes;
-    if (hasGrown && this.#bytes >= this.#setup.bytesMax) this.#relieve();
+    if (hasGrown && this.#bytes >= this.#setup.bytesMax) this.#evictStalled();
   }
 
-  #relieve(): void {
+  #evictStalled(): void {
     const { clock, bytesMax, onEnded } = this.#setup;
     const nowMs = clock.nowMs();
-    if (nowMs - this.#lookedMs < pauseMs) return;
-    this.#lookedMs = nowMs;
+    if (nowMs - this.#lastSweepMs < sweepIntervalMs) return;
+    this.#lastSweepMs = nowMs;
     const still = [...this.#readers]
-      .filter(({ movedMs }) => nowMs - movedMs >= stillMsMin)
+      .filter(({ movedMs }) => nowMs - movedMs >= stalledMsMin)
       .sort((one, other) => one.movedMs - other.movedMs);
     let calls = 0;
     let stillMs = 0;
@@ -101,14 +100,14 @@ export class UnreadAnswers {
   }
 }
 
-/** The caller of one call, as far as it has answers to read. */
+/** Tracks the unread responses of one call. */
 export class AnswerReader {
   readonly drop: () => void;
   readonly #node: UnreadAnswers;
   #shared: SharedAnswer[] = none;
-  /** Both are kept by the node's `UnreadAnswers`. */
+  /** Unread bytes, excluding shared responses. Maintained by `UnreadAnswers`, like `movedMs`. */
   bytes = 0;
-  /** When it took something, or began to have something to take. */
+  /** When the caller last made progress, or first had something to read. */
   movedMs = 0;
 
   constructor(drop: () => void, node: UnreadAnswers) {
@@ -116,18 +115,18 @@ export class AnswerReader {
     this.#node = node;
   }
 
-  /** So many bytes of answers wait for it now, without those that it shares. */
+  /** Sets the call's unread bytes, excluding shared responses. */
   unread(bytes: number): void {
     if (bytes !== this.bytes) this.#node.changed(this, bytes);
   }
 
-  /** It is sent an answer that others are sent, too. */
+  /** Counts a shared response as unread by this call. */
   hold(answer: SharedAnswer): void {
     this.#shared = [...this.#shared, answer];
     this.#node.hold(answer);
   }
 
-  /** It has taken that answer. */
+  /** Marks a shared response as consumed by this call. */
   release(answer: SharedAnswer): void {
     const at = this.#shared.indexOf(answer);
     if (at === -1) return;
@@ -135,7 +134,7 @@ export class AnswerReader {
     this.#node.release(answer);
   }
 
-  /** The call is over. Idempotent. */
+  /** Releases everything when the call ends. Idempotent. */
   close(): void {
     for (const answer of this.#shared) this.#node.release(answer);
     this.#shared = none;

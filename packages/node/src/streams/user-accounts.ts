@@ -2,13 +2,13 @@ import type { AuthCommand } from "@d-engine/codec";
 import type { DeadlineOptions } from "../driver/request-options.js";
 import type { AuthOptions } from "../kv-node/node-auth.js";
 
-/** A change of users and roles without what is secret. */
+/** A change to users or roles, without its secret. */
 export type UsersChange = Omit<AuthCommand, "secret">;
 
-/** Users of a node, for whoever serves them: how passwords are hashed and tokens signed stays with the server. */
+/** A node's user accounts. The server implements password hashing and token signing. */
 export interface UserAccounts {
   /**
-   * Gives a token for a password; an empty one while nobody is asked for.
+   * Exchanges a password for a token. The token is empty while authentication is disabled.
    *
    * @throws EngineError `UNAUTHENTICATED`, `RATE_LIMITED`, `INVALID_REQUEST`
    */
@@ -17,9 +17,10 @@ export interface UserAccounts {
     options: DeadlineOptions,
   ): Promise<string>;
   /**
-   * Makes a change, on the leader. `password` counts for kinds that set one; a user with an empty one has none.
+   * Applies a change, on the leader only. `password` is used by changes that set one, where an
+   * empty string means no password.
    *
-   * @throws EngineError as `NodeAuth.change`
+   * @throws EngineError the same errors as `NodeAuth.change`
    */
   change(change: UsersChange, password: string, options: AuthOptions): Promise<void>;
 }

@@ -1,7 +1,7 @@
 import { type Clock, countWork } from "@d-engine/core";
 import type { KvEvent } from "@d-engine/kv";
 import type { HubWatch } from "./hub-watch.js";
-import { ListedEvents, looksPerStep, type ToldEvents } from "./shared-event-batch.js";
+import { comparisonsPerStep, ListedEvents, type RangeEvents } from "./shared-event-batch.js";
 import type { UnreadEvents } from "./unread-events.js";
 import { WatchIndex } from "./watch-index.js";
 import type { WatchSource } from "./watch-source.js";
@@ -11,23 +11,22 @@ export interface CatchUpSetup {
   readonly clock: Clock;
   readonly sliceEvents: number;
   readonly unread: UnreadEvents;
-  /** It has something to read. */
   readonly wake: (watch: HubWatch) => void;
-  /** It has every event of the history; the hub takes it over. */
+  /** Called when a watch has received the whole history, so that the hub can make it live. */
   readonly caughtUp: (watch: HubWatch) => void;
-  /** What it needs next is gone. */
+  /** Called when the next revision that a watch needs has been compacted. */
   readonly compacted: (watch: HubWatch) => void;
 }
 
 /**
- * Leads watches through the history to the present, a slice of it in a turn of the event loop. One
- * walk serves every watch that has come to where it begins, so that thousands that come back after
- * a broken connection cost about as much as the one that was away longest.
+ * Replays the history to lagging watches, one slice per event-loop iteration. Each pass serves all
+ * watches whose position it covers, so thousands of reconnecting watches cost about as much as the
+ * one furthest behind.
  *
- * The walk begins in turns at the watch that is furthest behind and at the one that is furthest
- * ahead: nobody who is nearly there waits for somebody else's long way.
+ * Passes start alternately at the watch furthest behind and the one furthest ahead, so that a watch
+ * that has almost caught up does not wait for a long replay.
  *
- * A watch whose reader has enough is parked; reading its history goes on when that was read.
+ * A watch whose buffer is half full is parked until its reader drains it.
  */
 export class CatchUp {
   slices = 0;
@@ -36,7 +35,6 @@ export class CatchUp {
   #parking: HubWatch[] = [];
   #scheduled = false;
   #fromAhead = false;
-  /** Where the walk of this slice began. */
   #start = 0;
   #cost = 0;
 
@@ -44,12 +42,10 @@ export class CatchUp {
     this.#setup = setup;
   }
 
-  /** Watches that are on their way. */
   get size(): number {
     return this.#reading.size;
   }
 
-  /** Takes on a watch that is `reading`. */
   add(watch: HubWatch): void {
     this.#reading.add(watch);
     this.#schedule();
@@ -71,7 +67,7 @@ export class CatchUp {
 
   #slice(): void {
     const { source } = this.#setup;
-    // Before each slice: a compaction may have overtaken a watch since the last one (scenario 68).
+    // Check before every slice, because a compaction may have overtaken a watch.
     for (const watch of [...this.#reading]) {
       if (nextOf(watch) >= source.oldestEventRevision) continue;
       this.#reading.delete(watch);
@@ -79,7 +75,7 @@ export class CatchUp {
     }
     if (this.#reading.size === 0) return;
     this.#fromAhead = !this.#fromAhead;
-    this.#start = this.#beginning();
+    this.#start = this.#chooseStart();
     this.slices += 1;
     const reached = this.#walk();
     for (const watch of this.#parking) this.#reading.delete(watch);
@@ -87,7 +83,7 @@ export class CatchUp {
     for (const watch of [...this.#reading]) this.#advance(watch, reached);
   }
 
-  #beginning(): number {
+  #chooseStart(): number {
     let chosen: number | undefined;
     for (const watch of this.#reading) {
       const next = nextOf(watch);
@@ -96,7 +92,7 @@ export class CatchUp {
     return chosen ?? 0;
   }
 
-  /** Hands out a slice of events; returns the last revision of which all were. */
+  /** Delivers one slice of events. Returns the last revision delivered in full. */
   #walk(): number {
     const { source, sliceEvents, unread } = this.#setup;
     let reached: number | undefined;
@@ -104,16 +100,19 @@ export class CatchUp {
     this.#cost = 0;
     const known = unread.large(this.#start);
     if (known !== undefined) {
-      this.#reading.tellAgain(known, this.#offer);
-      countWork("telling watches", Math.ceil(known.source.length / looksPerStep) + this.#cost);
+      this.#reading.dispatchShared(known, this.#offer);
+      countWork(
+        "telling watches",
+        Math.ceil(known.source.length / comparisonsPerStep) + this.#cost,
+      );
       return known.revision;
     }
     source.events(this.#start, undefined, (event) => {
       const [first] = events;
       if (first !== undefined && first.revision !== event.revision) {
-        this.#tell(events);
+        this.#deliver(events);
         events = [];
-        // A revision is never split, whatever its size (W4).
+        // Stop only between revisions, because a revision is never split.
         if (this.#cost >= sliceEvents || unread.large(event.revision) !== undefined) {
           reached = event.revision - 1;
           return false;
@@ -123,29 +122,28 @@ export class CatchUp {
       events.push(event);
       return true;
     });
-    if (events.length > 0) this.#tell(events);
+    if (events.length > 0) this.#deliver(events);
     countWork("telling watches", this.#cost);
     return reached ?? source.revision;
   }
 
-  /** Hands out all events of a revision. */
-  #tell(events: readonly KvEvent[]): void {
-    this.#reading.tell(new ListedEvents(events), this.#setup.sliceEvents, this.#offer);
+  #deliver(events: readonly KvEvent[]): void {
+    this.#reading.dispatch(new ListedEvents(events), this.#setup.sliceEvents, this.#offer);
   }
 
-  readonly #offer = (watch: HubWatch, told: ToldEvents): void => {
+  readonly #offer = (watch: HubWatch, batch: RangeEvents): void => {
     const { phase } = watch;
     if (phase.kind !== "reading") return;
-    const { revision } = told.of;
-    // Who is behind the walk has not been given what lies between.
+    const { revision } = batch.of;
+    // Skip watches that are behind this pass, which would get a gap, or past this revision.
     if (phase.next < this.#start || revision < phase.next) return;
     this.#cost += 1;
-    if (watch.hasEnough) {
+    if (watch.isHalfFull) {
       watch.phase = { kind: "parked", next: revision };
       this.#parking.push(watch);
       return;
     }
-    watch.gather(told, "enough");
+    watch.append(batch, "enough");
     this.#setup.wake(watch);
   };
 

@@ -4,57 +4,51 @@ import {
   type EventForm,
   NO_DELETE,
   NO_PUT,
-  type ToldEvents,
+  type RangeEvents,
   WITH_PREVIOUS,
 } from "./shared-event-batch.js";
 import type { UnreadEvents } from "./unread-events.js";
-import { type BufferBounds, WatchBuffer } from "./watch-buffer.js";
+import { type BufferLimits, WatchBuffer } from "./watch-buffer.js";
 import type { WatchSpan } from "./watch-span.js";
 
 /**
- * - `reading`: waits for its turn to be given events of the history, from `next` on.
- * - `parked`: the same, but its reader has enough to do for now.
- * - `live`: has everything up to the present, and wants what comes of revisions from `next` on.
- * - `ended`: gets nothing any more; `error` tells its reader why, who closed it needs none.
+ * - `reading`: is catching up from the history, starting at revision `next`.
+ * - `parked`: like `reading`, but paused until its reader drains the buffer.
+ * - `live`: is caught up, and receives new events from revision `next` on.
+ * - `ended`: receives no more events. `error` is the reason, unless the reader closed it.
  */
 export type WatchPhase =
   | { readonly kind: "reading" | "parked" | "live"; readonly next: number }
   | { readonly kind: "ended"; readonly error: unknown };
 
-/** What a watch needs of the hub. */
 export interface WatchOwner {
-  /** Of the state, as far as live watches have been told. */
+  /** The latest revision delivered to live watches. */
   readonly revision: number;
   readonly unread: UnreadEvents;
-  /** Something was taken out of the buffer. */
   taken(watch: HubWatch): void;
-  /** The reader has no more use for it. */
   closed(watch: HubWatch): void;
-  /** There is something to read. */
   wake(watch: HubWatch): void;
 }
 
-/** One watch at the hub: what it wants, where it stands, and what its reader has not read yet. */
+/** The hub's state for one watch: its filter, position and unread events. */
 export class HubWatch implements LocalWatch {
   readonly span: WatchSpan;
   readonly revision: number;
   readonly wantsProgress: boolean;
   onReadable: (() => void) | undefined;
   phase: WatchPhase;
-  /** Whether it stands in the queue of those to be woken. */
   wakeQueued = false;
-  /** Lets go of what would end it. */
+  /** Removes the watch's abort listener and other registrations. */
   release: (() => void) | undefined;
-  /** Whether events were handed over since the hub looked last. */
-  told = false;
-  /** Its reader knows that it has everything up to here. */
-  toldRevision: number;
+  /** Whether events were delivered since the hub's last progress check. */
+  deliveredSinceCheck = false;
+  /** The latest revision reported to the reader. */
+  reportedRevision: number;
   readonly #owner: WatchOwner;
   readonly #buffer: WatchBuffer;
   readonly #form: EventForm;
-  /** Events that were handed over since it was woken. */
   #takenEvents = 0;
-  /** Somebody asked for it, or it is worth telling if the reader does not know it. */
+  /** Pending progress message: `asked` is always sent, `news` only if the revision advanced. */
   #progressDue: "asked" | "news" | undefined;
   #waiting: Waiting | undefined;
   #iterated = false;
@@ -65,12 +59,12 @@ export class HubWatch implements LocalWatch {
     spec: WatchSpec,
     span: WatchSpan,
     next: number,
-    bounds: BufferBounds,
+    bounds: BufferLimits,
   ) {
     this.#owner = owner;
     this.span = span;
     this.revision = next - 1;
-    this.toldRevision = this.revision;
+    this.reportedRevision = this.revision;
     this.phase = { kind: next > owner.revision ? "live" : "reading", next };
     this.wantsProgress = spec.progress === true;
     this.#form =
@@ -80,23 +74,22 @@ export class HubWatch implements LocalWatch {
     this.#buffer = new WatchBuffer(bounds, owner.unread);
   }
 
-  /** Whether more of the history would only pile up. */
-  get hasEnough(): boolean {
+  /** Whether the buffer is full enough to pause catching up. */
+  get isHalfFull(): boolean {
     return this.#buffer.isHalfFull;
   }
 
-  /** The oldest revision that its reader has not taken. */
   get oldestUnread(): number | undefined {
     return this.#buffer.oldestRevision;
   }
 
-  /** Takes in what it wants of a revision, if there is any; `false`: there was no room for it. */
-  gather(told: ToldEvents, room: "bounded" | "enough"): boolean {
-    const group = told.in(this.#form);
+  /** Buffers the matching events of a revision, if any. Returns false if they do not fit. */
+  append(batch: RangeEvents, room: "bounded" | "enough"): boolean {
+    const group = batch.in(this.#form);
     return group.made?.length === 0 || this.#buffer.add(group, room);
   }
 
-  /** Ends it. What is unread is dropped with it, unless the reader can still make use of it. */
+  /** Ends the watch. `unread` says whether the reader still receives the buffered events. */
   end(error: unknown, unread: "kept" | "dropped"): void {
     this.phase = { kind: "ended", error };
     if (unread === "dropped") this.#buffer.clear();
@@ -106,8 +99,8 @@ export class HubWatch implements LocalWatch {
   take(bytesMax: number = Number.POSITIVE_INFINITY): WatchMessage | undefined {
     const batch = this.#buffer.take(bytesMax);
     if (batch !== undefined) {
-      this.told = true;
-      this.toldRevision = batch.revision;
+      this.deliveredSinceCheck = true;
+      this.reportedRevision = batch.revision;
       this.#takenEvents += batch.events.length;
       this.#owner.taken(this);
       return { kind: "events", events: batch.events, revision: batch.revision };
@@ -120,11 +113,11 @@ export class HubWatch implements LocalWatch {
     }
     const due = this.#progressDue;
     this.#progressDue = undefined;
-    if (due === undefined || (due === "news" && this.#position <= this.toldRevision)) {
+    if (due === undefined || (due === "news" && this.#position <= this.reportedRevision)) {
       return undefined;
     }
-    this.toldRevision = this.#position;
-    return { kind: "progress", revision: this.toldRevision };
+    this.reportedRevision = this.#position;
+    return { kind: "progress", revision: this.reportedRevision };
   }
 
   requestProgress(): void {
@@ -133,8 +126,8 @@ export class HubWatch implements LocalWatch {
     this.#owner.wake(this);
   }
 
-  /** Its reader is to know how far it is, by progress if there are no events. */
-  tellPosition(): void {
+  /** Reports the watch's position, with a progress notification if there are no events. */
+  reportPosition(): void {
     this.#progressDue ??= "news";
     this.#owner.wake(this);
   }
@@ -146,7 +139,7 @@ export class HubWatch implements LocalWatch {
     this.#settle();
   }
 
-  /** Tells the reader that there may be something. Returns how many events that took a look at. */
+  /** Notifies the reader that messages may be available. Returns the number of events processed. */
   notify(): number {
     if (!this.#buffer.settle(settledEvents)) {
       this.#owner.wake(this);
@@ -164,7 +157,7 @@ export class HubWatch implements LocalWatch {
         reject(
           new EngineError(
             "INVALID_REQUEST",
-            "a watch has one reader: await the pending next() first",
+            "a watch can have only one reader: await the pending next() first",
           ),
         );
         return;
@@ -181,21 +174,24 @@ export class HubWatch implements LocalWatch {
 
   [Symbol.asyncIterator](): this {
     if (this.#iterated) {
-      throw new EngineError("INVALID_REQUEST", "a watch has one reader: it is being read already");
+      throw new EngineError(
+        "INVALID_REQUEST",
+        "a watch can have only one reader, and this one is already being iterated",
+      );
     }
     this.#iterated = true;
     return this;
   }
 
-  /** Up to here its reader has everything, once the buffer is empty (W6). */
+  /** The revision up to which the reader has all events, once it has drained the buffer. */
   get #position(): number {
     const { phase } = this;
     if (phase.kind === "ended") return this.revision;
-    // Of a watch that starts in the future: nothing that it wants has come before.
+    // A watch that starts in the future is already complete up to its start.
     return phase.kind === "live" ? Math.max(this.#owner.revision, phase.next - 1) : phase.next - 1;
   }
 
-  /** Gives who waits in `next` what there is. After an error or the end it is over. */
+  /** Settles the pending `next` call, if a result is available. An error ends the iteration. */
   #settle(): void {
     const waiting = this.#waiting;
     if (waiting === undefined) return;
@@ -213,7 +209,7 @@ export class HubWatch implements LocalWatch {
   }
 }
 
-/** Events of a large revision that are looked at in one turn: a millisecond or two. */
+/** Events of a large revision processed per event-loop iteration, which takes 1 to 2 ms. */
 const settledEvents = 4_000;
 
 interface Waiting {

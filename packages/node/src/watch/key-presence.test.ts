@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { KeyPresence } from "./key-presence.js";
 
 describe("KeyPresence", () => {
-  it("never denies a key of the set", () => {
+  it("has no false negatives", () => {
     const key = fc.string({ unit: fc.constantFrom("a", "b", "/", "\u00ff"), maxLength: 12 });
     fc.assert(
       fc.property(fc.array(fc.tuple(key, fc.boolean()), { maxLength: 200 }), (steps) => {
@@ -20,7 +20,7 @@ describe("KeyPresence", () => {
     );
   });
 
-  it("denies what was taken out, and most of what was never in", () => {
+  it("rules out deleted keys and most keys that were never added", () => {
     const presence = new KeyPresence();
     const named = (n: number) => `service/node-${String(n).padStart(6, "0")}`;
     for (let n = 0; n < 10_000; n++) presence.add(named(n));
@@ -31,9 +31,9 @@ describe("KeyPresence", () => {
     for (let n = 0; n < 10_000; n++) expect(presence.mayHave(named(n))).toBe(false);
   });
 
-  it("denies nothing in a cell that was full once", () => {
+  it("has no false negatives after a counter saturates", () => {
     const presence = new KeyPresence();
-    // Of one length and with one end: all in the same cell.
+    // Keys with the same length and suffix share a cell.
     const named = (n: number) => `${String(n).padStart(3, "0")}/the same`;
     for (let n = 0; n < 300; n++) presence.add(named(n));
     for (let n = 0; n < 299; n++) presence.delete(named(n));

@@ -1,26 +1,25 @@
 /**
- * Says of most keys that are not in a set that they are not, without a look at the set: each key
- * counts in one of many cells, chosen by its length and its end, where keys that resemble each
- * other differ. A look-up in a map of ten thousand strings misses the processor's caches several
- * times, on every change of the store; this does not.
+ * A counting Bloom filter with one hash, which rules out most keys that are not in a set. It hashes
+ * a key's length and suffix, where similar keys tend to differ. This avoids a map lookup on every
+ * change to the store, which causes several cache misses with ten thousand keys.
  */
 export class KeyPresence {
   readonly #cells = new Uint8Array(cells);
 
-  /** Of a key that is not in the set yet. */
+  /** The key must not be in the set yet. */
   add(key: string): void {
     const cell = cellOf(key);
-    // A cell that is full stays so: it cannot tell any more how many keys count in it.
+    // A saturated counter stays saturated, because its true count is lost.
     if (this.#cells[cell]! < full) this.#cells[cell]!++;
   }
 
-  /** Of a key that is in the set. */
+  /** The key must be in the set. */
   delete(key: string): void {
     const cell = cellOf(key);
     if (this.#cells[cell]! < full) this.#cells[cell]!--;
   }
 
-  /** `false`: the key is not in the set. */
+  /** Returns false if the key is definitely not in the set. */
   mayHave(key: string): boolean {
     return this.#cells[cellOf(key)] !== 0;
   }
@@ -35,7 +34,7 @@ function cellOf(key: string): number {
   return (hash ^ (hash >>> 16)) & (cells - 1);
 }
 
-/** A power of two: with ten thousand keys six of seven cells are empty. */
+/** A power of two. With ten thousand keys, six in seven cells are empty. */
 const cells = 65_536;
 const full = 255;
 const tail = 8;

@@ -6,19 +6,22 @@ import { endOf, type HubParts, oneKey, prefixed, startHub, takeAll } from "./tes
 
 const many = 5_000;
 
-describe("a revision of many events", () => {
+describe("A revision with many events", () => {
   it.each([
-    { name: "of the same keys", spec: () => prefixed("k") },
-    { name: "that want a part of them each", spec: (at: number) => prefixed(`k${10 + (at % 40)}`) },
-    { name: "from the past", spec: () => prefixed("k", { startRevision: 1 }) },
-  ])("costs its events and its watches, not their product: $name", async ({ spec }) => {
+    { name: "watches on the same keys", spec: () => prefixed("k") },
+    {
+      name: "watches on different subranges",
+      spec: (at: number) => prefixed(`k${10 + (at % 40)}`),
+    },
+    { name: "watches that start in the past", spec: () => prefixed("k", { startRevision: 1 }) },
+  ])("costs O(events + watches), not O(events * watches): $name", async ({ spec }) => {
     const alone = await stepsWith(1, spec);
     const together = await stepsWith(200, spec);
     expect(alone).toBeGreaterThanOrEqual(many);
     expect(together).toBeLessThan(1.2 * alone + 20 * 200);
   });
 
-  it("is one list for all watches that want the same, whatever else they watch (W4)", async () => {
+  it("shares one event list among watches that match the same events, even with different ranges", async () => {
     const { clock, log, hub } = startHub();
     const specs = [prefixed("k"), prefixed("k"), prefixed("")];
     const watches = specs.map((spec) => hub.watch(spec));
@@ -29,7 +32,7 @@ describe("a revision of many events", () => {
     expect(new Set(lists).size).toBe(1);
   });
 
-  it("is the same list also for who comes back for it while others wait", async () => {
+  it("shares the list with a watch that catches up while others still have it unread", async () => {
     const { clock, log, hub } = startHub();
     log.put("k");
     const first = hub.watch(prefixed("k"));
@@ -47,7 +50,7 @@ describe("a revision of many events", () => {
     expect(hub.metrics().watchUnreadBytes).toBe(0);
   });
 
-  it("reaches its readers over compaction, a new state, and the end of other watches", async () => {
+  it("is delivered despite compaction, a snapshot install and other watches closing", async () => {
     const { clock, log, hub } = startHub({ watchEventsMax: 100 });
     const closed = hub.watch(prefixed("k"));
     const watch = hub.watch(prefixed("k"));
@@ -64,7 +67,7 @@ describe("a revision of many events", () => {
     expect(takeAll(closed)).toEqual([]);
   });
 
-  it("leaves time for what follows: its reader may have half of the bound besides", async () => {
+  it("counts as only half the buffer limit, leaving space for later events", async () => {
     const { clock, log, hub } = startHub({ watchEventsMax: 100 });
     const watch = hub.watch(prefixed("k"));
     changeMany(log, "1");
@@ -75,7 +78,7 @@ describe("a revision of many events", () => {
     expect(endOf(watch)).toMatchObject({ code: "WATCH_BUFFER_OVERFLOW" });
   });
 
-  it("wakes nobody whose keys it does not touch", async () => {
+  it("delivers nothing to a watch whose keys it does not touch", async () => {
     const { clock, log, hub } = startHub();
     const watch = hub.watch(prefixed("k1x"));
     changeMany(log, "1");
@@ -85,10 +88,10 @@ describe("a revision of many events", () => {
   });
 });
 
-describe("what all watches have unread", () => {
+describe("Unread events across all watches", () => {
   const value = "v".repeat(1_000);
 
-  it("counts once, however many wait for it (scenario 88)", () => {
+  it("counts an event once, however many watches hold it", () => {
     const { log, hub } = startHub();
     const watches = Array.from({ length: 10 }, () => hub.watch(prefixed("k")));
     const other = hub.watch(oneKey("other"));
@@ -103,7 +106,7 @@ describe("what all watches have unread", () => {
     expect(hub.metrics().watchUnreadBytes).toBe(0);
   });
 
-  it("is bounded: who is furthest behind ends, and never for the newest revision (W9)", () => {
+  it("ends the watch furthest behind at the limit, but never because of the latest revision", () => {
     const { log, hub } = startHub({}, 4_000);
     const far = hub.watch(oneKey("a"));
     const near = hub.watch(oneKey("b"));
@@ -120,7 +123,7 @@ describe("what all watches have unread", () => {
   });
 });
 
-/** Deletes or writes the keys `k0000` and so on, in one command. */
+/** Writes or deletes the keys `k0000`, `k0001`, ... in one command. */
 function changeMany(log: HubParts["log"], value: string | undefined): void {
   const changes = Array.from({ length: many }, (_, at): Change => {
     return [`k${String(at).padStart(4, "0")}`, value];

@@ -1,53 +1,53 @@
 import type { KeySpan } from "@d-engine/codec";
 import type { KvEvent } from "@d-engine/kv";
 
-/** What is to be watched, and from where on. Absent members are 0 or `false`. */
+/** The keys, start revision and options of a watch. Omitted fields default to 0 or `false`. */
 export interface WatchSpec extends KeySpan {
-  /** The first revision that is wanted; 0: whatever comes from now on. May lie in the future. */
+  /** The first revision to deliver, which may be in the future. 0 means from now on. */
   readonly startRevision?: number;
-  /** Whether events say what the key held before. */
+  /** Whether events include the key's previous value. */
   readonly prevKv?: boolean;
   readonly noPut?: boolean;
   readonly noDelete?: boolean;
-  /** Whether progress is wanted while nothing happens. */
+  /** Whether to send progress notifications while there are no events. */
   readonly progress?: boolean;
   /**
-   * Whether it ends with `CLUSTER_UNAVAILABLE` when this node knows no leader for long: wanted by
-   * readers who can go to another node.
+   * Whether the watch ends with `CLUSTER_UNAVAILABLE` after a long time without a leader. For
+   * readers that can switch to another node.
    */
   readonly needsLeader?: boolean;
 }
 
 /**
- * - `events`: all that there are of one or of several revisions, in their order; `revision` is the
- *   last of them. Their bytes are views of the state, as what `LocalNode.read` answers.
- * - `progress`: every event up to `revision` has been handed over, so a watch that starts behind it
- *   misses nothing.
+ * - `events`: all matching events of one or more revisions, in order, up to `revision`. Their bytes
+ *   are views into the store, as with `LocalNode.read`.
+ * - `progress`: all events up to `revision` have been delivered, so a new watch can start after it
+ *   without missing any.
  */
 export type WatchMessage =
   | { readonly kind: "events"; readonly events: readonly KvEvent[]; readonly revision: number }
   | { readonly kind: "progress"; readonly revision: number };
 
 /**
- * A watch of the state that this node has applied. Each event is handed over once, revisions in
- * order and whole, and none is left out: where that cannot be kept up the watch ends with
- * `WATCH_BUFFER_OVERFLOW` or `COMPACTED` (W1-W5, W9). It also ends with `CLOSED` or the failure of
- * the node, and with the reason of its signal.
+ * A watch on this node's applied state. It delivers every event exactly once, in order and in whole
+ * revisions, or else ends with `WATCH_BUFFER_OVERFLOW` or `COMPACTED`. It also ends with `CLOSED`,
+ * the node's failure, or its signal's abort reason.
  *
- * Read it with `for await`, or with `onReadable` and `take`; leaving the loop releases the watch.
+ * Read it with `for await`, or with `onReadable` and `take`. Leaving the loop closes the watch.
  */
 export interface LocalWatch extends AsyncIterableIterator<WatchMessage> {
-  /** Where it begins: the first event that can come is of a later revision. */
+  /** The revision at which the watch started. All its events have later revisions. */
   readonly revision: number;
-  /** Called, in a turn of its own, when `take` may have something again. Must not throw. */
+  /** Called asynchronously when `take` may have a new message. Must not throw. */
   onReadable: (() => void) | undefined;
   /**
-   * What there is now, or `undefined`: as many whole revisions as have `bytesMax` together, and at
-   * least one. What a large one has for this watch is known a few turns later. Throws what ended the watch, when nothing is left.
+   * Returns as many whole revisions as fit in `bytesMax`, but at least one, or `undefined` if none
+   * is ready. A large revision takes a few event-loop iterations to become ready. Once the buffer
+   * is empty, throws the error that ended the watch, if any.
    */
   take(bytesMax?: number): WatchMessage | undefined;
-  /** Asks for a `progress`, which comes when everything before it has been taken. */
+  /** Requests a `progress` message, which is delivered after all earlier events. */
   requestProgress(): void;
-  /** Releases the watch and what it has unread. Idempotent. */
+  /** Closes the watch and drops its unread events. Idempotent. */
   close(): void;
 }

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { RangeIndex } from "./range-index.js";
 
 describe("RangeIndex", () => {
-  it("finds what a look at every range finds, whatever was added and removed", () => {
+  it("matches a linear scan after any sequence of additions and removals", () => {
     const edge = fc.string({ unit: fc.constantFrom("a", "b", "c"), maxLength: 3 });
     const steps = fc.array(
       fc.record({ add: fc.boolean(), from: edge, to: edge, key: edge, pick: fc.nat() }),
@@ -43,7 +43,7 @@ describe("RangeIndex", () => {
     );
   });
 
-  it("looks at a few of 10,000 ranges, also when they were added in order", () => {
+  it("examines only a few of 10,000 ranges, even if they were added in order", () => {
     const index = new RangeIndex<number>();
     let looks = 0;
     for (let at = 0; at < 10_000; at += 1) {
@@ -67,7 +67,7 @@ interface Range {
   readonly to: string;
 }
 
-/** A string that tells when it is compared. */
+/** Returns a string-like object that reports each comparison. */
 function counting(text: string, compared: () => void): string {
   const object = {
     [Symbol.toPrimitive]: () => {

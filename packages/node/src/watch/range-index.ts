@@ -1,10 +1,10 @@
 /**
- * Items by the ranges of keys that they stand for: an interval tree, that is an AVL tree of ranges in
- * the order of their beginnings, each node with the furthest end below it.
+ * An interval tree that maps key ranges to items. It is an AVL tree ordered by range start, in
+ * which each node stores the greatest range end in its subtree.
  *
- * Adding and removing cost O(log n) for n different ranges. Finding the m ranges that hold a key
- * costs O(log n) if there is none and O((m + 1) log n) at worst: below a node that ends beyond the
- * key, only the path to that end has to be searched in vain.
+ * Adding and removing take O(log n) for n distinct ranges. Finding the m ranges that contain a key
+ * takes O((m + 1) log n) at worst, because a subtree that ends after the key wastes at most one
+ * path.
  */
 export class RangeIndex<T> {
   #root: Node<T> | undefined;
@@ -17,17 +17,16 @@ export class RangeIndex<T> {
     this.#root = inserted(this.#root, from, to, item);
   }
 
-  /** Takes out an item that was added with this range. */
   remove(from: string, to: string, item: T): void {
     this.#root = removed(this.#root, from, to, item);
   }
 
-  /** Visits the items whose range holds `key`. The index must not change meanwhile. */
+  /** Visits the items whose range contains `key`. The index must not change during the visit. */
   visit(key: string, visit: (item: T) => void): void {
     visitFrom(this.#root, key, visit);
   }
 
-  /** Visits the ranges that hold `first`, `last` or anything between them, with the items of each. */
+  /** Visits each range that overlaps `[first, last]`, with its items. */
   visitOverlapping(
     first: string,
     last: string,
@@ -43,16 +42,16 @@ interface Node<T> {
   readonly items: Set<T>;
   left: Node<T> | undefined;
   right: Node<T> | undefined;
-  /** Invariant: the greatest `to` of the node and all below it. */
+  /** The greatest `to` in this subtree. */
   furthest: string;
-  /** Invariant: the heights of both sides differ by one at most. */
+  /** The heights of the two subtrees differ by at most one. */
   height: number;
 }
 
 function visitFrom<T>(node: Node<T> | undefined, key: string, visit: (item: T) => void): void {
   if (node === undefined || node.furthest <= key) return;
   visitFrom(node.left, key, visit);
-  // What begins after the key is to the right of whatever does.
+  // This range starts after the key, and so does every range to its right.
   if (node.from > key) return;
   if (key < node.to) for (const item of node.items) visit(item);
   visitFrom(node.right, key, visit);
@@ -100,7 +99,7 @@ function removed<T>(
   return balanced(node);
 }
 
-/** One tree of both, in which all of `left` comes first. */
+/** Joins two trees. All ranges in `left` must precede those in `right`. */
 function joined<T>(left: Node<T> | undefined, right: Node<T> | undefined): Node<T> | undefined {
   if (left === undefined || right === undefined) return left ?? right;
   let first = right;
@@ -129,26 +128,26 @@ function compare<T>(from: string, to: string, node: Node<T>): number {
 function balanced<T>(node: Node<T>): Node<T> {
   const lean = heightOf(node.left) - heightOf(node.right);
   if (lean > 1 && node.left !== undefined) {
-    if (heightOf(node.left.left) < heightOf(node.left.right)) node.left = turnedLeft(node.left);
-    return turnedRight(node);
+    if (heightOf(node.left.left) < heightOf(node.left.right)) node.left = rotateLeft(node.left);
+    return rotateRight(node);
   }
   if (lean < -1 && node.right !== undefined) {
     if (heightOf(node.right.right) < heightOf(node.right.left)) {
-      node.right = turnedRight(node.right);
+      node.right = rotateRight(node.right);
     }
-    return turnedLeft(node);
+    return rotateLeft(node);
   }
   return summed(node);
 }
 
-function turnedRight<T>(node: Node<T>): Node<T> {
+function rotateRight<T>(node: Node<T>): Node<T> {
   const root = node.left as Node<T>;
   node.left = root.right;
   root.right = summed(node);
   return summed(root);
 }
 
-function turnedLeft<T>(node: Node<T>): Node<T> {
+function rotateLeft<T>(node: Node<T>): Node<T> {
   const root = node.right as Node<T>;
   node.right = root.left;
   root.left = summed(node);

@@ -1,28 +1,24 @@
 import { countWork } from "@d-engine/core";
 import type { KvEvent, KvRecord, RevisionEvents } from "@d-engine/kv";
 
-/** Whether a watch wants puts, deletes, and what was there before: bits of one number. */
+/** Bit flags that select puts, deletes and previous values for a watch. */
 export type EventForm = number;
 export const WITH_PREVIOUS = 1;
 export const NO_PUT = 2;
 export const NO_DELETE = 4;
 
-/**
- * What one revision did, taken out of the history once for all watches that want any of it. What many
- * of them have unread takes memory once.
- */
+/** The events of one revision, read from the history once and shared by all matching watches. */
 export class SharedEventBatch {
   readonly revision: number;
-  /** All of its events, for watches that want no less. */
-  readonly all: ToldEvents;
-  /** Its events lie in the history until somebody reads them, in turns of his own. */
+  /** All events of the revision, for watches whose range covers them all. */
+  readonly all: RangeEvents;
+  /** Whether the events are loaded from the history lazily, in slices, when a watch reads them. */
   readonly isLarge: boolean;
   readonly bytes: number;
-  /** How many watches have some of it unread. */
+  /** Number of watches that have unread events from this batch. */
   holders = 0;
-  /** Where the others are. Let go when there are none: it holds on to its neighbours in the history. */
+  /** Source of the events not loaded yet. Cleared afterward, because it retains a history chunk. */
   #source: RevisionSource | undefined;
-  /** Those that were taken out so far. */
   readonly #events: KvEvent[] = [];
   #isOrdered: boolean | undefined;
 
@@ -30,7 +26,7 @@ export class SharedEventBatch {
     this.revision = source.revision;
     this.#source = source;
     this.isLarge = isLarge;
-    this.all = new ToldEvents(this);
+    this.all = new RangeEvents(this);
     let bytes = 0;
     for (let at = 0; at < source.length; at++) {
       bytes +=
@@ -39,16 +35,16 @@ export class SharedEventBatch {
         (source.valueBytes?.(at) ?? bytesOfValues(source.event(at)));
     }
     this.bytes = bytes;
-    if (!isLarge) this.takeOut(source.length);
+    if (!isLarge) this.load(source.length);
   }
 
-  /** Those that were taken out: all of them once `takeOut` has said so. */
+  /** The events loaded so far, which are complete once `load` returns true. */
   get events(): readonly KvEvent[] {
     return this.#events;
   }
 
-  /** Makes objects of at most so many events more; returns whether all are there. */
-  takeOut(eventsMax: number): boolean {
+  /** Loads up to `eventsMax` more events. Returns true once all are loaded. */
+  load(eventsMax: number): boolean {
     const source = this.#source;
     if (source === undefined) return true;
     const events = this.#events;
@@ -60,12 +56,12 @@ export class SharedEventBatch {
     return true;
   }
 
-  /** All of its events, wherever they are. */
+  /** All events of the revision, whether loaded or not. */
   get source(): RevisionSource {
     return this.#source ?? new ListedEvents(this.#events);
   }
 
-  /** The events of the keys from `from` up to, without, `to`. */
+  /** Returns the events whose keys are in `[from, to)`. */
   between(from: string, to: string): readonly KvEvent[] {
     const { events } = this;
     this.#isOrdered ??= isOrdered(events);
@@ -75,22 +71,22 @@ export class SharedEventBatch {
   }
 }
 
-/** The events of a revision in one range of keys, for the watches of that range. */
-export class ToldEvents {
+/** The events of a revision within one key range, shared by the watches on that range. */
+export class RangeEvents {
   readonly of: SharedEventBatch;
   readonly #from: string | undefined;
   readonly #to: string | undefined;
   #first: EventGroup | undefined;
   #others: EventGroup[] | undefined;
 
-  /** Without a range: all of them. */
+  /** Without `from` and `to`, covers all events. */
   constructor(of: SharedEventBatch, from?: string, to?: string) {
     this.of = of;
     this.#from = from;
     this.#to = to;
   }
 
-  /** The same for all who want them in this form. */
+  /** Returns the group shared by all watches with this form. */
   in(form: EventForm): EventGroup {
     this.#first ??= this.#group(form);
     if (this.#first.form === form) return this.#first;
@@ -109,19 +105,19 @@ export class ToldEvents {
 }
 
 /**
- * What all watches with the same keys and wishes are told of a revision. Of a large one it is picked out
- * piece by piece, in turns of its readers.
+ * The events of a revision that match one key range and form. For a large revision, they are
+ * filtered in slices as watches read them.
  */
 export class EventGroup {
   readonly of: SharedEventBatch;
   readonly form: EventForm;
-  /** `undefined` until all is picked out. */
+  /** The matching events, or `undefined` until filtering is complete. */
   made: readonly KvEvent[] | undefined;
-  /** Of its events, when they are picked out. */
+  /** Size of the matching events, once they have been filtered. */
   bytes = 0;
   readonly #from: string | undefined;
   readonly #to: string | undefined;
-  #picking:
+  #filtering:
     | { readonly all: readonly KvEvent[]; readonly found: KvEvent[]; next: number }
     | undefined;
 
@@ -138,12 +134,12 @@ export class EventGroup {
     if (!of.isLarge) this.make(Number.POSITIVE_INFINITY);
   }
 
-  /** Goes on with at most so many events; returns whether that was all. */
+  /** Filters up to `eventsMax` more events. Returns true when done. */
   make(eventsMax: number): boolean {
     if (this.made !== undefined) return true;
     const { of, form } = this;
-    if (!of.takeOut(eventsMax)) return false;
-    if (this.#picking === undefined) {
+    if (!of.load(eventsMax)) return false;
+    if (this.#filtering === undefined) {
       const to = this.#to;
       const isPart = this.#from !== undefined && to !== undefined;
       const all = isPart ? of.between(this.#from as string, to) : of.events;
@@ -152,9 +148,9 @@ export class EventGroup {
         this.made = all;
         return true;
       }
-      this.#picking = { all, found: [], next: 0 };
+      this.#filtering = { all, found: [], next: 0 };
     }
-    const { all, found, next } = this.#picking;
+    const { all, found, next } = this.#filtering;
     const end = Math.min(all.length, next + eventsMax);
     for (let at = next; at < end; at++) {
       const event = inForm(all[at]!, form);
@@ -163,26 +159,25 @@ export class EventGroup {
       this.bytes += eventBytes(event);
     }
     countWork("telling watches", end - next);
-    this.#picking.next = end;
+    this.#filtering.next = end;
     if (end < all.length) return false;
-    this.#picking = undefined;
+    this.#filtering = undefined;
     this.made = found;
     return true;
   }
 }
 
-/** What an event counts as: its bytes, and what it costs to hold or send them. */
+/** Size of an event for accounting: its key and values, plus a fixed overhead. */
 export function eventBytes(event: KvEvent): number {
   return frameBytes + event.key.length + bytesOfValues(event);
 }
 
-/** Events of one revision where they lie, or in a list. */
+/** The events of one revision, either in the history or in a list. */
 export type RevisionSource = Pick<
   RevisionEvents,
   "revision" | "length" | "key" | "event" | "valueBytes"
 >;
 
-/** All events of one revision, in a list. */
 export class ListedEvents implements RevisionSource {
   readonly #events: readonly KvEvent[];
 
@@ -211,7 +206,7 @@ export class ListedEvents implements RevisionSource {
   }
 }
 
-/** `undefined`: it is not wanted. */
+/** Adapts an event to `form`, or returns `undefined` if it is filtered out. */
 function inForm(event: KvEvent, form: EventForm): KvEvent | undefined {
   const { revision, key, record, previous, deletedRevision } = event;
   if ((form & (record === undefined ? NO_DELETE : NO_PUT)) !== 0) return undefined;
@@ -219,16 +214,16 @@ function inForm(event: KvEvent, form: EventForm): KvEvent | undefined {
   return { revision, key, record, previous: undefined, deletedRevision };
 }
 
-/** As those of a range that was deleted are. */
+/** Whether the events are sorted by key, as those of a range delete are. */
 function isOrdered(events: readonly KvEvent[]): boolean {
-  countWork("telling watches", Math.ceil(events.length / looksPerStep));
+  countWork("telling watches", Math.ceil(events.length / comparisonsPerStep));
   for (let at = 1; at < events.length; at++) {
     if (events[at - 1]!.key >= events[at]!.key) return false;
   }
   return true;
 }
 
-/** The place of the first event whose key is `key` or comes behind it. */
+/** Returns the index of the first event whose key is not less than `key`. */
 function lowerBound(events: readonly KvEvent[], key: string): number {
   let low = 0;
   let high = events.length;
@@ -250,5 +245,5 @@ function valueBytes(record: KvRecord | undefined): number {
 
 const frameBytes = 64;
 
-/** Keys that are merely compared in the time of one step of work. */
-export const looksPerStep = 16;
+/** Number of key comparisons that count as one work step. */
+export const comparisonsPerStep = 16;

@@ -1,11 +1,11 @@
 import type { SharedEventBatch } from "./shared-event-batch.js";
 
-/** What the watches of a node have unread. Of a revision that many of them hold the bytes count once. */
+/** Tracks the unread events of all watches on a node, counting a shared revision once. */
 export class UnreadEvents {
   bytes = 0;
   readonly #large = new Map<number, SharedEventBatch>();
 
-  /** A large revision that somebody has unread: whoever comes back for it need not look for it again. */
+  /** Returns a large revision that some watch still holds, so that a lagging watch can reuse it. */
   large(revision: number): SharedEventBatch | undefined {
     return this.#large.size === 0 ? undefined : this.#large.get(revision);
   }

@@ -3,8 +3,8 @@ import { Fifo } from "../driver/fifo.js";
 import type { HubWatch } from "./hub-watch.js";
 
 /**
- * Tells readers that there is something, in turns of their own: what they do then is not done while
- * an entry is applied. Thousands of them are told in several turns, and so are few of many events.
+ * Notifies watch readers asynchronously, so that their code never runs while an entry is being
+ * applied. Many readers, or many events, are spread over several event-loop iterations.
  */
 export class WakeQueue {
   readonly #clock: Clock;

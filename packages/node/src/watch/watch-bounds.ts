@@ -1,18 +1,18 @@
-/** Bounds of the watches of one node. */
+/** Limits on the watches of one node. */
 export interface WatchBounds {
-  /** Most watches that are open at once; more are refused `RATE_LIMITED`. */
+  /** Maximum number of open watches. More are rejected with `RATE_LIMITED`. */
   readonly watchesMax: number;
   /**
-   * Most events that one watch may have unread; with more it ends with `WATCH_BUFFER_OVERFLOW`. The
-   * events of a single revision are let in whatever their number, so that a watch that goes on
-   * from there gets past them.
+   * Maximum number of unread events per watch. Above it, the watch ends with
+   * `WATCH_BUFFER_OVERFLOW`. A single revision of any size always fits, so that a resumed watch can
+   * get past it.
    */
   readonly watchEventsMax: number;
-  /** Most bytes of keys and values, previous ones included, that one watch may have unread. */
+  /** Maximum size of the unread keys and values per watch, including previous values. */
   readonly watchBytesMax: number;
-  /** Events of the history that are read, or handed out, before others get their turn. */
+  /** Number of events read or delivered before yielding to the event loop. */
   readonly watchSliceEvents: number;
-  /** How often a watch that has nothing to tell says up to which revision that is so. */
+  /** How often an idle watch reports its current revision. */
   readonly watchProgressMs: number;
 }
 

@@ -2,27 +2,27 @@ import type { KvEvent } from "@d-engine/kv";
 import type { EventGroup } from "./shared-event-batch.js";
 import type { UnreadEvents } from "./unread-events.js";
 
-/** Whole revisions, oldest first. */
+/** The events of one or more whole revisions, oldest first. */
 export interface WatchBatch {
-  /** The same list for all watches that want the same of a single revision. */
+  /** For a single revision, watches with the same range and filters share this list. */
   readonly events: readonly KvEvent[];
-  /** Of the last event. */
+  /** Revision of the last event. */
   readonly revision: number;
 }
 
-export interface BufferBounds {
+export interface BufferLimits {
   readonly eventsMax: number;
   readonly bytesMax: number;
-  /** What one revision counts as at most. */
+  /** Caps on how much a single revision counts toward the limits. */
   readonly revisionEventsMax: number;
   readonly revisionBytesMax: number;
 }
 
 /**
- * No revision counts as more than half of a bound, however large it is: a reader who has one of that
- * kind before him still has time for what follows.
+ * Counts any revision as at most half of each limit, so that a reader facing a huge revision still
+ * has buffer space for the events after it.
  */
-export function bufferBounds(eventsMax: number, bytesMax: number): BufferBounds {
+export function bufferLimits(eventsMax: number, bytesMax: number): BufferLimits {
   return {
     eventsMax,
     bytesMax,
@@ -32,22 +32,21 @@ export function bufferBounds(eventsMax: number, bytesMax: number): BufferBounds 
 }
 
 /**
- * What one watch has unread: a group of events for each revision, which watches of the same keys
- * share. So events of one revision come out together, or not yet (W4). A chain and not an array:
- * nearly all of many thousand buffers are empty at any moment.
+ * The unread events of one watch, as one shared group per revision, so a revision is never split.
+ * It is a linked list instead of an array because almost all of the thousands of buffers are empty.
  */
 export class WatchBuffer {
-  readonly #bounds: BufferBounds;
+  readonly #limits: BufferLimits;
   readonly #unread: UnreadEvents;
   #oldest: Held | undefined;
   #newest: Held | undefined;
   #events = 0;
   #bytes = 0;
-  /** Groups that are not counted, as nobody has looked yet what is in them. */
+  /** Number of groups whose size is unknown because they have not been filtered yet. */
   #uncounted = 0;
 
-  constructor(bounds: BufferBounds, unread: UnreadEvents) {
-    this.#bounds = bounds;
+  constructor(bounds: BufferLimits, unread: UnreadEvents) {
+    this.#limits = bounds;
     this.#unread = unread;
   }
 
@@ -55,20 +54,20 @@ export class WatchBuffer {
     return this.#oldest === undefined;
   }
 
-  /** The first revision that waits. */
   get oldestRevision(): number | undefined {
     return this.#oldest?.group.of.revision;
   }
 
-  /** Whether so much waits that the history had better be read later. */
+  /** Whether catching up from the history should pause. */
   get isHalfFull(): boolean {
-    const { eventsMax, bytesMax } = this.#bounds;
+    const { eventsMax, bytesMax } = this.#limits;
     return 2 * this.#events >= eventsMax || 2 * this.#bytes >= bytesMax;
   }
 
   /**
-   * Takes a group in. `false`: there is no room for it, which only a `bounded` one needs. The first
-   * revision always has some: a watch that goes on behind an overflow gets past it, however large it is.
+   * Appends a group. Returns false if `room` is `bounded` and the group does not fit. An empty
+   * buffer accepts any group, so that a watch resumed after an overflow can get past a large
+   * revision.
    */
   add(group: EventGroup, room: "bounded" | "enough"): boolean {
     const held: Held = { group, events: 0, bytes: 0, next: undefined };
@@ -76,7 +75,7 @@ export class WatchBuffer {
       this.#uncounted += 1;
     } else {
       this.#measure(held, group.made.length);
-      const { eventsMax, bytesMax } = this.#bounds;
+      const { eventsMax, bytesMax } = this.#limits;
       const events = this.#events + held.events;
       const bytes = this.#bytes + held.bytes;
       const isFull = events > eventsMax || bytes > bytesMax;
@@ -92,8 +91,9 @@ export class WatchBuffer {
   }
 
   /**
-   * Looks at no more than `eventsMax` events of groups into which nobody has looked, and drops those that are
-   * empty. Returns whether nothing is left to look into. The first of many watches has the work for all.
+   * Filters pending groups in slices of `eventsMax` events, and drops those that turn out empty.
+   * Returns true if none is left pending. Groups are shared, so the first watch does the work for
+   * all.
    */
   settle(eventsMax: number): boolean {
     let last: Held | undefined;
@@ -116,7 +116,7 @@ export class WatchBuffer {
     return true;
   }
 
-  /** The oldest revisions, as many as have `bytesMax` together, and at least one that is settled. */
+  /** Takes the oldest filtered revisions that fit in `bytesMax`, but at least one. */
   take(bytesMax: number): WatchBatch | undefined {
     const first = this.#oldest;
     const events = first?.group.made;
@@ -147,7 +147,6 @@ export class WatchBuffer {
     this.#uncounted = 0;
   }
 
-  /** Takes out the oldest. */
   #shift(held: Held): void {
     this.#oldest = held.next;
     if (held.next === undefined) this.#newest = undefined;
@@ -164,7 +163,7 @@ export class WatchBuffer {
   }
 
   #measure(held: Held, events: number): void {
-    const { revisionEventsMax, revisionBytesMax } = this.#bounds;
+    const { revisionEventsMax, revisionBytesMax } = this.#limits;
     const { bytes } = held.group;
     held.events = Math.min(events, revisionEventsMax);
     held.bytes = Math.min(bytes, revisionBytesMax);
@@ -173,7 +172,7 @@ export class WatchBuffer {
 
 interface Held {
   readonly group: EventGroup;
-  /** What it counts as; 0: that is not known yet. */
+  /** Number of events counted toward the limit, or 0 if not known yet. */
   events: number;
   bytes: number;
   next: Held | undefined;

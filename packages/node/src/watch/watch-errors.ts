@@ -1,14 +1,14 @@
 import { type EngineError, isEngineError } from "@d-engine/core";
 
 /**
- * Whether an error concerns this watch alone, and is told in a message of the stream. Every other one
- * is of the node, and ends the stream with its status: come back later, or elsewhere.
+ * Whether an error affects only one watch, and so is reported in a stream message. Any other error
+ * concerns the node and ends the whole stream, so that the client retries later or elsewhere.
  */
 export function concernsWatch(error: unknown): error is EngineError {
-  return isEngineError(error) && ofOneWatch.has(error.code);
+  return isEngineError(error) && perWatchCodes.has(error.code);
 }
 
-const ofOneWatch: ReadonlySet<string> = new Set([
+const perWatchCodes: ReadonlySet<string> = new Set([
   "COMPACTED",
   "INVALID_REQUEST",
   "PERMISSION_DENIED",

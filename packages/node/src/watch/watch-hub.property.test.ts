@@ -14,11 +14,11 @@ import {
 } from "./testing/watched.js";
 
 /**
- * The slow twin: a watch is a filter over the list of all events. What a reader got is compared with
- * that after every message, and at the end nothing may be missing (W1-W9).
+ * The reference model is a filter over the list of all events. A reader's events are compared with
+ * it after every message, and none may be missing at the end.
  */
 describe("WatchHub", () => {
-  it("gives every watch what a filter over all events gives", async () => {
+  it("delivers the same events as a filter over the full history", async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 100, size: "max" }), async (plan) => {
         const parts = startHub({ watchEventsMax: 12, watchBytesMax: 2_000, watchSliceEvents: 4 });
@@ -40,7 +40,7 @@ const key = fc.constantFrom("a", "ab", "abc", "b", "c", "ca", "cb", "d");
 const change = fc.tuple(key, fc.option(fc.constantFrom("1", "22"), { nil: undefined }));
 const changes: fc.Arbitrary<Change[]> = fc.uniqueArray(change, {
   minLength: 1,
-  // With more than 4 a revision is large, and looked at in the turns of its readers.
+  // A revision with more than 4 events counts as large and is filtered lazily.
   maxLength: 8,
   selector: ([name]) => name,
 });
@@ -139,7 +139,6 @@ class Reader {
     this.#start = spec.startRevision || log.revision + 1;
   }
 
-  /** Reads one message; says whether there was any. */
   read(bytesMax?: number): boolean {
     if (this.#ended !== undefined) return false;
     try {
@@ -151,7 +150,7 @@ class Reader {
       }
       expect(message.revision).toBeGreaterThanOrEqual(this.#reached);
       this.#reached = message.revision;
-      // All that there are up to here, whole revisions, and nothing beyond.
+      // The reader must have exactly the events up to this revision.
       expect(this.#received).toEqual(this.#expected(this.#reached));
       return true;
     } catch (error) {

@@ -10,8 +10,8 @@ import {
   takeAll,
 } from "./testing/watched.js";
 
-describe("a live watch", () => {
-  it("gets the events of its keys alone: of a key, a prefix, a range", () => {
+describe("A live watch", () => {
+  it("receives only the events for its key, prefix or range", () => {
     const { log, hub } = startHub();
     const watches = [oneKey("b"), prefixed("b"), between("a", "b"), prefixed("")];
     const open = watches.map((spec) => hub.watch(spec));
@@ -27,7 +27,7 @@ describe("a live watch", () => {
     ]);
   });
 
-  it("begins now: nothing older, and it says behind which revision (W3)", () => {
+  it("starts after the current revision and reports that revision", () => {
     const { log, hub } = startHub();
     log.put("k", "old");
     const watch = hub.watch(oneKey("k"));
@@ -36,7 +36,7 @@ describe("a live watch", () => {
     expect(takeAll(watch)).toEqual([["2 k=new"]]);
   });
 
-  it("says what was there before if it is asked to, and only then (W7)", () => {
+  it("includes previous values only on request", () => {
     const { log, hub } = startHub();
     const plain = hub.watch(oneKey("k"));
     const withPrevious = hub.watch(oneKey("k", { prevKv: true }));
@@ -48,7 +48,7 @@ describe("a live watch", () => {
     expect(takeAll(withPrevious).flat()).toEqual(["1 k=1", "2 k=2 (1)", "3 k (2)", "4 k=3"]);
   });
 
-  it("leaves out puts or deletes (W8)", () => {
+  it("filters out puts or deletes on request", () => {
     const { log, hub } = startHub();
     const noPut = hub.watch(oneKey("k", { noPut: true }));
     const noDelete = hub.watch(oneKey("k", { noDelete: true }));
@@ -60,12 +60,12 @@ describe("a live watch", () => {
     expect(takeAll(neither)).toEqual([]);
   });
 
-  it("hands over whole revisions, in order, once each (W1, W2, W4)", () => {
+  it("delivers whole revisions in order, exactly once", () => {
     const { log, hub } = startHub();
     const watch = hub.watch(prefixed(""));
     log.change(["a", "1"], ["b", "1"]);
     log.change(["a", "2"], ["b", "2"], ["c", "2"]);
-    // Room for one event, but not for the two of a revision.
+    // The limit fits one event, but not both events of the first revision.
     expect(takeAll(watch, 70)).toEqual([
       ["1 a=1", "1 b=1"],
       ["2 a=2", "2 b=2", "2 c=2"],
@@ -73,7 +73,7 @@ describe("a live watch", () => {
     expect(takeAll(watch)).toEqual([]);
   });
 
-  it("takes several revisions together where they fit", () => {
+  it("batches several revisions if they fit", () => {
     const { log, hub } = startHub();
     const watch = hub.watch(prefixed(""));
     for (let at = 1; at <= 5; at += 1) log.put("k", String(at));
@@ -82,7 +82,7 @@ describe("a live watch", () => {
 });
 
 describe("readers", () => {
-  it("are told in a turn of their own, never while an event is put in", async () => {
+  it("notifies a reader asynchronously, never while an event is being applied", async () => {
     const { clock, log, hub } = startHub();
     const watch = hub.watch(oneKey("k"));
     let told = 0;
@@ -94,7 +94,7 @@ describe("readers", () => {
     expect(told).toBe(1);
   });
 
-  it("are told in several turns where there are many", async () => {
+  it("spreads the notification of many readers over several event-loop iterations", async () => {
     const { clock, log, hub } = startHub({ watchSliceEvents: 10 });
     let told = 0;
     for (let at = 0; at < 25; at += 1) hub.watch(oneKey("k")).onReadable = () => (told += 1);
@@ -104,7 +104,7 @@ describe("readers", () => {
     expect(new Set(counts)).toEqual(new Set([0, 10, 20, 25]));
   });
 
-  it("read with for await, and release the watch when they leave the loop", async () => {
+  it("supports for-await and closes the watch when the loop exits", async () => {
     const { clock, log, hub } = startHub();
     const watch = hub.watch(oneKey("k"));
     const seen: string[] = [];
@@ -123,7 +123,7 @@ describe("readers", () => {
     expect(hub.metrics().watches).toBe(0);
   });
 
-  it("are one for each watch", async () => {
+  it("rejects a second reader", async () => {
     const { hub } = startHub();
     const watch = hub.watch(oneKey("k"));
     watch[Symbol.asyncIterator]();
@@ -132,7 +132,7 @@ describe("readers", () => {
     await expect(watch.next()).rejects.toMatchObject({ code: "INVALID_REQUEST" });
   });
 
-  it("whose wait is cut short by a close are told that it is over", async () => {
+  it("resolves a pending next() as done when the watch closes", async () => {
     const { hub } = startHub();
     const watch = hub.watch(oneKey("k"));
     const waiting = watch.next();
@@ -143,7 +143,7 @@ describe("readers", () => {
     expect(takeAll(watch)).toEqual([]);
   });
 
-  it("get the reason of an aborted signal, once, and the signal is let go of", async () => {
+  it("rejects once with the signal's abort reason and releases the watch", async () => {
     const { clock, log, hub } = startHub();
     const abort = new AbortController();
     const watch = hub.watch(oneKey("k"), { signal: abort.signal });
@@ -156,7 +156,7 @@ describe("readers", () => {
     expect(() => hub.watch(oneKey("k"), { signal: abort.signal })).toThrow("enough");
   });
 
-  it("get what is there when the hub closes, and then why it closed", async () => {
+  it("delivers buffered events before the error that closed the hub", async () => {
     const { clock, log, hub } = startHub();
     const watch = hub.watch(oneKey("k"));
     const idle = hub.watch(oneKey("k")).next();
@@ -173,7 +173,7 @@ describe("readers", () => {
 });
 
 describe("progress", () => {
-  it("comes on request, behind everything that it speaks of (W6, etcd 15220)", () => {
+  it("is sent on request, after all events that it covers (etcd issue 15220)", () => {
     const { log, hub } = startHub();
     const watch = hub.watch(oneKey("k"));
     log.put("other");
@@ -184,7 +184,7 @@ describe("progress", () => {
     expect(takeAll(watch)).toEqual([]);
   });
 
-  it("comes by itself where it is wanted and nothing else has come", async () => {
+  it("is sent periodically to idle watches that enabled it", async () => {
     const { clock, log, hub } = startHub({ watchProgressMs: 1_000 });
     const watch = hub.watch(oneKey("k", { progress: true }));
     const silent = hub.watch(oneKey("k"));
@@ -203,7 +203,7 @@ describe("progress", () => {
     expect(clock.pending).toBe(0);
   });
 
-  it("of a watch in its history tells how far that was read (W6)", async () => {
+  it("reports how far a lagging watch has caught up", async () => {
     const { clock, log, hub } = startHub({ watchSliceEvents: 2 });
     for (let at = 1; at <= 6; at += 1) log.put("other");
     const watch = hub.watch(oneKey("k", { startRevision: 1 }));
@@ -214,7 +214,7 @@ describe("progress", () => {
     expect(takeAll(watch)).toEqual([6]);
   });
 
-  it("of a watch that begins in the future stays behind its beginning", () => {
+  it("stays below the start revision of a watch that starts in the future", () => {
     const { log, hub } = startHub();
     log.put("k");
     const watch = hub.watch(oneKey("k", { startRevision: 10 }));
@@ -224,8 +224,8 @@ describe("progress", () => {
   });
 });
 
-describe("a watch from the past", () => {
-  it("reads the history and goes on with the present, without gap or repeat (W3, W5)", async () => {
+describe("A watch that starts in the past", () => {
+  it("replays the history and continues with live events, without gaps or duplicates", async () => {
     const { clock, log, hub } = startHub({ watchSliceEvents: 3 });
     for (let at = 1; at <= 10; at += 1) log.put("k", String(at));
     const watch = hub.watch(oneKey("k", { startRevision: 4 }));
@@ -241,7 +241,7 @@ describe("a watch from the past", () => {
     expect(hub.metrics().watchesBehind).toBe(0);
   });
 
-  it("is given a slice of the history in a turn", async () => {
+  it("replays one slice of the history per event-loop iteration", async () => {
     const { clock, log, hub } = startHub({ watchSliceEvents: 10 });
     for (let at = 0; at < 100; at += 1) log.put("other");
     hub.watch(oneKey("k", { startRevision: 1 }));
@@ -255,7 +255,7 @@ describe("a watch from the past", () => {
     }
   });
 
-  it("shares its walk with all others: 1,000 that come back cost about one", async () => {
+  it("shares its replay, so that 1,000 resumed watches cost about as much as one", async () => {
     const { clock, log, hub } = startHub({ watchSliceEvents: 100 });
     for (let at = 0; at < 1_000; at += 1) log.put(`k${at}`);
     const watches = Array.from({ length: 1_000 }, (_, at) =>
@@ -266,7 +266,7 @@ describe("a watch from the past", () => {
     expect(log.visited).toBeLessThan(5_000);
   });
 
-  it("does not wait for one that has a longer way", async () => {
+  it("does not wait for a watch that is further behind", async () => {
     const { clock, log, hub } = startHub({ watchSliceEvents: 10 });
     for (let at = 0; at < 1_000; at += 1) log.put("k");
     const far = hub.watch(prefixed("", { startRevision: 1 }));
@@ -276,7 +276,7 @@ describe("a watch from the past", () => {
     expect(far.take()).toMatchObject({ kind: "events", revision: 5 });
   });
 
-  it("waits for its reader instead of overflowing, and is then live with room to spare", async () => {
+  it("pauses the replay for a slow reader instead of overflowing", async () => {
     const { clock, log, hub } = startHub({ watchEventsMax: 10, watchSliceEvents: 3 });
     for (let at = 1; at <= 30; at += 1) log.put("k");
     const watch = hub.watch(oneKey("k", { startRevision: 1 }));
@@ -292,7 +292,7 @@ describe("a watch from the past", () => {
     expect(seen + takeAll(watch).flat().length).toBe(30);
   });
 
-  it("stays in the history while its buffer could not take a burst", async () => {
+  it("does not go live while a burst of events would overflow its buffer", async () => {
     const { clock, log, hub } = startHub({ watchEventsMax: 10 });
     for (let at = 1; at <= 5; at += 1) log.put("k");
     const watch = hub.watch(oneKey("k", { startRevision: 1 }));
@@ -304,7 +304,7 @@ describe("a watch from the past", () => {
     expect(hub.metrics().watchesOverflowed).toBe(0);
   });
 
-  it("gets the whole of a revision that is larger than its buffer (W4)", async () => {
+  it("receives a whole revision even if it is larger than the buffer", async () => {
     const { clock, log, hub } = startHub({ watchEventsMax: 3, watchSliceEvents: 2 });
     log.put("a");
     log.change(["a", "2"], ["b", "2"], ["c", "2"], ["d", "2"], ["e", "2"]);
@@ -318,7 +318,7 @@ describe("a watch from the past", () => {
     expect(seen).toEqual([["1 a="], ["2 a=2", "2 b=2", "2 c=2", "2 d=2", "2 e=2"], ["3 a=3"]]);
   });
 
-  it("is refused with the oldest revision when that lies later (W9)", () => {
+  it("is rejected with the oldest available revision if its start was compacted", () => {
     const { log, hub } = startHub();
     for (let at = 0; at < 10; at += 1) log.put("k");
     log.compact(5);
@@ -333,7 +333,7 @@ describe("bounds", () => {
   it.each([
     { name: "events", options: { watchEventsMax: 3 }, fits: 3 },
     { name: "bytes", options: { watchBytesMax: 3 * 70 }, fits: 3 },
-  ])("end a watch that has too many $name unread, and no other (W9)", ({ options, fits }) => {
+  ])("ends only the watch that has too many unread $name", ({ options, fits }) => {
     const { log, hub } = startHub(options);
     const slow = hub.watch(oneKey("k"));
     const fast = hub.watch(oneKey("k"));
@@ -346,7 +346,7 @@ describe("bounds", () => {
     expect(takeAll(fast).flat()).toHaveLength(1);
   });
 
-  it("are not split over: a revision that does not fit is dropped whole (W4)", () => {
+  it("drops a revision that does not fit instead of splitting it", () => {
     const { log, hub } = startHub({ watchEventsMax: 3 });
     const watch = hub.watch(prefixed(""));
     log.change(["a", "1"], ["b", "1"]);
@@ -354,14 +354,14 @@ describe("bounds", () => {
     expect(endOf(watch)).toMatchObject({ code: "WATCH_BUFFER_OVERFLOW" });
   });
 
-  it("let one large revision in, so that a watch can always get past it", () => {
+  it("accepts a single oversized revision, so that a watch can get past it", () => {
     const { log, hub } = startHub({ watchEventsMax: 2 });
     const watch = hub.watch(prefixed(""));
     log.change(["a", "1"], ["b", "1"], ["c", "1"]);
     expect(takeAll(watch).flat()).toHaveLength(3);
   });
 
-  it("limit the number of watches, and say when to come back", () => {
+  it("rejects watches over the limit with a retry delay", () => {
     const { hub } = startHub({ watchesMax: 2 });
     const first = hub.watch(oneKey("k"));
     hub.watch(oneKey("k"));
@@ -373,7 +373,7 @@ describe("bounds", () => {
     expect(hub.metrics()).toMatchObject({ watches: 2, watchesOpened: 3, watchesRefused: 1 });
   });
 
-  it.each([-1, 1.5, Number.NaN, 2 ** 53])("refuse %s as a start", (startRevision) => {
+  it.each([-1, 1.5, Number.NaN, 2 ** 53])("rejects %s as a start revision", (startRevision) => {
     const { hub } = startHub();
     expect(() => hub.watch(oneKey("k", { startRevision }))).toThrow(
       expect.objectContaining({ code: "INVALID_REQUEST" }),
@@ -386,8 +386,8 @@ function takeAllUntilEnd(watch: Parameters<typeof takeAll>[0]): string[] {
   return message?.kind === "events" ? message.events.map(eventText) : [];
 }
 
-describe("a watch that needs a leader", () => {
-  it("is sent elsewhere by a node that has heard none for long, and refused (W3, seed 168)", () => {
+describe("A watch that needs a leader", () => {
+  it("is ended, and cannot be reopened, while the node has long been without a leader", () => {
     const { log, hub } = startHub();
     const local = hub.watch(oneKey("k"));
     const remote = hub.watch(oneKey("k", { needsLeader: true }));
@@ -397,7 +397,7 @@ describe("a watch that needs a leader", () => {
     hub.review(5_000);
     expect(endOf(remote)).toMatchObject({ code: "CLUSTER_UNAVAILABLE" });
     const again = () => hub.watch(oneKey("k", { needsLeader: true }));
-    expect(again).toThrow("has heard no leader for 5 s");
+    expect(again).toThrow("has not heard from a leader for 5 s");
     expect(takeAll(local)).toEqual([["1 k=1"]]);
     hub.review(0);
     log.put("k", "2");

@@ -3,21 +3,21 @@ import { type Clock, countWork, EngineError, type Timer } from "@d-engine/core";
 import type { RevisionEvents } from "@d-engine/kv";
 import { CatchUp } from "./catch-up.js";
 import { HubWatch, type WatchOwner } from "./hub-watch.js";
-import { LeaderNeed } from "./leader-need.js";
+import { LeaderSilence } from "./leader-need.js";
 import type { LocalWatch, WatchSpec } from "./local-watch.js";
-import { looksPerStep, type ToldEvents } from "./shared-event-batch.js";
+import { comparisonsPerStep, type RangeEvents } from "./shared-event-batch.js";
 import { UnreadEvents } from "./unread-events.js";
 import { WakeQueue } from "./wake-queue.js";
 import type { WatchBounds } from "./watch-bounds.js";
-import { type BufferBounds, bufferBounds } from "./watch-buffer.js";
+import { type BufferLimits, bufferLimits } from "./watch-buffer.js";
 import { WatchIndex } from "./watch-index.js";
 import type { WatchSource } from "./watch-source.js";
 import { watchSpanOf } from "./watch-span.js";
 
 export interface HubWatchOptions {
-  /** Aborting ends the watch with its reason. */
+  /** Aborting ends the watch with the signal's reason. */
   readonly signal?: CancelSignal | undefined;
-  /** Throws what speaks against the watch; asked again whenever that may have changed. */
+  /** Throws if the watch is not permitted. Called again whenever permissions may have changed. */
   readonly check?: () => void;
 }
 
@@ -25,42 +25,40 @@ export interface WatchHubSetup {
   readonly source: WatchSource;
   readonly clock: Clock;
   readonly options: WatchBounds;
-  /** Bytes of the longest key that the source can have. */
   readonly keyBytesMax: number;
   /**
-   * Most bytes of events that all watches together may have unread, where what many of them hold counts
-   * once; with more those end that are furthest behind.
+   * Maximum size of the unread events across all watches, counting shared events once. Above it,
+   * the watches furthest behind are ended.
    * @defaultValue 268435456
    */
   readonly unreadBytesMax?: number;
 }
 
-/** A reading of the counters of a hub, and of how many watches there are at this moment. */
+/** A hub's current counters and gauges. */
 export interface WatchMetrics {
   readonly watches: number;
-  /** Of these, how many have not come to the present yet. */
+  /** Open watches that are still catching up. */
   readonly watchesBehind: number;
   readonly watchesOpened: number;
-  /** Turned away at `watchesMax`. */
+  /** Watches rejected because of `watchesMax`. */
   readonly watchesRefused: number;
-  /** Ended because their reader was slower than the writers. */
+  /** Watches ended because their reader was too slow. */
   readonly watchesOverflowed: number;
-  /** Ended, or refused, because their history was compacted. */
+  /** Watches ended or rejected because their history was compacted. */
   readonly watchesCompacted: number;
-  /** Slices of the history that were read. */
   readonly watchSlices: number;
-  /** Bytes of events that readers have not taken; what many of them wait for counts once. */
+  /** Size of all unread events, counting shared events once. */
   readonly watchUnreadBytes: number;
 }
 
 /**
- * All watches of one node, on every role. A revision that is applied is put at once into the buffers of
- * the live watches that want it, as one list for all watches of the same keys, and no more is done:
- * readers are told in later turns. So a revision costs its events and its watches, not their product. A watch from a
- * past revision reads the history first, in slices, and becomes live when it has come to its end;
- * both in one turn, so that no event is left out or repeated in between.
+ * Manages all watches of a node, in any role. An applied revision goes straight into the buffers of
+ * matching live watches, as one list shared by watches on the same keys, and readers are notified
+ * later. A revision therefore costs O(events + watches). A watch on a past revision first replays
+ * the history in slices. It goes live in the same event-loop iteration as its last slice, so that
+ * no event is missed or repeated.
  *
- * Invariant: outside of `onEvents`, a live watch has been given every event up to `revision`.
+ * Invariant: outside `onEvents`, every live watch has received all events up to `revision`.
  */
 export class WatchHub implements WatchOwner {
   readonly #setup: WatchHubSetup;
@@ -68,17 +66,16 @@ export class WatchHub implements WatchOwner {
   readonly #live = new WatchIndex<HubWatch>();
   readonly #progressing = new Set<HubWatch>();
   readonly #needing = new Set<HubWatch>();
-  readonly #leaderNeed = new LeaderNeed();
-  readonly #bounds: BufferBounds;
+  readonly #leaderSilence = new LeaderSilence();
+  readonly #limits: BufferLimits;
   readonly #unreadBytesMax: number;
   readonly #catchUp: CatchUp;
   readonly #wakes: WakeQueue;
   readonly unread = new UnreadEvents();
   #revision: number;
-  /** By what is looked whether a reader may have its events. */
+  /** The permission check of each watch that has one. */
   readonly #checked = new Map<HubWatch, () => void>();
-  /** Watches that were told of the revision. */
-  #told = 0;
+  #offeredCount = 0;
   #overflowed: HubWatch[] = [];
   #timer: Timer | undefined;
   #closed: { readonly error: unknown } | undefined;
@@ -87,12 +84,12 @@ export class WatchHub implements WatchOwner {
   #overflows = 0;
   #compactions = 0;
 
-  /** Takes the source's listeners for itself. */
+  /** Takes over the source's listener callbacks. */
   constructor(setup: WatchHubSetup) {
     const { source, clock, options } = setup;
     this.#setup = setup;
     this.#revision = source.revision;
-    this.#bounds = bufferBounds(options.watchEventsMax, options.watchBytesMax);
+    this.#limits = bufferLimits(options.watchEventsMax, options.watchBytesMax);
     this.#unreadBytesMax = setup.unreadBytesMax ?? unreadBytesDefault;
     this.#wakes = new WakeQueue(clock, options.watchSliceEvents);
     this.#catchUp = new CatchUp({
@@ -127,22 +124,22 @@ export class WatchHub implements WatchOwner {
   }
 
   /**
-   * Begins a watch. Aborting the signal ends it with the signal's reason.
+   * Opens a watch. Aborting the signal ends it with the signal's reason.
    *
-   * @throws what `check` throws; EngineError `INVALID_REQUEST` for keys that cannot be, `COMPACTED`
-   *   when the history does not reach back to the start, `RATE_LIMITED` at `watchesMax`, `CLOSED`,
-   *   `CLUSTER_UNAVAILABLE` for one that needs a leader
+   * @throws any error from `check`, or EngineError `INVALID_REQUEST` for invalid keys, `COMPACTED`
+   *   if the start revision is compacted, `RATE_LIMITED` at `watchesMax`, `CLOSED`, or
+   *   `CLUSTER_UNAVAILABLE` if the watch needs a leader and there is none
    */
   watch(spec: WatchSpec, { signal, check }: HubWatchOptions = {}): LocalWatch {
     signal?.throwIfAborted();
     check?.();
     if (this.#closed !== undefined) throw this.#closed.error;
     const needsLeader = spec.needsLeader === true;
-    if (needsLeader && this.#leaderNeed.refusal !== undefined) throw this.#leaderNeed.refusal;
+    if (needsLeader && this.#leaderSilence.refusal !== undefined) throw this.#leaderSilence.refusal;
     const span = watchSpanOf(spec, this.#setup.keyBytesMax);
     const next = this.#nextOf(spec.startRevision ?? 0);
     this.#admit();
-    const watch = new HubWatch(this, spec, span, next, this.#bounds);
+    const watch = new HubWatch(this, spec, span, next, this.#limits);
     this.#opened += 1;
     this.#watches.add(watch);
     if (watch.phase.kind === "live") this.#live.add(watch);
@@ -151,18 +148,18 @@ export class WatchHub implements WatchOwner {
     if (needsLeader) this.#needing.add(watch);
     if (check !== undefined) this.#checked.set(watch, check);
     this.#schedule();
-    if (signal !== undefined) this.#obey(watch, signal);
+    if (signal !== undefined) this.#endOnAbort(watch, signal);
     return watch;
   }
 
-  /** Looks after those who need a leader, which this node has not heard for so long. */
+  /** Ends the watches that need a leader if the leader has been silent for too long. */
   review(leaderSilentMs: number): void {
-    const error = this.#leaderNeed.review(leaderSilentMs);
+    const error = this.#leaderSilence.review(leaderSilentMs);
     if (error === undefined) return;
     for (const watch of [...this.#needing]) this.#end(watch, error, "kept");
   }
 
-  /** Ends the watches whose readers may no longer have them; what they have not read is dropped. */
+  /** Ends the watches whose readers have lost permission, and drops their unread events. */
   reviewReaders(): void {
     for (const [watch, check] of [...this.#checked]) {
       try {
@@ -173,7 +170,7 @@ export class WatchHub implements WatchOwner {
     }
   }
 
-  /** Ends all watches with `error`, and takes no more. */
+  /** Ends all watches with `error` and rejects new ones. */
   close(error: unknown): void {
     if (this.#closed !== undefined) return;
     this.#closed = { error };
@@ -186,7 +183,7 @@ export class WatchHub implements WatchOwner {
 
   taken(watch: HubWatch): void {
     const { phase } = watch;
-    if (phase.kind !== "parked" || watch.hasEnough) return;
+    if (phase.kind !== "parked" || watch.isHalfFull) return;
     watch.phase = { kind: "reading", next: phase.next };
     this.#catchUp.add(watch);
   }
@@ -199,11 +196,10 @@ export class WatchHub implements WatchOwner {
     this.#wakes.add(watch);
   }
 
-  /** The first revision that a watch is given. */
   #nextOf(startRevision: number): number {
     const { source } = this.#setup;
     if (!Number.isSafeInteger(startRevision) || startRevision < 0) {
-      const message = `the start of a watch is a revision or 0, got ${startRevision}`;
+      const message = `a watch's start revision must be a non-negative integer, got ${startRevision}`;
       throw new EngineError("INVALID_REQUEST", message);
     }
     if (startRevision === 0) return source.revision + 1;
@@ -220,7 +216,7 @@ export class WatchHub implements WatchOwner {
     throw new EngineError("RATE_LIMITED", message, { retryAfterMs: 1_000 });
   }
 
-  #obey(watch: HubWatch, signal: CancelSignal): void {
+  #endOnAbort(watch: HubWatch, signal: CancelSignal): void {
     const onAbort = (): void => this.#end(watch, signal.reason, "dropped");
     signal.addEventListener("abort", onAbort);
     watch.release = () => signal.removeEventListener("abort", onAbort);
@@ -229,23 +225,26 @@ export class WatchHub implements WatchOwner {
   #onEvents(events: RevisionEvents): void {
     this.#revision = events.revision;
     if (this.#live.size === 0) return;
-    this.#told = 0;
-    this.#live.tell(events, this.#setup.options.watchSliceEvents, this.#offer);
-    countWork("telling watches", Math.ceil(events.length / looksPerStep) + this.#told);
-    if (this.unread.bytes > this.#unreadBytesMax) this.#relieve();
+    this.#offeredCount = 0;
+    this.#live.dispatch(events, this.#setup.options.watchSliceEvents, this.#offer);
+    countWork(
+      "telling watches",
+      Math.ceil(events.length / comparisonsPerStep) + this.#offeredCount,
+    );
+    if (this.unread.bytes > this.#unreadBytesMax) this.#evictSlowest();
     if (this.#overflowed.length > 0) this.#dropOverflowed();
   }
 
-  readonly #offer = (watch: HubWatch, told: ToldEvents): void => {
+  readonly #offer = (watch: HubWatch, batch: RangeEvents): void => {
     const { phase } = watch;
-    const { revision } = told.of;
+    const { revision } = batch.of;
     if (phase.kind !== "live" || revision < phase.next) return;
-    this.#told += 1;
-    if (watch.gather(told, "bounded")) {
+    this.#offeredCount += 1;
+    if (watch.append(batch, "bounded")) {
       this.#wakes.add(watch);
       return;
     }
-    // The index may not change while it is searched.
+    // Removal from the index is deferred, because the index must not change during a search.
     this.#overflow(watch);
   };
 
@@ -254,13 +253,15 @@ export class WatchHub implements WatchOwner {
     this.#overflowed.push(watch);
   }
 
-  /** Ends watches that are furthest behind, but none for the newest revision, however large it is. */
-  #relieve(): void {
+  /**
+   * Ends the watches furthest behind. The latest revision never ends a watch, whatever its size.
+   */
+  #evictSlowest(): void {
     const behind = [...this.#watches]
       .map((watch) => ({ watch, oldest: watch.oldestUnread ?? this.#revision }))
       .filter(({ watch, oldest }) => oldest < this.#revision && watch.phase.kind !== "ended")
       .sort((one, other) => one.oldest - other.oldest);
-    // Some more than needed: this is not to be done again for each of the next revisions.
+    // Free more than necessary, so that this does not run again for every revision.
     const enough = 0.75 * this.#unreadBytesMax;
     for (const { watch } of behind) {
       if (this.unread.bytes <= enough) return;
@@ -275,16 +276,16 @@ export class WatchHub implements WatchOwner {
   }
 
   /**
-   * Whoever was told of nothing for long would ask another node for a past that is gone, although there
-   * was nothing for him in it. One in the newer half of the history has time until the next compaction.
+   * Sends progress to idle watches, which would otherwise resume on another node from a compacted
+   * revision. Watches in the newer half of the history can wait for the next compaction.
    */
   #onCompacted(): void {
     const middle = (this.#setup.source.oldestEventRevision + this.#revision) / 2;
-    for (const watch of this.#live) if (watch.toldRevision < middle) watch.tellPosition();
-    countWork("telling watches", Math.ceil(this.#live.size / looksPerStep));
+    for (const watch of this.#live) if (watch.reportedRevision < middle) watch.reportPosition();
+    countWork("telling watches", Math.ceil(this.#live.size / comparisonsPerStep));
   }
 
-  /** A snapshot was installed: who was at the present is now as far behind as this node was. */
+  /** After a snapshot is installed, live watches must catch up on the revisions that it skipped. */
   #onReplaced(): void {
     const { source } = this.#setup;
     const had = this.#revision;
@@ -303,8 +304,8 @@ export class WatchHub implements WatchOwner {
   #caughtUp(watch: HubWatch): void {
     if (watch.phase.kind !== "reading") return;
     const { next } = watch.phase;
-    // With a buffer that is half full already, the next burst would end it for no fault of its own.
-    watch.phase = { kind: watch.hasEnough ? "parked" : "live", next };
+    // Do not go live with a half-full buffer, which the next burst would overflow.
+    watch.phase = { kind: watch.isHalfFull ? "parked" : "live", next };
     if (watch.phase.kind === "live") this.#live.add(watch);
   }
 
@@ -341,8 +342,8 @@ export class WatchHub implements WatchOwner {
     this.#timer = this.#setup.clock.setTimer(this.#setup.options.watchProgressMs, () => {
       this.#timer = undefined;
       for (const watch of this.#progressing) {
-        if (!watch.told) watch.requestProgress();
-        watch.told = false;
+        if (!watch.deliveredSinceCheck) watch.requestProgress();
+        watch.deliveredSinceCheck = false;
       }
       this.#schedule();
     });
@@ -359,6 +360,6 @@ function compacted(wanted: number, oldestRevision: number): EngineError {
 function overflow(revision: number): EngineError {
   return new EngineError(
     "WATCH_BUFFER_OVERFLOW",
-    `the reader of the watch was too slow: events up to revision ${revision} were dropped; start a new watch after the last event received`,
+    `the watch's reader was too slow, so events up to revision ${revision} were dropped; start a new watch after the last event received`,
   );
 }

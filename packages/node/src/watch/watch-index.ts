@@ -2,20 +2,20 @@ import { KeyPresence } from "./key-presence.js";
 import { RangeIndex } from "./range-index.js";
 import {
   ListedEvents,
+  RangeEvents,
   type RevisionSource,
   SharedEventBatch,
-  ToldEvents,
 } from "./shared-event-batch.js";
 import type { WatchSpan } from "./watch-span.js";
 
 /**
- * Watches by what they watch. An event costs one look-up of its key, whatever the number of watches
- * of other keys, and a search of the ranges where there are any. Of a revision with many events each
- * range is looked at once, and not for each of them.
+ * Indexes watches by key and range. An event costs one key lookup, regardless of the number of
+ * watches, plus a range search if there are range watches. For a revision with many events, each
+ * range is visited once, not once per event.
  */
 export class WatchIndex<T extends { readonly span: WatchSpan }> {
   readonly #all = new Set<T>();
-  /** A single watch of a key, as most are, is held as itself, which saves some hundred bytes. */
+  /** Most keys have a single watch, which is stored without a `Set` to save a few hundred bytes. */
   readonly #byKey = new Map<string, T | Set<T>>();
   readonly #keys = new KeyPresence();
   readonly #ranges = new RangeIndex<T>();
@@ -57,38 +57,38 @@ export class WatchIndex<T extends { readonly span: WatchSpan }> {
   }
 
   /**
-   * Calls back with each watch in whose keys events of a revision may lie, and with those. All watches of
-   * one span are given the same. With more than `sliceEvents` of them it is not known yet whether
-   * there are any. The index must not change meanwhile.
+   * Calls `visit` with each watch that may match the revision, and its events. Watches on the same
+   * span share those events. Above `sliceEvents` events, filtering is deferred, so a visited watch
+   * may turn out to match none. The index must not change during the call.
    */
-  tell(source: RevisionSource, sliceEvents: number, visit: ToldVisitor<T>): void {
-    if (source.length === 1) this.#tellOne(source, visit);
-    else this.#tellMany(source, source.length > sliceEvents, visit);
+  dispatch(source: RevisionSource, sliceEvents: number, visit: WatchVisitor<T>): void {
+    if (source.length === 1) this.#dispatchOne(source, visit);
+    else this.#dispatchMany(source, source.length > sliceEvents, visit);
   }
 
-  /** The same for a large revision that others were told. */
-  tellAgain(told: SharedEventBatch, visit: ToldVisitor<T>): void {
-    this.#tellMany(told.source, true, visit, told);
+  /** Like `dispatch`, but reuses the batch of a large revision that other watches still hold. */
+  dispatchShared(batch: SharedEventBatch, visit: WatchVisitor<T>): void {
+    this.#dispatchMany(batch.source, true, visit, batch);
   }
 
-  #tellOne(source: RevisionSource, visit: ToldVisitor<T>): void {
+  #dispatchOne(source: RevisionSource, visit: WatchVisitor<T>): void {
     const key = source.key(0);
-    // Only what somebody watches is made into an object.
-    let told: ToldEvents | undefined;
-    const tell = (watch: T): void => {
-      told ??= new SharedEventBatch(source, false).all;
-      visit(watch, told);
+    // Create the event object only if a watch matches.
+    let batch: RangeEvents | undefined;
+    const dispatch = (watch: T): void => {
+      batch ??= new SharedEventBatch(source, false).all;
+      visit(watch, batch);
     };
     const same = this.#watchesOf(key);
-    if (same instanceof Set) for (const watch of same) tell(watch);
-    else if (same !== undefined) tell(same);
-    if (!this.#ranges.isEmpty) this.#ranges.visit(key, tell);
+    if (same instanceof Set) for (const watch of same) dispatch(watch);
+    else if (same !== undefined) dispatch(same);
+    if (!this.#ranges.isEmpty) this.#ranges.visit(key, dispatch);
   }
 
-  #tellMany(
+  #dispatchMany(
     source: RevisionSource,
     isLarge: boolean,
-    visit: ToldVisitor<T>,
+    visit: WatchVisitor<T>,
     known?: SharedEventBatch,
   ): void {
     const { length } = source;
@@ -97,18 +97,18 @@ export class WatchIndex<T extends { readonly span: WatchSpan }> {
       const key = source.key(at);
       if (at === 0 || key < first) first = key;
       if (key > last) last = key;
-      // A command changes a key once, so this is all that its watches are told.
+      // A command changes each key only once, so this is the only event for these watches.
       const same = this.#watchesOf(key);
       if (same === undefined) continue;
-      const told = new SharedEventBatch(new ListedEvents([source.event(at)]), false).all;
-      if (same instanceof Set) for (const watch of same) visit(watch, told);
-      else visit(same, told);
+      const batch = new SharedEventBatch(new ListedEvents([source.event(at)]), false).all;
+      if (same instanceof Set) for (const watch of same) visit(watch, batch);
+      else visit(same, batch);
     }
     let whole = known;
     this.#ranges.visitOverlapping(first, last, (from, to, watches) => {
       whole ??= new SharedEventBatch(source, isLarge);
-      const told = from <= first && last < to ? whole.all : new ToldEvents(whole, from, to);
-      for (const watch of watches) visit(watch, told);
+      const batch = from <= first && last < to ? whole.all : new RangeEvents(whole, from, to);
+      for (const watch of watches) visit(watch, batch);
     });
   }
 
@@ -121,5 +121,5 @@ export class WatchIndex<T extends { readonly span: WatchSpan }> {
   }
 }
 
-/** Takes a watch, and events of one revision that it may want. */
-export type ToldVisitor<T> = (watch: T, told: ToldEvents) => void;
+/** Receives a watch and the events of one revision that may match it. */
+export type WatchVisitor<T> = (watch: T, batch: RangeEvents) => void;

@@ -2,8 +2,8 @@ import { EngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { endOf, oneKey, prefixed, startHub, takeAll } from "./testing/watched.js";
 
-describe("scenario 67: one stuck reader among 1,000", () => {
-  it("is ended and forgotten; the others are on time and lose nothing (W9)", async () => {
+describe("One stuck reader among 1,000", () => {
+  it("ends only the stuck watch, while the others get every event on time", async () => {
     const { clock, log, hub } = startHub({ watchEventsMax: 100 });
     const stuck = hub.watch(prefixed("k"));
     let late = 0;
@@ -29,8 +29,8 @@ describe("scenario 67: one stuck reader among 1,000", () => {
   });
 });
 
-describe("10,000 watches of different keys", () => {
-  it("cost a put a look at one of them", () => {
+describe("10,000 watches on different keys", () => {
+  it("delivers a put only to the watch on its key", () => {
     const { log, hub } = startHub();
     const watches = Array.from({ length: 10_000 }, (_, at) => hub.watch(oneKey(`k${at}`)));
     log.put("k7000", "v");
@@ -38,8 +38,8 @@ describe("10,000 watches of different keys", () => {
   });
 });
 
-describe("scenario 68: a watch from the past while the store moves on", () => {
-  it("is told when compaction overtakes it, after what it was given (W9, etcd 18089)", async () => {
+describe("A watch during compaction or a snapshot install", () => {
+  it("delivers buffered events, then fails when compaction overtakes it (etcd issue 18089)", async () => {
     const { clock, log, hub } = startHub({ watchSliceEvents: 10, watchEventsMax: 1_000 });
     for (let at = 0; at < 100; at += 1) log.put("k");
     const watch = hub.watch(oneKey("k", { startRevision: 1 }));
@@ -56,7 +56,7 @@ describe("scenario 68: a watch from the past while the store moves on", () => {
     expect(hub.metrics()).toMatchObject({ watches: 0, watchesCompacted: 1 });
   });
 
-  it("is told also when its reader held it up", async () => {
+  it("fails when compaction overtakes it while it waits for a slow reader", async () => {
     const { clock, log, hub } = startHub({ watchSliceEvents: 10, watchEventsMax: 20 });
     for (let at = 0; at < 100; at += 1) log.put("k");
     const watch = hub.watch(oneKey("k", { startRevision: 1 }));
@@ -67,7 +67,7 @@ describe("scenario 68: a watch from the past while the store moves on", () => {
     expect(endOf(watch)).toMatchObject({ code: "COMPACTED", oldestRevision: 60 });
   });
 
-  it("is not harmed by a compaction that ends where it stands", async () => {
+  it("survives a compaction up to exactly its position", async () => {
     const { clock, log, hub } = startHub({ watchSliceEvents: 10 });
     for (let at = 0; at < 30; at += 1) log.put("k");
     const watch = hub.watch(oneKey("k", { startRevision: 11 }));
@@ -76,7 +76,7 @@ describe("scenario 68: a watch from the past while the store moves on", () => {
     expect(takeAll(watch).flat()).toHaveLength(20);
   });
 
-  it("a live one is not concerned by compaction at all, whatever it has unread", () => {
+  it("is unaffected by compaction once it is live, even with unread events", () => {
     const { log, hub } = startHub();
     const watch = hub.watch(oneKey("k"));
     for (let at = 0; at < 10; at += 1) log.put("k");
@@ -85,7 +85,7 @@ describe("scenario 68: a watch from the past while the store moves on", () => {
     expect(takeAll(watch).flat()).toHaveLength(11);
   });
 
-  it("is told how far it is before others' changes are compacted, so that it can go on elsewhere", async () => {
+  it("gets a progress notification on compaction, so that it can resume on another node", async () => {
     const { clock, log, hub } = startHub();
     const quiet = hub.watch(oneKey("quiet"));
     const informed = hub.watch(oneKey("k"));
@@ -99,7 +99,7 @@ describe("scenario 68: a watch from the past while the store moves on", () => {
     expect(hub.watch(oneKey("quiet", { startRevision: 11 })).revision).toBe(10);
   });
 
-  it("goes on from the history of an installed snapshot, live or not (R16)", async () => {
+  it("continues from the history of an installed snapshot, whether live or catching up", async () => {
     const { clock, log, hub } = startHub({ watchSliceEvents: 3 });
     for (let at = 1; at <= 10; at += 1) log.put("k", String(at));
     const live = hub.watch(oneKey("k"));
@@ -115,7 +115,7 @@ describe("scenario 68: a watch from the past while the store moves on", () => {
     expect(takeAll(reading)).toEqual([]);
   });
 
-  it("tells nothing of an installed state to a reader whom that has taken the right", () => {
+  it("delivers nothing from a snapshot that revokes the reader's permission", () => {
     const { log, hub } = startHub();
     let mayRead = true;
     const watch = hub.watch(oneKey("k"), {
@@ -128,7 +128,7 @@ describe("scenario 68: a watch from the past while the store moves on", () => {
     expect(endOf(watch)).toMatchObject({ code: "PERMISSION_DENIED" });
   });
 
-  it("ends when the installed history begins too late for it, and only then (W9)", async () => {
+  it("ends only if the installed snapshot's history starts after its position", async () => {
     const { clock, log, hub } = startHub();
     log.put("k");
     const early = hub.watch(oneKey("k"));
@@ -141,7 +141,7 @@ describe("scenario 68: a watch from the past while the store moves on", () => {
     expect(endOf(early)).toMatchObject({ code: "COMPACTED", oldestRevision: 4 });
   });
 
-  it("never goes back in time when the installed state is no newer (etcd 15271)", async () => {
+  it("repeats no events if the installed snapshot is not newer (etcd issue 15271)", async () => {
     const { clock, log, hub } = startHub();
     for (let at = 1; at <= 3; at += 1) log.put("k", String(at));
     const watch = hub.watch(oneKey("k", { startRevision: 2 }));
@@ -153,8 +153,8 @@ describe("scenario 68: a watch from the past while the store moves on", () => {
   });
 });
 
-describe("scenario 69: a watch opened where it is delicate", () => {
-  it("at the revision that is compacted to: that one is still there (etcd 19179)", async () => {
+describe("Opening a watch in edge cases", () => {
+  it("delivers the events of exactly the compaction revision (etcd issue 19179)", async () => {
     const { clock, log, hub } = startHub();
     log.put("k", "1");
     log.put("k", "2");
@@ -169,7 +169,7 @@ describe("scenario 69: a watch opened where it is delicate", () => {
     );
   });
 
-  it("on a future revision: nothing that is older, not even while it is waited for (etcd 20221)", async () => {
+  it("delivers nothing older than a future start revision (etcd issue 20221)", async () => {
     const { clock, log, hub } = startHub();
     log.put("k", "1");
     const watch = hub.watch(oneKey("k", { startRevision: 4 }));
@@ -178,7 +178,7 @@ describe("scenario 69: a watch opened where it is delicate", () => {
     expect(takeAll(watch)).toEqual([["4 k=4", "5 k=5"]]);
   });
 
-  it("on a node that lags: what it gets there is what comes behind its start", async () => {
+  it("delivers only events from its start revision on when resumed on a lagging node", async () => {
     const ahead = startHub();
     const behind = startHub();
     const write = (at: number): void => ahead.log.put("k", String(at));
@@ -192,7 +192,7 @@ describe("scenario 69: a watch opened where it is delicate", () => {
     expect(takeAll(resumed)).toEqual([["6 k=6", "7 k=7"]]);
   });
 
-  it("with writers that never pause: it is not starved (etcd 17529)", async () => {
+  it("catches up despite continuous writes (etcd issue 17529)", async () => {
     const { clock, log, hub } = startHub({ watchSliceEvents: 100 });
     for (let at = 0; at < 1_000; at += 1) log.put("k");
     const watch = hub.watch(oneKey("k", { startRevision: 1 }));
@@ -200,7 +200,7 @@ describe("scenario 69: a watch opened where it is delicate", () => {
     let received = 0;
     while (hub.metrics().watchesBehind > 0) {
       turns += 1;
-      // A slice of 100 counts each event and its delivery, so that a turn is worth 50 of them.
+      // Reading and delivering each count as a step, so a slice of 100 covers 50 events.
       for (let at = 0; at < 30; at += 1) log.put("k");
       await clock.advanceUntil(() => hub.metrics().watchSlices === turns);
       received += takeAll(watch).flat().length;

@@ -1,24 +1,23 @@
 import type { EventVisitor, RevisionEvents } from "@d-engine/kv";
 
-/** What watches are served from: a store and its history. All of it is synchronous. */
+/** The store and history that watches are served from. All operations are synchronous. */
 export interface WatchSource {
-  /** Of the present state. */
   readonly revision: number;
-  /** Of every revision from here on, the events are there; older ones are gone (rule R16). */
+  /** The oldest revision whose events have not been compacted. */
   readonly oldestEventRevision: number;
   /**
-   * Visits the events of the revisions [`from`, `to`) in order, without `to` all from `from` on, until
-   * `visit` answers `false`. `from` is no older than `oldestEventRevision`. The source must not
-   * change meanwhile.
+   * Visits the events of revisions `[from, to)` in order until `visit` returns false. Without `to`,
+   * it runs to the end. `from` must be at least `oldestEventRevision`, and the source must not
+   * change during the visit.
    */
   events(from: number, to: number | undefined, visit: EventVisitor): void;
   /**
-   * Called with all events of a revision when the state holds them, while the command that made them
-   * is applied. Those that nobody asks for cost nothing.
+   * Called with all events of a revision while its command is being applied, after the state has
+   * been updated. Events that are never accessed cost nothing.
    */
   onEvents: ((events: RevisionEvents) => void) | undefined;
-  /** Called when `oldestEventRevision` has moved on. */
+  /** Called when `oldestEventRevision` advances. */
   onCompacted: (() => void) | undefined;
-  /** Called when another state has taken the place of this one: a snapshot was installed. */
+  /** Called when an installed snapshot replaces the state. */
   onReplaced: (() => void) | undefined;
 }

@@ -10,17 +10,17 @@ describe("prefixSpan", () => {
     { prefix: "a\xff", holds: ["a\xff", "a\xff\xff\x00"], not: ["a\xfe", "b"] },
     { prefix: "\xff\xff", holds: ["\xff\xff", "\xff\xff\xffz"], not: ["\xff", "\xff\xfe"] },
     { prefix: "", holds: ["\x00", "a", "\xff\xff"], not: [] },
-  ])("holds what begins with $prefix, and no more", ({ prefix, holds, not }) => {
+  ])("covers exactly the keys that start with $prefix", ({ prefix, holds, not }) => {
     const span = watchSpanOf(prefixSpan(bytes(prefix)), 10);
-    if (span.kind !== "range") throw new Error("a prefix is a range");
+    if (span.kind !== "range") throw new Error("expected a prefix to become a range");
     const within = (key: string): boolean => span.from <= key && key < span.to;
     expect(holds.filter(within)).toEqual(holds);
     expect(not.filter(within)).toEqual([]);
   });
 });
 
-describe("prefixSpan of a Buffer", () => {
-  it("leaves its bytes alone", () => {
+describe("prefixSpan with a Buffer", () => {
+  it("does not modify the buffer", () => {
     const prefix = Buffer.from("k");
     expect(Buffer.from(prefixSpan(prefix).rangeEnd ?? []).toString()).toBe("l");
     expect(prefix.toString()).toBe("k");
@@ -29,24 +29,28 @@ describe("prefixSpan of a Buffer", () => {
 
 describe("watchSpanOf", () => {
   it.each([
-    { name: "no key", span: { key: bytes(""), rangeEnd: undefined }, message: /at least 1 byte/ },
+    {
+      name: "an empty key",
+      span: { key: bytes(""), rangeEnd: undefined },
+      message: /at least 1 byte/,
+    },
     { name: "an empty range", span: { key: bytes("b"), rangeEnd: bytes("b") }, message: /greater/ },
     {
-      name: "a range turned round",
+      name: "an inverted range",
       span: { key: bytes("b"), rangeEnd: bytes("a") },
       message: /greater/,
     },
     {
-      name: "a key too long",
+      name: "an oversized key",
       span: { key: bytes("12345678901"), rangeEnd: undefined },
       message: /at most 10 bytes .* got 11/,
     },
     {
-      name: "an end too long",
+      name: "an oversized range end",
       span: { key: bytes("1"), rangeEnd: bytes("12345678901") },
       message: /at most 10/,
     },
-  ])("refuses $name", ({ span, message }) => {
+  ])("rejects $name", ({ span, message }) => {
     expect(() => watchSpanOf(span, 10)).toThrow(
       expect.objectContaining({ code: "INVALID_REQUEST", message: expect.stringMatching(message) }),
     );

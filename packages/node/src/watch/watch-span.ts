@@ -1,24 +1,24 @@
 import { type KeySpan, keyToString } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
 
-/** The keys of a watch, one character for each byte, so that they compare as the bytes do. */
+/** The keys of a watch, as strings with one character per byte so that they sort like the bytes. */
 export type WatchSpan =
   | { readonly kind: "key"; readonly key: string }
-  /** From `from` up to, without, `to`. */
+  /** The range `[from, to)`. */
   | { readonly kind: "range"; readonly from: string; readonly to: string };
 
-/** Throws `INVALID_REQUEST` for a span in which no key can lie, or that is longer than any key. */
+/** Throws `INVALID_REQUEST` for an empty key or range, or for a key longer than `keyBytesMax`. */
 export function watchSpanOf({ key, rangeEnd }: KeySpan, keyBytesMax: number): WatchSpan {
   for (const bytes of [key, rangeEnd ?? key]) {
     if (bytes.length <= keyBytesMax) continue;
-    const message = `a watched key has at most ${keyBytesMax} bytes (keyBytesMax), got ${bytes.length}`;
+    const message = `a watched key can have at most ${keyBytesMax} bytes (keyBytesMax), got ${bytes.length}`;
     throw new EngineError("INVALID_REQUEST", message);
   }
   const from = keyToString(key);
   if (rangeEnd === undefined) {
     if (from !== "") return { kind: "key", key: from };
-    const advice = "to watch all keys, give an empty end of the range or an empty prefix";
-    throw new EngineError("INVALID_REQUEST", `a watched key has at least 1 byte; ${advice}`);
+    const advice = "to watch all keys, use an empty prefix or an empty range end";
+    throw new EngineError("INVALID_REQUEST", `a watched key must have at least 1 byte; ${advice}`);
   }
   const to = rangeEnd.length === 0 ? aboveEveryKey : keyToString(rangeEnd);
   if (from < to) return { kind: "range", from, to };
@@ -28,17 +28,17 @@ export function watchSpanOf({ key, rangeEnd }: KeySpan, keyBytesMax: number): Wa
   );
 }
 
-/** All keys that begin with `prefix`. */
+/** Returns the span of all keys that start with `prefix`. */
 export function prefixSpan(prefix: Uint8Array): KeySpan {
   let length = prefix.length;
   while (length > 0 && prefix[length - 1] === 0xff) length -= 1;
-  // Of 0xff bytes alone, or of none: nothing that is greater begins otherwise.
+  // A prefix that is empty or all 0xff bytes has no upper bound.
   if (length === 0) return { key: prefix, rangeEnd: new Uint8Array(0) };
-  // A copy, also of a `Buffer`, whose `slice` is none.
+  // Copy explicitly, because `slice` on a `Buffer` returns a view.
   const rangeEnd = new Uint8Array(prefix.subarray(0, length));
   rangeEnd[length - 1] = (rangeEnd[length - 1] ?? 0) + 1;
   return { key: prefix, rangeEnd };
 }
 
-/** One character that no byte can be. */
+/** Sorts after every key, because no byte has this value. */
 const aboveEveryKey = "\u0100";

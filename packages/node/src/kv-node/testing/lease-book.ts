@@ -1,15 +1,14 @@
 import type { ExpireCommand, LeaseDeadline } from "@d-engine/codec";
-import type { TimedStore, UpkeepCommand } from "../timed-store.js";
+import type { MaintenanceCommand, TimedStore } from "../timed-store.js";
 
 const leasesPerCommand = 256;
 
-/** A store of leases alone, in their order, and what a log of upkeep commands makes of it. */
+/** A fake store that holds only leases and applies maintenance commands. */
 export class LeaseBook implements TimedStore {
   revision = 0;
   oldestRevision = 1;
-  /** What `compactionDue` answers. */
   wantsCompaction: number | undefined;
-  /** Leases that ended, in the order of the log. */
+  /** Expired leases, in log order. */
   readonly ended: number[] = [];
   readonly #deadlines = new Map<number, number>();
 
@@ -28,7 +27,7 @@ export class LeaseBook implements TimedStore {
   expiredAt(nowMs: number, after?: LeaseDeadline): ExpireCommand | undefined {
     const due = [...this.#deadlines]
       .map(([id, deadlineMs]) => ({ id, deadlineMs }))
-      .filter((lease) => lease.deadlineMs <= nowMs && isBehind(lease, after))
+      .filter((lease) => lease.deadlineMs <= nowMs && isAfter(lease, after))
       .sort((a, b) => a.deadlineMs - b.deadlineMs || a.id - b.id)
       .slice(0, leasesPerCommand);
     return due.length === 0 ? undefined : { kind: "expire", leases: due };
@@ -38,7 +37,7 @@ export class LeaseBook implements TimedStore {
     return this.wantsCompaction;
   }
 
-  apply(command: UpkeepCommand): void {
+  apply(command: MaintenanceCommand): void {
     if (command.kind === "compact") this.oldestRevision = command.revision;
     if (command.kind !== "expire") return;
     for (const { id, deadlineMs } of command.leases) {
@@ -49,7 +48,7 @@ export class LeaseBook implements TimedStore {
   }
 }
 
-function isBehind(lease: LeaseDeadline, after: LeaseDeadline | undefined): boolean {
+function isAfter(lease: LeaseDeadline, after: LeaseDeadline | undefined): boolean {
   if (after === undefined) return true;
   const difference = lease.deadlineMs - after.deadlineMs || lease.id - after.id;
   return difference > 0;

@@ -1,12 +1,12 @@
 import type { CancelSignal } from "@d-engine/core";
 
-/** Cancels one operation: an `AbortController` with its signal, at a fiftieth of the cost. */
+/** A replacement for `AbortController` and its signal that is about 50 times cheaper. */
 export class Cancellation implements CancelSignal {
   aborted = false;
   reason: unknown;
   #listeners: readonly (() => void)[] = none;
 
-  /** Tells who listens, once. */
+  /** Notifies the listeners. Later calls do nothing. */
   cancel(reason: unknown): void {
     if (this.aborted) return;
     this.aborted = true;
@@ -25,7 +25,7 @@ export class Cancellation implements CancelSignal {
   }
 
   removeEventListener(_type: "abort", listener: () => void): void {
-    // Nearly always the only one.
+    // Fast path: there is almost always just one listener.
     if (this.#listeners.length === 1 && this.#listeners[0] === listener) this.#listeners = none;
     else this.#listeners = this.#listeners.filter((one) => one !== listener);
   }

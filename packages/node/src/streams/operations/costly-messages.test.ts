@@ -50,8 +50,8 @@ function read(id: number, keyCount: number): SessionOperation {
   return { kind: "read", id, timeoutMs: 0, policy: 2, keys };
 }
 
-describe("one message of an operation stream", () => {
-  it("may hold a full window and a cancel for each operation, but no more", () => {
+describe("A single message on an operation stream", () => {
+  it("accepts a full window of operations plus a cancel for each, but no more", () => {
     send(8_192, (target) => ({ kind: "cancel", target }));
     expect(call.told).toEqual([]);
     send(8_193, (target) => ({ kind: "cancel", target }));
@@ -63,7 +63,7 @@ describe("one message of an operation stream", () => {
     expect(call.told).toEqual([expect.stringContaining("more than 1024 fields")]);
   });
 
-  it("fails a read of too many keys, and serves the next", async () => {
+  it("rejects a read with too many keys and serves the next read", async () => {
     send(2, (id) => read(id, id === 1 ? 10_001 : 17));
     await clock.advance(10);
     expect(call.results).toMatchObject([
@@ -72,7 +72,7 @@ describe("one message of an operation stream", () => {
     ]);
   });
 
-  it("checks the caller of a long read before its keys reach the node", async () => {
+  it("authenticates the caller of a long read before passing its keys to the node", async () => {
     vi.spyOn(node.auth, "checkUser").mockImplementation(() => {
       throw new EngineError("UNAUTHENTICATED", "no such user");
     });
@@ -83,7 +83,7 @@ describe("one message of an operation stream", () => {
     expect(reading.mock.calls.map(([keys]) => keys)).toEqual([[]]);
   });
 
-  it("has only a few long reads decoded at a time, and all in the end", async () => {
+  it("decodes only a few long reads at a time, but eventually all", async () => {
     node.hangs = true;
     send(12, (id) => read(id, 2_500));
     await clock.advance(10);
@@ -94,7 +94,7 @@ describe("one message of an operation stream", () => {
     expect(call.results.filter(({ kind }) => kind === "read")).toHaveLength(8);
   });
 
-  it("yields to the event loop when its writes take long to admit", async () => {
+  it("yields to the event loop when admitting writes is slow", async () => {
     vi.spyOn(clock, "nowMs").mockImplementation(() => 6 * node.seen.length);
     send(10, (id) => ({ kind: "write", id, timeoutMs: 0, command: new Uint8Array(20_000) }));
     expect(node.seen).toHaveLength(2);

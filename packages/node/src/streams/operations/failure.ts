@@ -3,9 +3,9 @@ import type { SessionFailure } from "@d-engine/codec";
 import { ENGINE_ERRORS, EngineError, isEngineError } from "@d-engine/core";
 
 /**
- * The failure that a stream of operations answers with. The same rule as for `ClientResponse`: a write whose
- * outcome is unknown never travels under a number that reads as "nothing happened". What is no
- * `EngineError` is a bug of ours, of which a caller learns only that nothing can be concluded.
+ * Converts an error to an operation stream failure. As with `ClientResponse`, a write with an
+ * unknown outcome never gets a code that suggests it had no effect. Anything other than an
+ * `EngineError` is a bug, and its details are hidden from the caller.
  */
 export function failureOf(
   id: number,
@@ -25,7 +25,7 @@ export function failureOf(
   };
 }
 
-/** UTF-8 has no form for these. */
+/** Lone surrogates cannot be encoded as UTF-8. */
 const loneSurrogate = /\p{Surrogate}/gu;
 
 function asAnswer(thrown: unknown, operation: "read" | "write"): EngineError {

@@ -1,12 +1,12 @@
 import type { Clock } from "@d-engine/core";
 import { Fifo } from "../../driver/fifo.js";
 
-/** About 1 MB of views, which are garbage before the collector would promote them. */
+/** About 1 MB of key views, little enough to be collected in the young generation. */
 const decodedKeysMax = 8_192;
 
 /**
- * Bounds the keys that the long reads of one stream hold in decoded form. One message can carry a
- * million keys; the reads beyond the bound wait, in order and still encoded.
+ * Limits how many decoded keys the long reads of one stream hold, since one message can carry a
+ * million keys. Reads over the limit wait in order, still encoded.
  */
 export class LongReads {
   readonly #clock: Pick<Clock, "defer">;
@@ -17,14 +17,14 @@ export class LongReads {
     this.#clock = clock;
   }
 
-  /** Calls `read` once there is capacity for its keys, and settles as it does. */
+  /** Calls `read` once there is capacity for its keys, and returns its result. */
   async run<T>(keyCount: number, read: () => Promise<T>): Promise<T> {
     if (this.#keys < decodedKeysMax) this.#keys += keyCount;
     else await new Promise<void>((start) => this.#waiting.push({ keyCount, start }));
     try {
       return await read();
     } finally {
-      // Deferred, or reads that settle at once would all run in one event-loop iteration.
+      // Defer, or reads that settle immediately would all run in one event-loop iteration.
       this.#clock.defer(() => this.#release(keyCount));
     }
   }

@@ -5,18 +5,18 @@ import {
   sessionValueSize,
 } from "@d-engine/codec";
 
-/** Bytes that a part takes besides its elements, at most. */
+/** Maximum framing overhead of one part, in bytes. */
 const frameBytes = 64;
 
-/** The list of one read or scan, sent in as many parts as it takes. */
+/** The result of a read or scan, sent in as many parts as needed. */
 export class LongResult {
   readonly id: number;
-  /** Of its elements that were not taken. */
+  /** Total size of the elements that have not been taken yet. */
   bytes: number;
   readonly #list: ResultList;
   #next = 0;
 
-  /** `bytes`: of all elements, as `sessionValueSize` or `sessionEntrySize` has them. */
+  /** `bytes` is the sum of `sessionValueSize` or `sessionEntrySize` over all elements. */
   constructor(id: number, list: ResultList, bytes: number) {
     this.id = id;
     this.#list = list;
@@ -24,8 +24,8 @@ export class LongResult {
   }
 
   /**
-   * The next part, of at most `room` bytes; `undefined` when nothing fits, unless `atLeastOne` is
-   * set: a single value larger than any room must still go.
+   * Returns the next part of at most `room` bytes, or `undefined` if nothing fits. With
+   * `atLeastOne`, it returns the next element even if that is too large.
    */
   take(room: number, atLeastOne: boolean): SessionPart | undefined {
     const from = this.#next;
@@ -62,7 +62,7 @@ export class LongResult {
   }
 }
 
-/** What a read or a scan found: views of the state, which does not change under them. */
+/** The result of a read or scan, as immutable views into the store. */
 export type ResultList =
   | { readonly kind: "read"; readonly elements: readonly (Uint8Array | undefined)[] }
   | {
@@ -74,6 +74,5 @@ export type ResultList =
 export interface SessionPart {
   readonly result: SessionResult;
   readonly bytes: number;
-  /** Whether nothing of it is left. */
   readonly last: boolean;
 }

@@ -21,7 +21,7 @@ import { Cancellation } from "./cancellation.js";
 import { failureOf } from "./failure.js";
 import { LongReads } from "./long-reads.js";
 import { LongResult, type ResultList } from "./long-result.js";
-import { type AskedRead, type ReadOperation, ReadTurns } from "./read-turns.js";
+import { type PendingRead, type ReadOperation, ReadThrottle } from "./read-turns.js";
 
 type Operation = Exclude<DecodedSessionOperation, { readonly kind: "cancel" }> | SessionLongRead;
 type Write = Extract<Operation, { readonly kind: "write" }>;
@@ -29,11 +29,10 @@ type Read = Extract<Operation, { readonly kind: "read" }>;
 type Query = Extract<Operation, { readonly kind: "query" }>;
 type Scan = Extract<Operation, { readonly kind: "scan" }>;
 
-/** Where what came of the operations goes. */
 export interface ResultSink {
   add(result: SessionResult): void;
   addLong(result: LongResult): void;
-  /** Bytes of answers to reads that the caller has not taken. */
+  /** Size of the read results that the caller has not consumed yet. */
   readonly unreadBytes: number;
 }
 
@@ -44,37 +43,36 @@ export interface NodeOperationsSetup {
   readonly clock: Clock;
   readonly sink: ResultSink;
   readonly answers: Pick<UnreadAnswers, "hasRoom">;
-  /** Told of errors that are bugs of ours. */
   readonly onBug: (error: unknown) => void;
 }
 
-/** Up to this many bytes a list is sent in one piece. */
+/** Results up to this size are sent in one part. */
 const shortListBytesMax = 64 * 1024;
 
-/** The operations of one stream at the node: each started here ends with one result. */
+/** Runs the operations of one stream on the node. Each produces exactly one result. */
 export class NodeOperations {
   readonly #setup: NodeOperationsSetup;
   readonly #cancellations = new Map<number, Cancellation>();
-  readonly #reads: ReadTurns;
+  readonly #reads: ReadThrottle;
   readonly #longReads: LongReads;
-  readonly #scansWaiting = new Fifo<AskedRead>();
+  readonly #scansWaiting = new Fifo<PendingRead>();
   #scans = 0;
 
   constructor(setup: NodeOperationsSetup) {
     const { clock, limits, sink, answers } = setup;
     this.#setup = setup;
     this.#longReads = new LongReads(clock);
-    this.#reads = new ReadTurns({
+    this.#reads = new ReadThrottle({
       clock,
       bytesMax: limits.sessionAnswerBytesMax,
       unreadBytes: () => sink.unreadBytes,
       hasRoom: () => answers.hasRoom,
       serve: (read) => this.#serve(read),
-      givenUp: (read, error) => this.#failed(read, error),
+      onAborted: (read, error) => this.#failed(read, error),
     });
   }
 
-  /** `nowMs`: since when its time runs. */
+  /** Starts an operation, whose timeout counts from `nowMs`. */
   start(operation: Operation, nowMs = this.#setup.clock.nowMs()): void {
     switch (operation.kind) {
       case "write":
@@ -83,33 +81,33 @@ export class NodeOperations {
       case "read":
       case "longRead":
       case "query":
-        this.#reads.add(this.#asked(operation, nowMs));
+        this.#reads.add(this.#pendingRead(operation, nowMs));
         break;
       case "scan":
-        this.#scansWaiting.push(this.#asked(operation, nowMs));
+        this.#scansWaiting.push(this.#pendingRead(operation, nowMs));
         this.#nextScan();
         break;
       case "none": {
         const message = "this version does not support this kind of operation";
-        // Executed or not, it would have changed nothing: it was not even understood.
+        // Report it like a read, because an unknown operation cannot have had any effect.
         this.fail(operation.id, new EngineError("UNIMPLEMENTED", message), "read");
         break;
       }
     }
   }
 
-  /** The caller has read something: goes on with the reads that waited for that. */
+  /** Resumes deferred reads after the caller has consumed some results. */
   serveWaiting(): void {
     if (this.#reads.waiting > 0) this.#reads.next();
   }
 
-  /** Ends the operation now, of unknown outcome if it is a write. */
+  /** Cancels an operation. The outcome of a canceled write is unknown. */
   cancel(id: number): void {
     this.#cancellations.get(id)?.cancel(canceled());
   }
 
   cancelAll(): void {
-    // One error for all: a stack trace for each of thousands would stall the node.
+    // Share one error, because capturing thousands of stack traces would stall the node.
     const reason = canceled();
     this.#reads.clear();
     this.#scansWaiting.retain(() => false);
@@ -142,7 +140,7 @@ export class NodeOperations {
     );
   }
 
-  #asked(operation: ReadOperation, sinceMs: number): AskedRead {
+  #pendingRead(operation: ReadOperation, sinceMs: number): PendingRead {
     const signal = this.#cancellable(operation.id);
     return {
       operation,
@@ -155,7 +153,7 @@ export class NodeOperations {
     };
   }
 
-  #serve(read: AskedRead): void {
+  #serve(read: PendingRead): void {
     const { operation } = read;
     if (operation.kind === "read") void this.#readKeys(read, operation);
     else if (operation.kind === "longRead") void this.#readLong(read, operation);
@@ -163,12 +161,12 @@ export class NodeOperations {
     else void this.#scan(read, operation);
   }
 
-  async #readKeys(read: AskedRead, { id, keys, policy }: Omit<Read, "kind">): Promise<void> {
+  async #readKeys(read: PendingRead, { id, keys, policy }: Omit<Read, "kind">): Promise<void> {
     const { node, limits } = this.#setup;
     try {
       if (keys.length > limits.readKeysMax) throw tooManyKeys(limits.readKeysMax, keys.length);
       const values = await node.read(keys, this.#optionsOf(read, policy));
-      const size = new AnswerBytes(limits.answerBytesMax, "ask for fewer keys at once");
+      const size = new AnswerBytes(limits.answerBytesMax, "request fewer keys at a time");
       let bytes = 0;
       values.forEach((value, at) => {
         if (value !== undefined) size.add(keys[at] as Uint8Array, value);
@@ -180,7 +178,7 @@ export class NodeOperations {
     }
   }
 
-  async #readLong(read: AskedRead, operation: SessionLongRead): Promise<void> {
+  async #readLong(read: PendingRead, operation: SessionLongRead): Promise<void> {
     const { node, caller, limits } = this.#setup;
     const { readKeysMax } = limits;
     const { keyCount, encoded, policy } = operation;
@@ -198,11 +196,11 @@ export class NodeOperations {
     }
   }
 
-  async #query(read: AskedRead, { id, query, policy }: Query): Promise<void> {
+  async #query(read: PendingRead, { id, query, policy }: Query): Promise<void> {
     const { node, sink } = this.#setup;
     try {
       const result = await node.query(queryOf(query), this.#optionsOf(read, policy));
-      // Views until here: a thousand answers are not encoded to find out that there is no room.
+      // Check capacity first, to avoid encoding results that would then be dropped.
       if (!this.#admits(read, queryAnswerBytes(result))) return;
       sink.add({ kind: "query", id, answer: encodeKvQueryResult(result) });
     } catch (error) {
@@ -210,7 +208,7 @@ export class NodeOperations {
     }
   }
 
-  async #scan(read: AskedRead, { id, prefix, policy }: Scan): Promise<void> {
+  async #scan(read: PendingRead, { id, prefix, policy }: Scan): Promise<void> {
     const { node, limits } = this.#setup;
     try {
       const { entries, revision } = await node.scan(prefix, {
@@ -239,19 +237,19 @@ export class NodeOperations {
     }
   }
 
-  /** Whether the answer can be given now; else the read is served again later. */
-  #admits(read: AskedRead, bytes: number): boolean {
+  /** Whether the result can be sent now. If not, the read is queued to run again. */
+  #admits(read: PendingRead, bytes: number): boolean {
     if (!this.#reads.admits(read, bytes)) return false;
     this.#ended(read);
     return true;
   }
 
-  #failed(read: AskedRead, error: unknown): void {
+  #failed(read: PendingRead, error: unknown): void {
     this.#ended(read);
     this.fail(read.operation.id, error, "read");
   }
 
-  #ended(read: AskedRead): void {
+  #ended(read: PendingRead): void {
     const { id, kind } = read.operation;
     this.#reads.ended(read);
     if (!this.#cancellations.delete(id) || kind !== "scan") return;
@@ -267,12 +265,12 @@ export class NodeOperations {
   }
 
   #optionsOf(
-    { operation: { timeoutMs }, signal, hasWaited, sinceMs }: AskedRead,
+    { operation: { timeoutMs }, signal, hasWaited, sinceMs }: PendingRead,
     policy: Read["policy"],
   ): ReadRequestOptions {
     const { caller, clock } = this.#setup;
     const spentMs = hasWaited ? clock.nowMs() - sinceMs : 0;
-    // At least 1: a time that has just run out is the node's to tell.
+    // Use at least 1 ms, so that the node reports an expired timeout itself.
     const leftMs = timeoutMs === 0 ? undefined : Math.max(1, timeoutMs - spentMs);
     return { consistency: consistencyOf(policy), caller, timeoutMs: leftMs, signal };
   }
@@ -285,5 +283,8 @@ export class NodeOperations {
 }
 
 function canceled(): EngineError {
-  return new EngineError("OUTCOME_UNKNOWN", "the caller canceled, or its stream ended");
+  return new EngineError(
+    "OUTCOME_UNKNOWN",
+    "the caller canceled the operation or ended its stream",
+  );
 }

@@ -26,12 +26,11 @@ beforeEach(() => {
   call.begin(serveOperations({ node, limits: STREAM_DEFAULTS, clock, onBug, answers }));
 });
 
-/** Scenario 88. */
-describe("a client that asks for much and does not read", () => {
+describe("A client that sends many reads but does not consume the results", () => {
   const pair = { key: Buffer.from("k"), value, createRevision: 1, modRevision: 1, version: 1 };
   const range = { kind: "range", entries: [{ ...pair, lease: 0 }], count: 1, more: false } as const;
 
-  it.each(["read", "query"] as const)("costs a bounded amount, and loses no %s", async (kind) => {
+  it.each(["read", "query"] as const)("buffers a bounded amount and loses no %s", async (kind) => {
     node.queryResult = { ...range, revision: 1 };
     const before = workDone();
     call.received(encodeSessionRequest({ operations: Array.from({ length: asked }, ask(kind)) }));
@@ -48,7 +47,7 @@ describe("a client that asks for much and does not read", () => {
     expect(answers.bytes).toBe(0);
   });
 
-  it("has its writes answered all the same", async () => {
+  it("still executes the client's writes", async () => {
     call.received(encodeSessionRequest({ operations: Array.from({ length: 20 }, ask("read")) }));
     await clock.advance(50);
     const sent = node.seen.length;
@@ -68,7 +67,7 @@ function ask(kind: "read" | "query") {
   };
 }
 
-/** What is asked for does not matter: the node of the test has one answer to everything. */
+/** Any query works, because the fake node always returns the same result. */
 const leaseList = encodeKvQuery({ kind: "leaseList" });
 
 class AnsweredCall extends RecordedCall {

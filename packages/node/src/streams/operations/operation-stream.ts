@@ -28,27 +28,27 @@ export interface OperationStreamSetup {
   readonly limits: StreamLimits;
   readonly clock: Clock;
   readonly onBug: BugListener;
-  /** @defaultValue counts those of these streams alone */
+  /** @defaultValue a tracker for these streams only */
   readonly answers?: UnreadAnswers | undefined;
 }
 
-/** Keys and operations that are looked at within one turn of the event loop. */
+/** Maximum number of keys and operations processed per event-loop iteration. */
 const turnCostMax = 16_384;
-/** Costly operations, such as transactions or refused ones, end a turn by time before that. */
+/** Time limit per iteration, which costly operations such as transactions reach first. */
 const turnMsMax = 10;
-/** Cost between two reads of the clock, which would slow plain puts down if it were read for each. */
+/** Work between two clock reads. A clock read per operation would slow down plain puts. */
 const clockEveryCost = 64;
 
 type Operation = DecodedSessionOperation | SessionLongRead;
 
 /**
- * One client's stream of operations; no session, in which writes happen exactly once. The operations of a message go to the node within one turn if time allows,
- * in their order, so that their writes form one proposal; answers leave as they come.
+ * One client's operation stream, which is unrelated to exactly-once sessions. The operations in a
+ * message start in order and, time permitting, in one event-loop iteration, so that their writes
+ * form one proposal. Results are sent as they become ready.
  *
- * Bounds: what is unanswered is limited in number and bytes by the announced window, and a client
- * that exceeds it loses the stream. One that does not read its answers is not read from, and its reads
- * wait to be served (scenario 88). A message that cannot be read, or breaks a rule, has no effect and
- * ends the stream (scenario 78).
+ * A client that exceeds the announced window of pending operations or bytes loses the stream. If it
+ * stops reading results, the node stops reading its requests and defers its reads. A malformed or
+ * invalid message has no effect and ends the stream.
  */
 class OperationStream implements ServedStream {
   readonly #setup: OperationStreamSetup;
@@ -57,7 +57,7 @@ class OperationStream implements ServedStream {
   readonly #operations: NodeOperations;
   readonly #reader: AnswerReader;
   readonly #slab = new Slab();
-  /** Bytes of each unanswered operation, by id. */
+  /** Size of each pending operation, by id. */
   readonly #unanswered = new Map<number, number>();
   readonly #todo = new Fifo<Operation>();
   #unansweredBytes = 0;
@@ -67,7 +67,7 @@ class OperationStream implements ServedStream {
   #over = false;
   readonly #runTurn = (): void => this.#guard(() => this.#run());
 
-  /** Each operation is looked at by what the caller may do then. */
+  /** The caller's permissions are checked again for each operation. */
   constructor(call: ServedCall, setup: OperationStreamSetup, answers: UnreadAnswers) {
     const { limits, clock } = setup;
     this.#setup = setup;
@@ -97,7 +97,7 @@ class OperationStream implements ServedStream {
     });
   }
 
-  /** Says hello and what may be unanswered. Throws `CLOSED` when the node does not serve. */
+  /** Sends the hello message with the window limits. Throws `CLOSED` if the node is not serving. */
   greet(): void {
     const { node, limits } = this.#setup;
     const greeting = encodeSessionResponse({
@@ -112,7 +112,6 @@ class OperationStream implements ServedStream {
     this.#call.send(greeting);
   }
 
-  /** Takes one `SessionRequest`. */
   received(bytes: Uint8Array): void {
     if (this.#over) return;
     this.#guard(() => {
@@ -124,19 +123,19 @@ class OperationStream implements ServedStream {
     });
   }
 
-  /** The client has sent its last message: the stream ends with the last answer. */
+  /** Called when the client half-closes. The stream ends after the last result. */
   inputEnded(): void {
     this.#inputEnded = true;
     this.#endIfDone();
   }
 
-  /** Finishes what was taken in and refuses what still comes. */
+  /** Finishes the operations already started and rejects new ones. */
   drain(): void {
     this.#draining = true;
     this.#outbox.drain();
   }
 
-  /** Drops everything: nobody is there to be answered. */
+  /** Cancels all operations and drops their results. */
   closed(): void {
     this.#over = true;
     this.#outbox.close();
@@ -157,7 +156,7 @@ class OperationStream implements ServedStream {
   #decode(bytes: Uint8Array): DecodedSessionRequest<Operation> {
     const { sessionOperationsMax } = this.#setup.limits;
     try {
-      // A full window of operations, and a cancel for each.
+      // Allow a full window of operations plus a cancel for each.
       return decodeSessionRequestWithin(bytes, this.#slab, 2 * sessionOperationsMax);
     } catch (error) {
       const isOverWindow = error instanceof LimitError && error.what === "operations";
@@ -165,14 +164,14 @@ class OperationStream implements ServedStream {
     }
   }
 
-  /** Counts the operations in. Throws before anything is begun if one of them breaks a rule. */
+  /** Registers the operations as pending. Throws before any of them starts if one is invalid. */
   #admit({ operations, sizes }: DecodedSessionRequest<Operation>): void {
     const { sessionOperationsMax, sessionBytesMax } = this.#setup.limits;
     operations.forEach((operation, at) => {
       if (operation.kind === "cancel") return;
       const { id } = operation;
       if (id < 1) throw invalid("an operation has no id");
-      if (this.#unanswered.has(id)) throw invalid(`operation ${id} is unanswered and comes again`);
+      if (this.#unanswered.has(id)) throw invalid(`operation id ${id} is already in use`);
       const bytes = sizes[at] as number;
       this.#unanswered.set(id, bytes);
       this.#unansweredBytes += bytes;
@@ -183,7 +182,7 @@ class OperationStream implements ServedStream {
     }
   }
 
-  /** Starts what was admitted; a turn that would take too long is continued in the next one. */
+  /** Starts admitted operations, and continues in the next iteration if that takes too long. */
   #run(): void {
     const { clock } = this.#setup;
     const nowMs = clock.nowMs();
@@ -242,7 +241,7 @@ function statusOf(error: unknown): unknown {
 }
 
 function invalid(what: string): StatusError {
-  return new StatusError("INVALID_ARGUMENT", `not a session request: ${what}`);
+  return new StatusError("INVALID_ARGUMENT", `invalid session request: ${what}`);
 }
 
 function tooManyOperations(max: number): StatusError {
@@ -252,11 +251,11 @@ function tooManyOperations(max: number): StatusError {
 function exceeded(bound: string): StatusError {
   return new StatusError(
     "RESOURCE_EXHAUSTED",
-    `more is unanswered than the announced window of ${bound}; await answers before sending more`,
+    `pending operations exceed the announced window of ${bound}; wait for results before sending more`,
   );
 }
 
-/** `SessionService.Session`, as the wire calls it: many operations over one stream. */
+/** Serves `SessionService.Session`, which multiplexes many operations over one stream. */
 export function serveOperations(setup: OperationStreamSetup): ServeStream {
   const { clock, limits } = setup;
   const { answers = new UnreadAnswers({ clock, bytesMax: limits.unreadBytesMax }) } = setup;

@@ -30,8 +30,8 @@ beforeEach(() => {
   });
 });
 
-describe("an outbox", () => {
-  it("sends what gathers within a turn as one message", async () => {
+describe("Outbox", () => {
+  it("batches the results of one event-loop iteration into one message", async () => {
     for (let id = 1; id <= 1_000; id += 1) outbox.add(write(id));
     expect(written).toEqual([]);
     await turn();
@@ -41,7 +41,7 @@ describe("an outbox", () => {
     expect(outbox.isEmpty).toBe(true);
   });
 
-  it("does not wait for the end of the turn with the last result that is missing", async () => {
+  it("sends the last outstanding result without waiting for the next iteration", async () => {
     unanswered = 2;
     outbox.add(write(1));
     await Promise.resolve();
@@ -52,7 +52,7 @@ describe("an outbox", () => {
     expect(answered).toEqual([1, 2]);
   });
 
-  it("hands over no more than its bound while the connection takes nothing", async () => {
+  it("stops writing at its limit while the connection is stalled", async () => {
     outbox.addLong(listOf(Array(100).fill(value)));
     expect(outbox.unreadBytes).toBeGreaterThan(100 * value.length);
     await turn();
@@ -69,7 +69,7 @@ describe("an outbox", () => {
     expect(Math.max(...written.map((message) => message.length))).toBeLessThan(responseBytesMax);
   });
 
-  it("sends a single value that is larger than a message should be", async () => {
+  it("sends a single value that exceeds the target message size", async () => {
     const large = new Uint8Array(3 * responseBytesMax);
     outbox.addLong(listOf([value, large, value]));
     await turn();

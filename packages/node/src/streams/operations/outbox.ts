@@ -3,33 +3,33 @@ import { type Clock, countWork } from "@d-engine/core";
 import { Fifo } from "../../driver/fifo.js";
 import type { LongResult } from "./long-result.js";
 
-/** Bytes of one answer, above which it is sent and another begun. */
+/** Target size of a response message. Further results go into the next message. */
 export const responseBytesMax = 1024 * 1024;
 
 export interface OutboxSetup {
   readonly clock: Pick<Clock, "defer" | "soon">;
-  /** Bytes handed to the connection and not taken by it; beyond, results wait here. */
+  /** Limit on bytes that the connection has not accepted yet. Above it, results stay queued. */
   readonly unsentBytesMax: number;
-  /** Hands one message over; calls back when the connection has taken it. */
+  /** Writes one message, and calls `taken` once the connection has accepted it. */
   write(bytes: Uint8Array, taken: () => void): void;
-  /** How many operations are not answered in full, those whose results wait here among them. */
+  /** Number of operations not fully answered yet, including those whose results are queued here. */
   unanswered(): number;
-  /** The operation is answered in full, in what was written last. */
+  /** Called when the last part of an operation's result has been written. */
   answered(id: number): void;
-  /** Called when bytes of answers were taken in, sent or taken by the connection. */
+  /** Called when `unreadBytes` may have changed. */
   changed(): void;
-  /** Called when the reader falls behind (`true`) and when it has caught up. */
+  /** Called with `true` when the reader falls behind, and with `false` when it catches up. */
   behind(isBehind: boolean): void;
 }
 
 /**
- * The answers of one stream on their way out. What gathers within one turn of the event loop
- * leaves as one message, or as a few of at most `responseBytesMax`: a group commit ends thousands
- * of writes at once. The last result that the client waits for has nothing to wait for, and leaves before
- * the turn has ended. Short results overtake the parts of long ones.
+ * Queues the outgoing results of one stream. A group commit completes thousands of writes together,
+ * so the results of one event-loop iteration are batched into messages of up to `responseBytesMax`.
+ * The last outstanding result is sent without waiting for the iteration to end. Short results
+ * overtake the parts of long ones.
  *
- * Holds as many results as operations may be unanswered. Whoever adds answers to reads looks at
- * `unreadBytes` first.
+ * The operation window bounds the number of results. Check `unreadBytes` before adding a read
+ * result.
  */
 export class Outbox {
   readonly #setup: OutboxSetup;
@@ -38,7 +38,7 @@ export class Outbox {
   #pong: number | undefined;
   #draining = false;
   #unsentBytes = 0;
-  /** Of results that wait here, but for those of writes, which are small. */
+  /** Size of the queued results, excluding those of writes, which are small. */
   #waitingBytes = 0;
   #scheduled = false;
   #behind = false;
@@ -52,12 +52,11 @@ export class Outbox {
     this.#setup = setup;
   }
 
-  /** Whether everything has been handed over. */
   get isEmpty(): boolean {
     return this.#short.length === 0 && this.#long.length === 0 && !this.#hasNotice;
   }
 
-  /** Bytes of answers to reads that the connection has not taken. */
+  /** Size of the read results that the connection has not accepted yet. */
   get unreadBytes(): number {
     return this.#waitingBytes + this.#unsentBytes;
   }
@@ -78,19 +77,17 @@ export class Outbox {
     this.#schedule();
   }
 
-  /** Answers a ping; of several that wait the newest is answered. */
+  /** Responds to a ping. If several are pending, only the latest gets a response. */
   pong(value: number): void {
     this.#pong = value;
     this.#schedule();
   }
 
-  /** Tells the client that the node is about to stop. */
   drain(): void {
     this.#draining = true;
     this.#schedule();
   }
 
-  /** Drops what is left. */
   close(): void {
     this.#closed = true;
     this.#short.retain(nothing);
@@ -99,7 +96,6 @@ export class Outbox {
     this.#unsentBytes = 0;
   }
 
-  /** Sends what the connection has room for. */
   flush(): void {
     const { unsentBytesMax } = this.#setup;
     while (!this.#closed && !this.isEmpty && this.#unsentBytes < unsentBytesMax) this.#send();
@@ -118,7 +114,7 @@ export class Outbox {
   }
 
   #send(): void {
-    const { results, answered } = this.#gather();
+    const { results, answered } = this.#nextBatch();
     const bytes = encodeSessionResponse({
       results,
       pong: this.#pong,
@@ -136,7 +132,10 @@ export class Outbox {
     for (const id of answered) this.#setup.answered(id);
   }
 
-  #gather(): { readonly results: readonly SessionResult[]; readonly answered: readonly number[] } {
+  #nextBatch(): {
+    readonly results: readonly SessionResult[];
+    readonly answered: readonly number[];
+  } {
     const results: SessionResult[] = [];
     const answered: number[] = [];
     let room = responseBytesMax;

@@ -2,31 +2,29 @@ import { EngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
 import { VirtualClock } from "../../driver/testing/virtual-clock.js";
 import { Cancellation } from "./cancellation.js";
-import { type AskedRead, ReadTurns } from "./read-turns.js";
+import { type PendingRead, ReadThrottle } from "./read-turns.js";
 
 let clock: VirtualClock;
-let turns: ReadTurns;
-/** Bytes that the caller has not read. */
+let throttle: ReadThrottle;
 let unread: number;
 let hasRoom: boolean;
 let served: number[];
-let givenUp: unknown[];
+let aborted: unknown[];
 beforeEach(() => {
   clock = new VirtualClock();
-  [unread, hasRoom, served, givenUp] = [0, true, [], []];
-  turns = new ReadTurns({
+  [unread, hasRoom, served, aborted] = [0, true, [], []];
+  throttle = new ReadThrottle({
     clock,
     bytesMax: 100,
     unreadBytes: () => unread,
     hasRoom: () => hasRoom,
     serve: ({ operation }) => served.push(operation.id),
-    givenUp: ({ operation }, error) => givenUp.push([operation.id, (error as EngineError).code]),
+    onAborted: ({ operation }, error) => aborted.push([operation.id, (error as EngineError).code]),
   });
 });
 
-/** Scenario 88. */
-describe("the reads of a stream", () => {
-  it("are served at once while their answers are small, or read", () => {
+describe("Read flow control on an operation stream", () => {
+  it("serves reads immediately while their results are small or already consumed", () => {
     const reads = Array.from({ length: 50 }, (_, at) => ask(at));
     expect(served).toHaveLength(50);
     expect(reads.map((read) => answer(read, 1))).not.toContain(false);
@@ -35,50 +33,50 @@ describe("the reads of a stream", () => {
     expect(served).toHaveLength(51);
   });
 
-  it("are served again when their answers had no room, one after the other", () => {
+  it("reruns reads whose results did not fit, one at a time", () => {
     const reads = [1, 2, 3, 4].map((id) => ask(id));
     expect(reads.map((read) => answer(read, 60))).toEqual([true, false, false, false]);
-    turns.next();
+    throttle.next();
     expect(served).toEqual([1, 2, 3, 4]);
     const small = ask(5);
     unread = 0;
-    turns.next();
+    throttle.next();
     expect(served).toEqual([1, 2, 3, 4, 2]);
     expect(answer(reads[1]!, 60)).toBe(true);
     unread = 0;
-    turns.next();
+    throttle.next();
     expect(answer(reads[2]!, 60)).toBe(true);
     unread = 0;
-    turns.next();
+    throttle.next();
     expect(answer(reads[3]!, 60)).toBe(true);
     unread = 0;
-    turns.next();
+    throttle.next();
     expect(served).toEqual([1, 2, 3, 4, 2, 3, 4, 5]);
     expect(answer(small, 1)).toBe(true);
-    expect(turns.waiting).toBe(0);
+    expect(throttle.waiting).toBe(0);
   });
 
-  it("get an answer larger than the bound when everything before it was read", () => {
+  it("sends an oversized result once all earlier results are consumed", () => {
     expect(answer(ask(1), 1_000)).toBe(true);
     const next = ask(2);
     expect(served).toEqual([1]);
     unread = 0;
-    turns.next();
+    throttle.next();
     expect(answer(next, 1_000)).toBe(true);
   });
 
-  it("wait for room at the node only where the caller has something unread", () => {
+  it("applies the node-wide limit only to callers with unread results", () => {
     hasRoom = false;
     const first = ask(1);
     expect(answer(first, 10)).toBe(true);
     ask(2);
     expect(served).toEqual([1]);
     unread = 0;
-    turns.next();
+    throttle.next();
     expect(served).toEqual([1, 2]);
   });
 
-  it("end while they wait when their time has passed, or they are canceled", async () => {
+  it("fails queued reads that time out or are canceled", async () => {
     answer(ask(1), 100);
     ask(2, 1_000);
     ask(3, 5_000);
@@ -86,18 +84,18 @@ describe("the reads of a stream", () => {
     ask(5, 0);
     canceled.signal.cancel(new EngineError("OUTCOME_UNKNOWN", "canceled"));
     await clock.advance(100);
-    expect(givenUp).toEqual([[4, "OUTCOME_UNKNOWN"]]);
+    expect(aborted).toEqual([[4, "OUTCOME_UNKNOWN"]]);
     await clock.advance(1_000);
-    expect(givenUp.slice(1)).toEqual([[2, "CLUSTER_UNAVAILABLE"]]);
-    expect(turns.waiting).toBe(2);
-    turns.clear();
-    expect(turns.waiting).toBe(0);
+    expect(aborted.slice(1)).toEqual([[2, "CLUSTER_UNAVAILABLE"]]);
+    expect(throttle.waiting).toBe(2);
+    throttle.clear();
+    expect(throttle.waiting).toBe(0);
     expect(clock.pending).toBe(0);
   });
 });
 
-function ask(id: number, timeoutMs = 0): AskedRead {
-  const read: AskedRead = {
+function ask(id: number, timeoutMs = 0): PendingRead {
+  const read: PendingRead = {
     operation: { kind: "read", id, timeoutMs, keys: [], policy: undefined },
     signal: new Cancellation(),
     sinceMs: clock.nowMs(),
@@ -106,13 +104,13 @@ function ask(id: number, timeoutMs = 0): AskedRead {
     expectedBytes: 0,
     isServed: false,
   };
-  turns.add(read);
+  throttle.add(read);
   return read;
 }
 
-/** The node has an answer; if there is room for it, it waits for the caller. */
-function answer(read: AskedRead, bytes: number): boolean {
-  const admitted = turns.admits(read, bytes);
+/** Offers a result of this size, which counts as unread if it is admitted. */
+function answer(read: PendingRead, bytes: number): boolean {
+  const admitted = throttle.admits(read, bytes);
   if (admitted) unread += bytes;
   return admitted;
 }

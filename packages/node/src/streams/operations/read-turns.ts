@@ -3,107 +3,108 @@ import { type Clock, EngineError, type Timer } from "@d-engine/core";
 import { Fifo } from "../../driver/fifo.js";
 import type { Cancellation } from "./cancellation.js";
 
-/** What changes nothing: it may wait, and be done again. */
+/** An operation without side effects, which can safely be deferred or run again. */
 export type ReadOperation =
   | Extract<DecodedSessionOperation, { readonly kind: "read" | "query" | "scan" }>
   | SessionLongRead;
 
-/** A read on its way to its answer. */
-export interface AskedRead<Operation extends ReadOperation = ReadOperation> {
+/** A read that has not been answered yet. */
+export interface PendingRead<Operation extends ReadOperation = ReadOperation> {
   readonly operation: Operation;
   readonly signal: Cancellation;
   readonly sinceMs: number;
-  /** Whether it could not be served at once, so that some of its time is gone. */
+  /** Whether the read was queued, which used up part of its timeout. */
   hasWaited: boolean;
-  /** Bytes of its answer, when that had no room; 0 while it is not known. */
+  /** Size of the result that did not fit on the previous attempt, or 0. */
   answerBytes: number;
-  /** Bytes that are kept free for its answer while it is served. */
+  /** Bytes reserved for the result while the read runs. */
   expectedBytes: number;
   isServed: boolean;
 }
 
-export interface ReadTurnsSetup {
+export interface ReadThrottleSetup {
   readonly clock: Clock;
-  /** Bytes of answers that may wait for the caller before its reads do. */
+  /** Unread result bytes at which further reads are deferred. */
   readonly bytesMax: number;
-  /** Bytes of answers that wait for the caller now. */
   readonly unreadBytes: () => number;
-  /** Whether the node has room for answers to callers who have some unread. */
+  /** Whether the node-wide limit allows more results for callers that have unread ones. */
   readonly hasRoom: () => boolean;
-  /** Reads for it, and then asks `admits`, or tells that it `ended`. Must not throw. */
-  readonly serve: (read: AskedRead) => void;
-  /** It was canceled, or its time has passed, while it waited. */
-  readonly givenUp: (read: AskedRead, error: unknown) => void;
+  /** Runs the read, then calls either `admits` or `ended`. Must not throw. */
+  readonly serve: (read: PendingRead) => void;
+  /** Called when a queued read is canceled or times out. */
+  readonly onAborted: (read: PendingRead, error: unknown) => void;
 }
 
-/** How often is looked for reads that need not wait any more. */
-const lookEveryMs = 100;
+/** How often to sweep for canceled and expired reads. */
+const sweepIntervalMs = 100;
 
 /**
- * The reads of one stream. Nearly always each is served at once. While the answers to earlier ones are
- * unread, the others wait as what they are, a few bytes: read later, their answers are only fresher.
+ * Flow control for the reads of one stream. Most reads run immediately. While too many earlier
+ * results are unread, new reads are queued, which costs little memory and only makes their results
+ * fresher.
  *
- * How large an answer is shows when it is there. One that finds no room is dropped, and its read waits,
- * now with a known size. It is the next to be served, so that small ones cannot keep it waiting.
+ * A result's size is known only after the read. If the result does not fit, it is dropped and the
+ * read is retried ahead of all others, so that small reads cannot starve it.
  */
-export class ReadTurns {
-  readonly #setup: ReadTurnsSetup;
-  readonly #waiting = new Fifo<AskedRead>();
-  /** Those whose answers had no room. */
-  readonly #again = new Fifo<AskedRead>();
-  /** Bytes that are kept free for what is being read. */
+export class ReadThrottle {
+  readonly #setup: ReadThrottleSetup;
+  readonly #waiting = new Fifo<PendingRead>();
+  /** Reads whose results did not fit. */
+  readonly #retries = new Fifo<PendingRead>();
+  /** Bytes reserved for the results of running reads. */
   #expectedBytes = 0;
   #started = 0;
-  /** As large as the largest of the last answers, about. */
-  #usualBytes = 0;
+  /** Decaying maximum of recent result sizes. */
+  #recentMaxBytes = 0;
   #timer: Timer | undefined;
 
-  constructor(setup: ReadTurnsSetup) {
+  constructor(setup: ReadThrottleSetup) {
     this.#setup = setup;
   }
 
-  /** How many wait. */
   get waiting(): number {
-    return this.#waiting.length + this.#again.length;
+    return this.#waiting.length + this.#retries.length;
   }
 
-  add(read: AskedRead): void {
+  add(read: PendingRead): void {
     if (this.waiting === 0 && this.#mayStart(read)) {
       this.#start(read);
       return;
     }
     read.hasWaited = true;
     this.#waiting.push(read);
-    this.#watchTime();
+    this.#scheduleSweep();
   }
 
-  /** It is not being served any more. Idempotent. */
-  ended(read: AskedRead): void {
+  /** Releases a read's reservation. Idempotent. */
+  ended(read: PendingRead): void {
     if (!read.isServed) return;
     read.isServed = false;
     this.#started -= 1;
     this.#expectedBytes -= read.expectedBytes;
   }
 
-  /** Whether there is room for an answer of so many bytes; if not, it is to be dropped, and read again. */
-  admits(read: AskedRead, bytes: number): boolean {
+  /**
+   * Whether a result of this size fits. If not, the caller must drop it, and the read runs again
+   * later.
+   */
+  admits(read: PendingRead, bytes: number): boolean {
     this.ended(read);
-    this.#usualBytes = Math.max(bytes, this.#usualBytes - this.#usualBytes / 8);
+    this.#recentMaxBytes = Math.max(bytes, this.#recentMaxBytes - this.#recentMaxBytes / 8);
     const { bytesMax, unreadBytes, hasRoom } = this.#setup;
     const unread = unreadBytes();
-    // Whoever has read everything gets an answer, whatever its size.
+    // A caller with nothing unread always gets its result, whatever the size.
     if (unread === 0 || (unread + bytes <= bytesMax && hasRoom())) return true;
     read.hasWaited = true;
     read.answerBytes = bytes;
-    this.#again.push(read);
-    this.#watchTime();
+    this.#retries.push(read);
+    this.#scheduleSweep();
     return false;
   }
 
-  /** Serves what there is room for: something was read, or ended. */
   next(): void {
     for (;;) {
-      const queue = this.#again.length > 0 ? this.#again : this.#waiting;
+      const queue = this.#retries.length > 0 ? this.#retries : this.#waiting;
       const read = queue.peek();
       if (read === undefined || !this.#mayStart(read)) return;
       queue.shift();
@@ -111,50 +112,50 @@ export class ReadTurns {
     }
   }
 
-  /** Forgets those that wait. */
   clear(): void {
-    this.#again.retain(() => false);
+    this.#retries.retain(() => false);
     this.#waiting.retain(() => false);
     this.#timer?.cancel();
     this.#timer = undefined;
   }
 
-  #mayStart({ answerBytes }: AskedRead): boolean {
+  #mayStart({ answerBytes }: PendingRead): boolean {
     const { bytesMax, unreadBytes, hasRoom } = this.#setup;
     const unread = unreadBytes();
     if (unread === 0 && this.#started === 0) return true;
-    const bytes = Math.max(answerBytes, this.#usualBytes);
+    const bytes = Math.max(answerBytes, this.#recentMaxBytes);
     return unread + this.#expectedBytes + bytes <= bytesMax && (unread === 0 || hasRoom());
   }
 
-  #start(read: AskedRead): void {
-    read.expectedBytes = Math.max(read.answerBytes, this.#usualBytes);
+  #start(read: PendingRead): void {
+    read.expectedBytes = Math.max(read.answerBytes, this.#recentMaxBytes);
     read.isServed = true;
     this.#started += 1;
     this.#expectedBytes += read.expectedBytes;
     this.#setup.serve(read);
   }
 
-  #watchTime(): void {
-    this.#timer ??= this.#setup.clock.setTimer(lookEveryMs, () => {
+  #scheduleSweep(): void {
+    this.#timer ??= this.#setup.clock.setTimer(sweepIntervalMs, () => {
       this.#timer = undefined;
       const nowMs = this.#setup.clock.nowMs();
-      const waits = (read: AskedRead): boolean => {
-        const error = endOfWait(read, nowMs);
-        if (error !== undefined) this.#setup.givenUp(read, error);
+      const waits = (read: PendingRead): boolean => {
+        const error = abortReason(read, nowMs);
+        if (error !== undefined) this.#setup.onAborted(read, error);
         return error === undefined;
       };
-      this.#again.retain(waits);
+      this.#retries.retain(waits);
       this.#waiting.retain(waits);
-      if (this.waiting > 0) this.#watchTime();
+      if (this.waiting > 0) this.#scheduleSweep();
     });
   }
 }
 
-function endOfWait({ operation, signal, sinceMs }: AskedRead, nowMs: number): unknown {
+function abortReason({ operation, signal, sinceMs }: PendingRead, nowMs: number): unknown {
   if (signal.aborted) return signal.reason;
   const { timeoutMs } = operation;
   if (timeoutMs === 0 || nowMs - sinceMs < timeoutMs) return undefined;
-  const message = "timed out while answers to earlier reads of this client were unread";
+  const message =
+    "read timed out because the client has not consumed the responses to earlier reads";
   return new EngineError("CLUSTER_UNAVAILABLE", message);
 }

@@ -1,16 +1,16 @@
 import { ANONYMOUS } from "../../kv-node/caller.js";
 import { CarriedCall } from "../carried-call.js";
 
-/** The node's end of a call to which nobody listens: it keeps what a caller would have been told. */
+/** A fake call that records what the caller would have received. */
 export class RecordedCall extends CarriedCall {
   readonly path = "/test.Service/Method";
   readonly caller = ANONYMOUS;
   readonly authority = "";
   readonly connection = "1";
   readonly headers = { get: () => [] };
-  /** Messages as text, and how the call went on. */
+  /** Sent messages as text, interleaved with lifecycle events. */
   readonly told: string[] = [];
-  /** Of each message, what the connection calls when it has room again. */
+  /** The `taken` callback of each sent message. */
   readonly taken: (() => void)[] = [];
 
   greet(): void {
@@ -18,7 +18,7 @@ export class RecordedCall extends CarriedCall {
   }
 
   setPaused(): void {
-    // Nothing comes by itself.
+    // Nothing to pause, because tests deliver messages by hand.
   }
 
   protected write(message: Uint8Array, taken: () => void = () => undefined): void {

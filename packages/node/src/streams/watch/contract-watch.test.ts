@@ -10,7 +10,7 @@ import { contractWatch } from "./contract-watch.js";
 import { WatchQuota } from "./watch-quota.js";
 
 describe("contractWatch", () => {
-  it("gives the place of a watch that has ended back to its connection", () => {
+  it("returns an ended watch's slot to the connection's quota", () => {
     const { watch } = serve();
     const first = watch();
     expect(watch().told).toEqual([
@@ -20,7 +20,7 @@ describe("contractWatch", () => {
     expect(watch().isOver).toBe(false);
   });
 
-  it("makes the messages of a large revision as fast as they are read", async () => {
+  it("encodes the messages of a large revision only as fast as they are read", async () => {
     const { clock, log, watch } = serve();
     const call = watch();
     log.change(...Array.from({ length: 5_000 }, (_, at) => [`k${at}`, "v"] as const));

@@ -12,8 +12,8 @@ import { type Outgoing, PumpedWatch, WatchPump } from "./watch-pump.js";
 import type { WatchSetup } from "./watch-stream.js";
 
 /**
- * The contract's `Watch`, on every role: events from now on, one a message; progress while there are
- * none. A watch that loses events ends with a CANCELED event, and the stream then ends well.
+ * Serves upstream's `Watch` in any role: live events, one per message, and progress notifications
+ * while idle. A watch that loses events ends with a CANCELED event, followed by status OK.
  */
 export function contractWatch(setup: WatchSetup): ServeStream {
   const { node, limits, quota, turns, answers } = setup;
@@ -28,7 +28,7 @@ export function contractWatch(setup: WatchSetup): ServeStream {
       write: (message, sent) => call.send(message, sent),
       writePieces: (pieces, sent) => sendPieces(call, pieces, sent),
       unsentBytesMax: limits.watchUnsentBytesMax,
-      // There is nothing more that this caller could ask for.
+      // The caller sends no further requests, so there is nothing to pause.
       behind: () => undefined,
       turns,
       reader: answers.open(() => call.drop()),
@@ -68,7 +68,7 @@ class OnlyWatch extends PumpedWatch {
   }
 
   ended(error: unknown): void {
-    // It has no number for what is not allowed, and no way out to offer.
+    // A CANCELED event cannot express a permission error, and retrying would not help.
     if (!concernsWatch(error) || error.code === "PERMISSION_DENIED") {
       this.#call.end(error);
       return;
@@ -78,7 +78,7 @@ class OnlyWatch extends PumpedWatch {
   }
 }
 
-/** Each when there is room for it: those of a large revision would fill the memory. */
+/** Encodes lazily, because all messages of a large revision together could exhaust memory. */
 function* encodedEvents(events: readonly KvEvent[]): Generator<Uint8Array, undefined> {
   for (const event of events) yield encodedEvent(event);
 }
@@ -96,8 +96,8 @@ function encodedEvent({ revision, key, record, previous }: KvEvent): Uint8Array 
 }
 
 /**
- * The contract has one number for events that are lost, whether the reader was slow or the history
- * is gone, and one way out: read again, and watch again.
+ * Upstream's protocol has one code for lost events, whether the reader was slow or the history was
+ * compacted. Either way, the client must read and watch again.
  */
 function canceled(revision: number): Uint8Array {
   const response = create(client.WatchResponseSchema, {

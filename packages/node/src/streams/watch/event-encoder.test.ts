@@ -13,7 +13,7 @@ function eventsOf(count: number, value = "v") {
 }
 
 describe("EventEncoder", () => {
-  it("encodes what several watches are told once, and a long list in several turns", async () => {
+  it("encodes a list shared by several watches once, and a long list in slices", async () => {
     const clock = new VirtualClock();
     const encoder = new EventEncoder(clock);
     const events = eventsOf(5_000);
@@ -40,7 +40,7 @@ describe("EventEncoder", () => {
     );
   });
 
-  it("keeps pieces of large values small", async () => {
+  it("splits large values into smaller chunks", async () => {
     const clock = new VirtualClock();
     const found: EncodedEvents[] = [];
     const events = eventsOf(2_001, "v".repeat(2_000));
@@ -49,7 +49,7 @@ describe("EventEncoder", () => {
     expect(found[0]?.pieces.length).toBe(4);
   });
 
-  it("has a short list at once, the same for all who have it", () => {
+  it("encodes a short list synchronously and reuses the result", () => {
     const encoder = new EventEncoder(new VirtualClock());
     const events = eventsOf(3);
     const encoded = encoder.encode(events, 1, () => expect.unreachable());

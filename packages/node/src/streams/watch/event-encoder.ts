@@ -4,31 +4,31 @@ import { type KvEvent, type KvRecord, recordValue, visibleLease } from "@d-engin
 import { eventBytes } from "../../watch/shared-event-batch.js";
 import type { SharedAnswer } from "../unread-answers.js";
 
-/** The bytes of one `WatchEvents`, in pieces that follow each other. Shared by all who send them. */
+/** An encoded `WatchEvents` message in consecutive chunks, shared by all streams that send it. */
 export interface EncodedEvents extends SharedAnswer {
   readonly pieces: readonly Uint8Array[];
 }
 
-/** What is encoded in one turn of the event loop: some milliseconds. */
+/** Limits on what is encoded per event-loop iteration, which takes a few milliseconds. */
 const pieceEventsMax = 2_000;
 const pieceBytesMax = 1024 * 1024;
 
 /**
- * Encodes events for the watches of a node. Those that have the same to tell are given the same list of
- * events, and that is encoded once, whatever their streams. A long one is encoded in several turns.
+ * Encodes events for a node's watches. Watches that receive the same events share one list, which
+ * is encoded once for all streams. A long list is encoded over several event-loop iterations.
  */
 export class EventEncoder {
   readonly #clock: Pick<Clock, "defer">;
   #newest: readonly KvEvent[] | undefined;
   #encoded: EncodedEvents = { pieces: [], bytes: 0, holders: 0 };
-  /** By the lists, for as long as anybody has them. */
+  /** Encodings of long lists, cached for as long as the list is referenced. */
   readonly #long = new WeakMap<readonly KvEvent[], LongEncoding>();
 
   constructor(clock: Pick<Clock, "defer">) {
     this.#clock = clock;
   }
 
-  /** `undefined`: there are so many that it takes several turns. Then `later` is called in one of them. */
+  /** Returns the encoding. For a long list, returns `undefined` and calls `later` when done. */
   encode(
     events: readonly KvEvent[],
     revision: number,
@@ -52,17 +52,17 @@ export class EventEncoder {
     if (encoding === undefined) {
       encoding = new LongEncoding(events, revision);
       this.#long.set(events, encoding);
-      this.#clock.defer(() => this.#goOn(encoding as LongEncoding));
+      this.#clock.defer(() => this.#encodeNextPiece(encoding as LongEncoding));
     }
     if (encoding.isDone) return encoding;
     encoding.waiting.push(later);
     return undefined;
   }
 
-  #goOn(encoding: LongEncoding): void {
+  #encodeNextPiece(encoding: LongEncoding): void {
     encoding.addPiece();
     if (!encoding.isDone) {
-      this.#clock.defer(() => this.#goOn(encoding));
+      this.#clock.defer(() => this.#encodeNextPiece(encoding));
       return;
     }
     for (const later of encoding.waiting.splice(0)) later(encoding);
@@ -76,7 +76,7 @@ class LongEncoding implements EncodedEvents {
   holders = 0;
   isDone = false;
   readonly #revision: number;
-  /** Let go of at the end: this lives as long as the list, and must not keep it. */
+  /** Cleared when done, because this object is cached under the list and must not keep it alive. */
   #events: readonly KvEvent[];
   #next = 0;
 

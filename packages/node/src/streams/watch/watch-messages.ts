@@ -4,7 +4,7 @@ import { create, kvService, toBinary } from "@d-engine/proto";
 
 type Response = kvService.WatchStreamResponse["response"];
 
-/** Messages of `KvService.Watch`, each about the watch of one id. */
+/** Encodes the `KvService.Watch` response that confirms the creation of watch `id`. */
 export function encodeCreated(id: bigint, revision: number): Uint8Array {
   const value = create(kvService.WatchCreatedSchema, { revision: BigInt(revision) });
   return encode(id, { case: "created", value });
@@ -14,7 +14,7 @@ export function encodeProgress(id: bigint, revision: number): Uint8Array {
   return encode(id, { case: "progress", value: BigInt(revision) });
 }
 
-/** Without an error: because the client wanted it. */
+/** `error` is `undefined` if the client canceled the watch itself. */
 export function encodeCanceled(id: bigint, error: EngineError | undefined): Uint8Array {
   const { code, message, oldestRevision } = error ?? {};
   const value = create(kvService.WatchCanceledSchema, {

@@ -3,85 +3,82 @@ import type { LocalWatch, WatchMessage } from "../../watch/local-watch.js";
 import type { StreamTurns } from "../stream-turns.js";
 import type { AnswerReader, SharedAnswer } from "../unread-answers.js";
 
-/** Bytes that go into one message, unless a single revision has more. */
+/** Maximum size of a message, unless a single revision is larger. */
 export const messageBytesMax = 64 * 1024;
 
-/** What a message costs besides its bytes, while it waits to be sent. */
+/** Memory overhead of a queued message, in addition to its bytes. */
 const messageCostBytes = 256;
-/** Steps of sending a message, and of taking one out of a watch. */
+/** Cost in work steps of sending a message, and of taking one from a watch. */
 const sendSteps = 30;
 const takeSteps = 2;
-/** After so many the other streams have their turn. */
+/** Maximum steps per run, before other streams are served. */
 const stepsMax = 2_000;
-/** Of the messages of one watch, before the next has its turn. */
+/** Maximum consecutive messages from one watch, before the next watch is served. */
 const messagesInARow = 32;
 
 /**
- * Messages for a client: one; several that nothing may come between; one in pieces, which other streams
- * send as well; or many, which are made while they are sent.
+ * Output for a client: a single message, several that must stay adjacent, one made of chunks shared
+ * with other streams, or many that are generated lazily.
  */
 export type Outgoing =
   | { readonly kind: "one"; readonly bytes: Uint8Array }
   | { readonly kind: "together"; readonly messages: readonly Uint8Array[] }
   | {
       readonly kind: "pieces";
-      /** What only this call is sent, and what comes behind it. */
+      /** The prefix specific to this call, which is followed by the shared chunks. */
       readonly head: Uint8Array;
       readonly shared: SharedAnswer & { readonly pieces: readonly Uint8Array[] };
     }
   | { readonly kind: "many"; readonly messages: Iterator<Uint8Array, undefined> };
 
-/** One watch of a stream: how what it has to say is written there. */
+/** Adapts one watch to the wire format of its stream. */
 export abstract class PumpedWatch {
   abstract readonly watch: LocalWatch;
-  /** What it has taken from the watch and not sent: kept by the pump, as the rest here. */
+  /** Output taken from the watch but not sent yet. The pump maintains this and the flags below. */
   outgoing: Outgoing | undefined;
   isQueued = false;
   isEncoding = false;
 
-  /** As `LocalWatch.take`. Whoever holds something back calls `onReadable` of the watch when that is over. */
+  /** See `LocalWatch.take`. An override that withholds a message must call `onReadable` later. */
   take(bytesMax: number): WatchMessage | undefined {
     return this.watch.take(bytesMax);
   }
 
-  /** Whether the stream still has this watch. */
   abstract get isWanted(): boolean;
-  /** What is to be sent; `undefined`: `later` is called with it, in a turn of its own. */
+  /** Encodes a message, or returns `undefined` and passes the result to `later` asynchronously. */
   abstract encode(message: WatchMessage, later: (outgoing: Outgoing) => void): Outgoing | undefined;
-  /** The watch threw this instead of a message: it is over. */
   abstract ended(error: unknown): void;
 }
 
 export interface WatchPumpSetup {
-  /** Sends one message; `sent` is called when the connection has taken it. */
+  /** Sends one message, and calls `sent` once the connection has accepted it. */
   readonly write: (bytes: Uint8Array, sent: () => void) => void;
-  /** The same for a message in pieces. */
+  /** Like `write`, for a message made of chunks. */
   readonly writePieces: (pieces: readonly Uint8Array[], sent: () => void) => void;
-  /** Bytes that may wait for the reader before nothing more is taken from the watches. */
+  /** Unsent bytes at which the pump stops taking events from the watches. */
   readonly unsentBytesMax: number;
-  /** Whether the reader is that far behind; told when it changes. */
+  /** Called when the unsent bytes rise to `unsentBytesMax` (`true`) or fall below it (`false`). */
   readonly behind: (isBehind: boolean) => void;
   readonly turns: StreamTurns;
-  /** Where what waits for the reader is counted for the node. */
+  /** Counts this stream's unread bytes against the node-wide limit. */
   readonly reader: AnswerReader;
 }
 
 /**
- * Moves what the watches of one stream have to its caller, as fast as it reads and no faster: what
- * a slow caller has not read stays in its watches, whose bounds then end them. So a stuck one costs
- * the node a fixed amount of memory, and other streams nothing. Watches take turns.
+ * Moves events from the watches of one stream to the client, round-robin and only as fast as the
+ * client reads. Unsent events stay in the watches, which end if they overflow. A stuck client
+ * therefore uses a fixed amount of memory and does not affect other streams.
  */
 export class WatchPump {
   readonly #setup: WatchPumpSetup;
   readonly #ready = new Fifo<PumpedWatch>();
-  /** Makes one message of several; without it each goes by itself. */
+  /** Merges several messages into one. If unset, each message is sent separately. */
   join: ((messages: readonly Uint8Array[]) => Uint8Array) | undefined;
-  /** What goes into the next message. */
-  #gathered: Uint8Array[] = [];
-  #gatheredBytes = 0;
+  #batched: Uint8Array[] = [];
+  #batchedBytes = 0;
   #scheduled = false;
   #unsentBytes = 0;
-  /** Of these, what no other stream is sent. */
+  /** The part of the unsent bytes that is not shared with other streams. */
   #ownBytes = 0;
   #running = false;
   #stopped = false;
@@ -97,13 +94,12 @@ export class WatchPump {
     this.#run();
   }
 
-  /** Sends what is no message of a watch. */
+  /** Sends a control message. */
   send(bytes: Uint8Array): void {
-    this.#gather(bytes);
+    this.#batch(bytes);
     this.#flush();
   }
 
-  /** Nothing is sent any more. */
   stop(): void {
     this.#stopped = true;
     this.#setup.reader.close();
@@ -119,7 +115,7 @@ export class WatchPump {
     if (wasFull !== this.#isFull) this.#setup.behind(this.#isFull);
   }
 
-  /** Watches are told one after the other that they have something: what all have goes together. */
+  /** Defers the run, so that watches that are notified one after another share a write. */
   #schedule(): void {
     if (this.#scheduled || this.#stopped) return;
     this.#scheduled = true;
@@ -131,25 +127,25 @@ export class WatchPump {
     return this.#run(Math.min(max, stepsMax));
   };
 
-  #gather(bytes: Uint8Array): void {
-    if (this.#gatheredBytes + bytes.length > messageBytesMax) this.#flush();
-    this.#gathered.push(bytes);
-    this.#gatheredBytes += bytes.length;
+  #batch(bytes: Uint8Array): void {
+    if (this.#batchedBytes + bytes.length > messageBytesMax) this.#flush();
+    this.#batched.push(bytes);
+    this.#batchedBytes += bytes.length;
     if (this.join === undefined) this.#flush();
   }
 
   #flush(): void {
-    const gathered = this.#gathered;
+    const gathered = this.#batched;
     if (gathered.length === 0) return;
-    this.#gathered = [];
-    this.#gatheredBytes = 0;
+    this.#batched = [];
+    this.#batchedBytes = 0;
     if (this.#stopped) return;
     const bytes = this.join === undefined ? gathered[0]! : this.join(gathered);
     this.#sending(messageCostBytes + bytes.length);
     this.#setup.write(bytes, () => this.#sent(messageCostBytes + bytes.length));
   }
 
-  /** Counts a message of its own. */
+  /** Accounts for a message that is not shared with other streams. */
   #sending(cost: number): void {
     this.#steps += sendSteps;
     this.#ownBytes += cost;
@@ -172,9 +168,9 @@ export class WatchPump {
     this.#schedule();
   }
 
-  /** Returns how many steps it took: a few more than `max`, unless there was less to do. */
+  /** Returns the number of steps taken, which may slightly exceed `max`. */
   #run(max = stepsMax): number {
-    // A write may call back at once; the loop below goes on by itself.
+    // Guard against reentry from a write that calls back synchronously.
     if (this.#running) return 0;
     this.#running = true;
     this.#steps = 0;
@@ -197,7 +193,7 @@ export class WatchPump {
       if (pumped.outgoing === undefined) return;
       this.#sendOf(pumped, pumped.outgoing);
     } catch (error) {
-      // A bug in it is that of one stream: thrown on, from a turn of nobody, it would end the process.
+      // Contain a bug to this stream. An uncaught exception here would crash the process.
       pumped.ended(error);
       return;
     }
@@ -224,17 +220,17 @@ export class WatchPump {
           pumped.outgoing = undefined;
           return;
         }
-        this.#gather(value);
+        this.#batch(value);
       }
       return;
     }
     pumped.outgoing = undefined;
     if (outgoing.kind === "one") {
-      this.#gather(outgoing.bytes);
+      this.#batch(outgoing.bytes);
       return;
     }
     if (outgoing.kind === "together") {
-      for (const message of outgoing.messages) this.#gather(message);
+      for (const message of outgoing.messages) this.#batch(message);
       return;
     }
     this.#flush();

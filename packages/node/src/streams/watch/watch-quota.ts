@@ -5,7 +5,7 @@ export interface WatchQuotaSetup {
   readonly metrics: { watchesRefused: number };
 }
 
-/** Counts the watches of each connection, over all of its streams. */
+/** Counts the watches of each connection, across all its streams. */
 export class WatchQuota {
   readonly #setup: WatchQuotaSetup;
   readonly #open = new Map<string, number>();
@@ -15,9 +15,9 @@ export class WatchQuota {
   }
 
   /**
-   * Opens one more watch of a connection, which counts until `leave`.
+   * Opens a watch, which counts against the connection's quota until `leave` is called.
    *
-   * @throws EngineError `RATE_LIMITED` at `watchesPerConnectionMax`, and whatever `make` throws
+   * @throws EngineError `RATE_LIMITED` at `watchesPerConnectionMax`, or any error from `make`
    */
   open<Watch>(connection: string, make: () => Watch): Watch {
     const { watchesPerConnectionMax, metrics } = this.#setup;

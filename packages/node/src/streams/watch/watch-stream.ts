@@ -15,7 +15,7 @@ import { encodeCanceled, encodeCreated, encodeProgress } from "./watch-messages.
 import { messageBytesMax, type Outgoing, PumpedWatch, WatchPump } from "./watch-pump.js";
 import type { WatchQuota } from "./watch-quota.js";
 
-/** What all watch streams of a node share. */
+/** Dependencies shared by all watch streams of a node. */
 export interface WatchSetup {
   readonly node: LocalNode;
   readonly clock: Clock;
@@ -25,15 +25,15 @@ export interface WatchSetup {
   readonly answers: UnreadAnswers;
 }
 
-/** `d_engine.kv.v1.KvService.Watch`: many watches over one stream, on every role. */
+/** Serves `d_engine.kv.v1.KvService.Watch` in any role, with many watches per stream. */
 export function kvWatch(setup: WatchSetup): ServeStream {
   const encoder = new EventEncoder(setup.clock);
   return (call) => new ManyWatches(call, setup, encoder);
 }
 
 /**
- * One stream. A client that does not read is not read from either, so that answers to its requests
- * are bounded too. One that closes its side keeps its watches, until the last of them has ended.
+ * One watch stream. While the client is not reading, its requests are paused, which bounds the
+ * responses to them. After a half-close, the stream stays open until its last watch ends.
  */
 class ManyWatches implements ServedStream {
   readonly encoder: EventEncoder;
@@ -67,11 +67,12 @@ class ManyWatches implements ServedStream {
         this.#cancel(request.value);
         break;
       case "progress":
-        // Of one that has ended meanwhile the client learns by what is under way to it.
+        // If the watch has ended, its cancellation message is already on the way to the client.
         this.#watches.get(request.value)?.requestProgress();
         break;
       case undefined: {
-        const message = "the stream was sent a request of no kind that this version knows";
+        const message =
+          "the watch stream received a request type that this version does not support";
         throw new EngineError("INVALID_REQUEST", message);
       }
       default:
@@ -95,11 +96,11 @@ class ManyWatches implements ServedStream {
   #create(wanted: kvService.WatchCreate): void {
     const { id } = wanted;
     if (id > Number.MAX_SAFE_INTEGER) {
-      const message = `the id of a watch is at most 2^53 - 1, got ${id}: choose smaller ones`;
+      const message = `watch id must be at most 2^53 - 1, got ${id}`;
       throw new EngineError("INVALID_REQUEST", message);
     }
     if (this.#watches.has(id)) {
-      const message = `the stream has a watch ${id} already: each needs an id of its own`;
+      const message = `watch id ${id} is already in use on this stream`;
       throw new EngineError("INVALID_REQUEST", message);
     }
     let watch: LocalWatch;
@@ -127,7 +128,6 @@ class ManyWatches implements ServedStream {
     this.#endIfIdle();
   }
 
-  /** Whether its client still wants this watch. */
   has(id: bigint, watch: LocalWatch): boolean {
     return this.#watches.get(id) === watch;
   }
@@ -151,7 +151,7 @@ class ManyWatches implements ServedStream {
   }
 }
 
-/** One of the watches, as its client is told of it. */
+/** Encodes the messages of one watch on a `KvService.Watch` stream. */
 class KvWatch extends PumpedWatch {
   readonly watch: LocalWatch;
   readonly #id: bigint;
@@ -182,7 +182,7 @@ class KvWatch extends PumpedWatch {
     this.#stream.ended(this.#id, error);
   }
 
-  /** A large one is not copied behind the id: whoever has the same to tell sends the same bytes. */
+  /** Prefixes the events with the watch id. A large payload is shared instead of copied. */
   #answer(encoded: EncodedEvents): Outgoing {
     const { pieces, bytes } = encoded;
     const id = Number(this.#id);
@@ -196,7 +196,7 @@ class KvWatch extends PumpedWatch {
 
 function specOf(wanted: kvService.WatchCreate): WatchSpec {
   const { key, rangeEnd, startRevision, prevKv, noPut, noDelete, progress } = wanted;
-  // One beyond the numbers of the store is refused by the node, as every other wrong one.
+  // The node rejects a revision outside the safe integer range, like any other invalid one.
   const start = Number(startRevision);
   return {
     key,

@@ -1,23 +1,21 @@
 import type { EventVisitor, KvEvent, KvRecord, RevisionEvents } from "@d-engine/kv";
 import type { WatchSource } from "../watch-source.js";
 
-/** A change of one key: `undefined` deletes it. */
+/** A change to one key. An `undefined` value deletes the key. */
 export type Change = readonly [key: string, value: string | undefined];
 
-/** The plainest store with a history: a list of events, of which the old ones can be cut off. */
+/** A minimal store with history: a list of events that can be compacted. */
 export class EventLog implements WatchSource {
   revision = 0;
   oldestEventRevision = 1;
   onEvents: ((events: RevisionEvents) => void) | undefined;
   onCompacted: (() => void) | undefined;
   onReplaced: (() => void) | undefined;
-  /** Every event that there was, compacted ones too. */
+  /** All events, including compacted ones. */
   readonly all: KvEvent[] = [];
-  /** How many events were walked over. */
   visited = 0;
   readonly #records = new Map<string, KvRecord>();
 
-  /** Changes several keys by one command. */
   change(...changes: readonly Change[]): readonly KvEvent[] {
     const events = this.#append(changes);
     if (events.length > 0) this.onEvents?.(eventsOfRevision(this.revision, events));
@@ -37,7 +35,7 @@ export class EventLog implements WatchSource {
     this.onCompacted?.();
   }
 
-  /** Another state takes over: one that is ahead by these commands, whose history begins there. */
+  /** Installs a fake snapshot that is ahead by `commands`, with history from `oldest` on. */
   install(commands: readonly (readonly Change[])[], oldest = this.oldestEventRevision): void {
     for (const changes of commands) this.#append(changes);
     this.oldestEventRevision = oldest;

@@ -13,7 +13,6 @@ export interface HubParts {
   readonly hub: WatchHub;
 }
 
-/** A hub over a plain event log and a virtual clock. */
 export function startHub(options: Partial<WatchBounds> = {}, unreadBytesMax?: number): HubParts {
   const clock = new VirtualClock();
   const log = new EventLog();
@@ -41,14 +40,14 @@ export function between(from: string, to: string, rest: Rest = {}): WatchSpec {
   return { key: stringToKey(from), rangeEnd: stringToKey(to), ...rest };
 }
 
-/** `3 k=v`, `4 k` for a delete, and what was there before in brackets where it is known. */
+/** Formats a put as `3 k=v` and a delete as `4 k`, with any previous value in parentheses. */
 export function eventText({ revision, key, record, previous }: KvEvent): string {
   const now = record === undefined ? "" : `=${Buffer.from(recordValue(record)).toString()}`;
   const before = previous && ` (${Buffer.from(recordValue(previous)).toString()})`;
   return `${revision} ${key}${now}${before ?? ""}`;
 }
 
-/** Everything that can be taken now: batches as lists of events, progress as its revision. */
+/** Drains the watch. Returns each batch as a list of events, and each progress as its revision. */
 export function takeAll(watch: LocalWatch, bytesMax?: number): (string[] | number)[] {
   const taken: (string[] | number)[] = [];
   for (let next = watch.take(bytesMax); next !== undefined; next = watch.take(bytesMax)) {
@@ -57,7 +56,7 @@ export function takeAll(watch: LocalWatch, bytesMax?: number): (string[] | numbe
   return taken;
 }
 
-/** What the watch ended with, when nothing is left to take. */
+/** Returns the error that ended a drained watch. */
 export function endOf(watch: LocalWatch): unknown {
   try {
     watch.take();
