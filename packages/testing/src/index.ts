@@ -1,5 +1,5 @@
 /**
- * Your own code on a simulated cluster. Begin with {@link simulate} or {@link simulateSeeds}.
+ * Tests your code on a simulated cluster. Start with {@link simulate} or {@link simulateSeeds}.
  * @module @d-engine/testing
  */
 

@@ -3,51 +3,50 @@ import { EngineError } from "@d-engine/core";
 import { type ClusterPlan, Prng } from "@d-engine/simulator";
 import { FAULT_CLASSES, type FaultClass } from "./faults/fault-class.js";
 
-/** What one simulation is made from; the same options and seed give the same simulation. */
+/** Options for a simulation. The same options, including the seed, always produce the same run. */
 export interface SimulationOptions {
-  /** Decides everything that is left to chance. An integer from 0 to 2^53 - 1. */
+  /** Determines every random choice. An integer from 0 to 2^53 - 1. */
   readonly seed: number;
   /**
-   * Voting members, 1 to 7.
+   * Number of voting members, from 1 to 7.
    * @defaultValue 3
    */
   readonly nodes?: number;
   /**
-   * Members that have a copy and do not vote, 0 to 7.
+   * Number of learners, which replicate the data but do not vote, from 0 to 7.
    * @defaultValue 0
    */
   readonly learners?: number;
   /**
-   * What goes wrong by itself, or `"all"`. It begins when the first leader serves, and goes on
-   * until the test calls `heal`.
+   * The fault classes to inject at random, or `"all"`. Faults start once the first leader is ready
+   * and continue until the test calls `heal`.
    * @defaultValue []
    */
   readonly faults?: readonly FaultClass[] | "all";
   /**
-   * Silence after which a new leader is elected, in milliseconds, 50 to 60,000; also the measure
-   * of how long faults last.
+   * Election timeout in milliseconds, from 50 to 60,000. The duration of faults scales with it.
    * @defaultValue 1000
    */
   readonly electionTimeoutMs?: number;
   /**
-   * Bytes of a log segment, 16 KiB to 16 MiB in whole sectors of 512: a little more than the
-   * largest value that the test writes. Larger ones make a simulation slower.
+   * Size of a log segment in bytes: a multiple of 512, from 16 KiB to 16 MiB. It must be slightly
+   * larger than the largest value that the test writes. Larger segments slow the simulation down.
    * @defaultValue 131_072
    */
   readonly segmentBytes?: number;
   /**
-   * Virtual milliseconds after which a test that has not ended fails.
+   * The test fails if it has not finished after this many milliseconds of virtual time.
    * @defaultValue 600_000
    */
   readonly virtualMsMax?: number;
   /**
-   * Simulated events after which a test that has not ended fails, 1 to 5,000,000.
+   * The test fails if it has not finished after this many simulated events, from 1 to 5,000,000.
    * @defaultValue 2_000_000
    */
   readonly eventsMax?: number;
 }
 
-/** The bounds of a simulation where its options say nothing. */
+/** The default values of `SimulationOptions`. */
 export const SIMULATION_DEFAULTS = Object.freeze({
   nodes: 3,
   learners: 0,
@@ -66,7 +65,7 @@ export interface ResolvedSimulation {
   readonly plan: ClusterPlan;
 }
 
-/** Fills in what is not given. Throws one `INVALID_REQUEST` that names every bad field. */
+/** Applies the defaults. Throws a single `INVALID_REQUEST` that lists every invalid option. */
 export function resolveSimulation(options: SimulationOptions): ResolvedSimulation {
   const given = Object.fromEntries(Object.entries(options).filter(([, v]) => v !== undefined));
   const all = { ...SIMULATION_DEFAULTS, ...given } as Required<SimulationOptions>;
@@ -93,7 +92,7 @@ export function resolveSimulation(options: SimulationOptions): ResolvedSimulatio
   const faults = all.faults === "all" ? FAULT_CLASSES : all.faults;
   for (const name of faults) {
     if (FAULT_CLASSES.includes(name)) continue;
-    problems.push(`fault "${String(name)}" is none of ${FAULT_CLASSES.join(", ")}`);
+    problems.push(`fault "${String(name)}" is not one of ${FAULT_CLASSES.join(", ")}`);
   }
   if (problems.length > 0) throw new EngineError("INVALID_REQUEST", problems.join("; "));
   return {
@@ -105,7 +104,7 @@ export function resolveSimulation(options: SimulationOptions): ResolvedSimulatio
   };
 }
 
-/** The seed chooses the machines and wires: from a fast local network to a slow, uneven one. */
+/** The seed picks the disk and network speeds, from a fast LAN to a slow, jittery network. */
 function planOf(options: Required<SimulationOptions>): ClusterPlan {
   const { seed, nodes, learners, electionTimeoutMs, segmentBytes } = options;
   const random = new Prng(seed).split("machines");

@@ -8,7 +8,7 @@ afterEach(() => vi.unstubAllEnvs());
 const calm = (seed: number) => simulate({ seed, nodes: 1 }, (cluster) => cluster.advance(100));
 
 describe("simulateSeeds", () => {
-  it("runs each seed, the last one included, and adds up what they were", async () => {
+  it("runs every seed in the inclusive range and totals the results", async () => {
     const seeds = new Set<number>();
     const total = await simulateSeeds(
       { from: 3, to: 6, nodes: 1, faults: ["pause"] },
@@ -23,7 +23,7 @@ describe("simulateSeeds", () => {
     expect(total.faults).toBeGreaterThanOrEqual(4);
   });
 
-  it("stops at the first seed that fails, hands over its report and names it", async () => {
+  it("stops at the first failing seed and passes its report to onFailure", async () => {
     const reports: string[] = [];
     const options = { from: 1, to: 9, nodes: 1, onFailure: (text: string) => reports.push(text) };
     const run = simulateSeeds(options, (cluster) => {
@@ -31,10 +31,10 @@ describe("simulateSeeds", () => {
     });
     await expect(run).rejects.toThrow("seed 4: four");
     expect(reports).toHaveLength(1);
-    expect(reports[0]).toContain("repeat it with D_ENGINE_SEED=4");
+    expect(reports[0]).toContain("reproduce it with D_ENGINE_SEED=4");
   });
 
-  it("prints the report when nobody else takes it", async () => {
+  it("prints the report if there is no onFailure callback", async () => {
     const print = vi.spyOn(console, "error").mockImplementation(() => undefined);
     try {
       const run = simulateSeeds({ from: 5, to: 5, nodes: 1 }, () => {
@@ -47,12 +47,12 @@ describe("simulateSeeds", () => {
     }
   });
 
-  it("notices a test that depends on more than its seed", async () => {
+  it("detects a nondeterministic test", async () => {
     let calls = 0;
     const run = simulateSeeds({ from: 1, to: 2, nodes: 1, onFailure: () => undefined }, (cluster) =>
       cluster.note(`call ${++calls}`),
     );
-    await expect(run).rejects.toThrow(/^seed 1: run twice, it was not the same/);
+    await expect(run).rejects.toThrow(/^seed 1: the test is not deterministic/);
   });
 });
 
@@ -60,7 +60,7 @@ describe("forEachSeed", () => {
   it.each([
     ["17", [17]],
     ["4..6", [4, 5, 6]],
-  ])("runs the seeds of D_ENGINE_SEED=%s instead of its own", async (text, expected) => {
+  ])("overrides the range with D_ENGINE_SEED=%s", async (text, expected) => {
     vi.stubEnv("D_ENGINE_SEED", text);
     const seeds = new Set<number>();
     await forEachSeed({ from: 1, to: 2 }, (seed) => {
@@ -70,7 +70,7 @@ describe("forEachSeed", () => {
     expect([...seeds]).toEqual(expected);
   });
 
-  it("refuses what is no range", async () => {
+  it("rejects an invalid seed range", async () => {
     await expect(forEachSeed({ from: 5, to: 4 }, calm)).rejects.toThrow("got 5 to 4");
     vi.stubEnv("D_ENGINE_SEED", "x");
     await expect(forEachSeed({ from: 1, to: 1 }, calm)).rejects.toThrow('got "x"');

@@ -4,34 +4,37 @@ import { type SimulatedTest, type SimulateOptions, simulate } from "./simulate.j
 import { SimulationError } from "./simulation-error.js";
 import type { SimulationResult } from "./simulation-result.js";
 
-/** The seeds to run, one after the other. */
+/** A range of seeds to run in order. */
 export interface SeedRange {
   /** The first seed. */
   readonly from: number;
-  /** The last seed, included. */
+  /** The last seed, inclusive. */
   readonly to: number;
   /**
-   * Called with the report of a failed seed before the error is thrown.
+   * Called with the report of a failing seed before the error is thrown.
    * @defaultValue `console.error`
    */
   readonly onFailure?: (report: string) => void;
 }
 
-/** The totals of all seeds. */
+/** Totals across all seeds. */
 export interface SeedsResult {
+  /** The number of seeds that ran. */
   readonly seeds: number;
+  /** The virtual time that elapsed, in milliseconds. */
   readonly virtualMs: number;
+  /** The number of simulated events. */
   readonly events: number;
-  /** How many faults struck in all. */
+  /** The number of faults injected. */
   readonly faults: number;
 }
 
 const checkSimulateSeeds = declareCall("simulateSeeds", { options: isObject, test: isFunction });
 
 /**
- * Runs `test` once per seed, like `simulate`. The first seed runs twice, which reveals tests that
- * depend on anything but the seed. At the first failure it prints a report with the faults and
- * events that led to it, and throws.
+ * Runs `test` once per seed, like `simulate`. The first seed runs twice, to detect tests that are
+ * not deterministic. On the first failure, prints a report of the faults and events that led to it
+ * and rejects with the `SimulationError`.
  *
  * To run other seeds, set the environment variable `D_ENGINE_SEED` to `17` or `1000..1999`.
  */
@@ -45,7 +48,7 @@ export async function simulateSeeds(
   return await forEachSeed(range, (seed) => simulate({ ...rest, seed }, test));
 }
 
-/** `simulateSeeds` for any kind of simulation: `run` is called with each seed. */
+/** Like `simulateSeeds` for any kind of simulation: calls `run` with each seed. */
 export async function forEachSeed(
   range: SeedRange,
   run: (seed: number) => Promise<SimulationResult>,
@@ -71,8 +74,8 @@ export async function forEachSeed(
 function checkRepeats(result: SimulationResult, again: SimulationResult): void {
   if (again.hash === result.hash) return;
   const reason =
-    `run twice, it was not the same (hash ${result.hash}, then ${again.hash}): the test depends ` +
-    "on more than its seed, as on Math.random, the time of day, real timers, or state that it keeps";
+    `the test is not deterministic: two runs gave hashes ${result.hash} and ${again.hash}; ` +
+    "check for Math.random, the time of day, real timers, or state kept between runs";
   throw new SimulationError({
     seed: result.seed,
     reason,
@@ -80,13 +83,13 @@ function checkRepeats(result: SimulationResult, again: SimulationResult): void {
   });
 }
 
-/** The seeds of the environment, or else those of the range. */
+/** Returns the seeds from `D_ENGINE_SEED` if it is set, and otherwise the given range. */
 function seedsOf({ from, to }: SeedRange): { readonly first: number; readonly last: number } {
   const named = process.env.D_ENGINE_SEED;
   if (named !== undefined && named !== "") {
     const match = /^(\d{1,15})(?:\.\.(\d{1,15}))?$/.exec(named);
     if (match === null) {
-      const message = `D_ENGINE_SEED must be a seed or A..B, got "${named}"`;
+      const message = `D_ENGINE_SEED must be a seed or a range A..B, got "${named}"`;
       throw new EngineError("INVALID_REQUEST", message);
     }
     const first = Number(match[1]);
@@ -95,6 +98,6 @@ function seedsOf({ from, to }: SeedRange): { readonly first: number; readonly la
   if (Number.isSafeInteger(from) && Number.isSafeInteger(to) && from >= 0 && to >= from) {
     return { first: from, last: to };
   }
-  const message = `seeds go from an integer to one not below it, got ${from} to ${to}`;
+  const message = `seeds must be integers with 0 <= from <= to, got ${from} to ${to}`;
   throw new EngineError("INVALID_REQUEST", message);
 }

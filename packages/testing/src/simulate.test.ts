@@ -5,7 +5,7 @@ import { type SimulatedTest, simulate } from "./simulate.js";
 import type { SimulatedCluster } from "./simulated-cluster.js";
 import { SimulationError } from "./simulation-error.js";
 
-/** Writes for a while, as a program does that lives with failures. */
+/** Writes for a while and tolerates engine errors, as a real application would. */
 const writeForAWhile: SimulatedTest = async (cluster) => {
   const client = cluster.client({ timeoutMs: 500 });
   for (let i = 0; i < 40; i += 1) {
@@ -28,7 +28,7 @@ const failureOf = async (promise: Promise<unknown>): Promise<SimulationError> =>
 };
 
 describe("simulate", () => {
-  it("keeps an acknowledged write over a crash of the leader", async () => {
+  it("keeps an acknowledged write across a leader crash", async () => {
     const result = await simulate({ seed: 42 }, async (cluster) => {
       const client = cluster.client();
       await client.put("a", "1");
@@ -42,21 +42,21 @@ describe("simulate", () => {
     expect(result.virtualMs).toBeGreaterThan(5_000);
   });
 
-  it("does the same every time for the same seed, and another thing for another", async () => {
+  it("produces the same run for the same seed and a different run for another", async () => {
     const run = (seed: number) => simulate({ seed, faults: "all" }, writeForAWhile);
     const [first, again, other] = [await run(7), await run(7), await run(8)];
     expect(again).toEqual(first);
     expect(other.hash).not.toBe(first.hash);
   });
 
-  it.each(FAULT_CLASSES)("lets %s strike when it is asked for, and nothing else", async (name) => {
+  it.each(FAULT_CLASSES)("injects only %s faults when that class is selected", async (name) => {
     const { faults } = await simulate({ seed: 3, faults: [name] }, writeForAWhile);
     expect(Object.entries(faults).filter(([, count]) => count > 0)).toEqual([
       [name, expect.any(Number)],
     ]);
   });
 
-  it("loses messages, cuts links and repeats messages when such faults strike", async () => {
+  it("drops, blocks and duplicates messages under the matching faults", async () => {
     const faults = ["messageLoss", "partition", "messageDuplication"] as const;
     const total = { lost: 0, cut: 0, duplicated: 0 };
     for (const seed of [5, 6, 7]) {
@@ -72,7 +72,7 @@ describe("simulate", () => {
     expect(quiet.messages).toMatchObject({ lost: 0, cut: 0, duplicated: 0 });
   });
 
-  it("names the seed when the test throws, and keeps what it threw", async () => {
+  it("reports the seed and the cause when the test throws", async () => {
     const thrown = new Error("the balance is 3");
     const error = await failureOf(
       simulate({ seed: 99 }, async (cluster) => {
@@ -86,7 +86,7 @@ describe("simulate", () => {
     expect(error.report).toContain("client 1 write answered");
   });
 
-  it("fails when a callback throws, as a process would", async () => {
+  it("fails when a timer callback throws", async () => {
     const error = await failureOf(
       simulate({ seed: 6 }, async ({ clock }) => {
         clock.setTimer(10, () => {
@@ -99,14 +99,16 @@ describe("simulate", () => {
     expect(error.cause).toBeInstanceOf(RangeError);
   });
 
-  it("fails a test that waits for real time, and says so", async () => {
+  it("fails with an explanation when a test waits for something that is not simulated", async () => {
     const never = new Promise(() => undefined);
     const error = await failureOf(simulate({ seed: 1, virtualMsMax: 2_000 }, () => never));
-    expect(error.message).toContain("2000 ms of virtual time have not brought the end of the test");
-    expect(error.message).toContain("timers and I/O of Node.js are not simulated");
+    expect(error.message).toContain(
+      "timed out waiting for the test to finish after 2000 ms of virtual time",
+    );
+    expect(error.message).toContain("real timers and I/O are not simulated");
   });
 
-  it("fails a test that never rests", async () => {
+  it("fails a test that loops without advancing time", async () => {
     const error = await failureOf(
       simulate({ seed: 1, eventsMax: 20_000 }, async (cluster) => {
         for (;;) await cluster.advance(0);
@@ -115,28 +117,28 @@ describe("simulate", () => {
     expect(error.message).toContain("20000 simulated events (eventsMax)");
   });
 
-  it("fails a test that waits while nothing is left to happen", async () => {
+  it("fails a test that is still waiting when no events are left", async () => {
     const error = await failureOf(
       simulate({ seed: 1, nodes: 1 }, async (cluster) => {
         await cluster.crash(1);
         await new Promise(() => undefined);
       }),
     );
-    expect(error.message).toContain("nothing is left to happen");
+    expect(error.message).toContain("no simulated events are left");
   });
 
-  it("says which option makes room for a value that is larger than a log segment", async () => {
+  it("suggests raising segmentBytes for a value larger than a log segment", async () => {
     const run = simulate({ seed: 1, segmentBytes: 16_384 }, async (cluster) => {
       await cluster.client().put("a", new Uint8Array(20_000));
     });
     expect((await failureOf(run)).message).toContain("raise segmentBytes");
   });
 
-  it("refuses options that cannot be used, all at once", async () => {
+  it("reports all invalid options in one error", async () => {
     const options = { seed: -1, nodes: 9, faults: ["gremlins" as never] };
     await expect(simulate(options, () => undefined)).rejects.toMatchObject({
       code: "INVALID_REQUEST",
-      message: expect.stringMatching(/seed must be.*nodes must be.*fault "gremlins" is none of/),
+      message: expect.stringMatching(/seed must be.*nodes must be.*fault "gremlins" is not one of/),
     });
   });
 });
@@ -144,7 +146,7 @@ describe("simulate", () => {
 describe("SimulatedCluster", () => {
   const run = (test: (cluster: SimulatedCluster) => unknown) => simulate({ seed: 12 }, test);
 
-  it("cuts a client off together with the node that it runs beside", async () => {
+  it("isolates a client together with the node that it runs on", async () => {
     await run(async (cluster) => {
       const beside = cluster.client({ at: 1, timeoutMs: 2_000 });
       const elsewhere = cluster.client();
@@ -158,7 +160,7 @@ describe("SimulatedCluster", () => {
     });
   });
 
-  it("says OUTCOME_UNKNOWN of a write whose node is killed while it is under way", async () => {
+  it("reports OUTCOME_UNKNOWN for a write sent to a partitioned leader", async () => {
     await run(async (cluster) => {
       const client = cluster.client({ timeoutMs: 1_000 });
       await client.put("warm", "up");
@@ -168,7 +170,7 @@ describe("SimulatedCluster", () => {
     });
   });
 
-  it("keeps what was acknowledged when every node loses its power at once", async () => {
+  it("keeps acknowledged writes when all nodes lose power", async () => {
     await run(async (cluster) => {
       const client = cluster.client();
       await client.put("a", "1");
@@ -180,7 +182,7 @@ describe("SimulatedCluster", () => {
     });
   });
 
-  it("lets nothing strike any more after heal", async () => {
+  it("injects no more faults after heal", async () => {
     await simulate({ seed: 4, faults: ["crash", "partition"] }, async (cluster) => {
       await cluster.advance(20_000);
       cluster.heal();
@@ -192,7 +194,7 @@ describe("SimulatedCluster", () => {
     });
   });
 
-  it("strikes with a fault of the test's choice", async () => {
+  it("injects a fault that the test specifies", async () => {
     const { faults } = await run(async (cluster) => {
       cluster.inject({ kind: "slowDisk", target: 0, factor: 20, durationMs: 1_000 });
       await cluster.client().put("a", "1");
@@ -200,16 +202,16 @@ describe("SimulatedCluster", () => {
     expect(faults.slowDisk).toBe(1);
   });
 
-  it("refuses nodes that do not exist", async () => {
+  it("rejects an unknown node id", async () => {
     await run(async (cluster) => {
-      await expect(cluster.crash(4)).rejects.toThrow("there is no node 4: 1 to 3");
+      await expect(cluster.crash(4)).rejects.toThrow("there is no node 4: ids range from 1 to 3");
       expect(() => cluster.client({ at: 9 })).toThrow("there is no node 9");
     });
   });
 });
 
 describe("SimulatedClock", () => {
-  it("sleeps in virtual time, and wakes when its signal aborts", async () => {
+  it("sleeps in virtual time and rejects when the signal aborts", async () => {
     await simulate({ seed: 1 }, async ({ clock }) => {
       const startMs = clock.nowMs();
       await clock.sleep(3_600);
@@ -221,7 +223,7 @@ describe("SimulatedClock", () => {
     });
   });
 
-  it("does not call back a timer that was cancelled", async () => {
+  it("does not fire a canceled timer", async () => {
     await simulate({ seed: 1 }, async ({ clock }) => {
       const called: string[] = [];
       clock.setTimer(10, () => called.push("cancelled")).cancel();

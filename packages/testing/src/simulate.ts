@@ -6,17 +6,16 @@ import { Simulation } from "./simulation.js";
 import type { SimulationResult } from "./simulation-result.js";
 import { withVirtualGlobals } from "./virtual-globals.js";
 
-/** Your test. It ends when it has seen enough, and throws if something is wrong. */
+/** The body of a simulated test, which may be async. It fails by throwing or rejecting. */
 export type SimulatedTest = (cluster: SimulatedCluster) => unknown;
 
-/** Options of `simulate`. */
+/** Options for `simulate`. */
 export interface SimulateOptions extends SimulationOptions {
   /**
-   * Whether timers, `AbortSignal.timeout`, `Date`, `performance.now` and `Math.random` of this
-   * process use virtual time and the seed during the simulation. Use this for code that does not
-   * take its clock from outside. Code that was started before, or that holds references to the
-   * originals such as `node:timers`, keeps the real ones. Only one such simulation can run at a
-   * time.
+   * Makes the global timers, `AbortSignal.timeout`, `Date`, `performance.now` and `Math.random` use
+   * virtual time and the seed inside the simulation. Use this for code that does not accept a clock
+   * as a parameter. Code that started earlier, or that bypasses the globals (through `node:timers`,
+   * for example), still gets the real ones. Only one such simulation can run at a time.
    * @defaultValue false
    */
   readonly virtualGlobals?: boolean;
@@ -25,12 +24,12 @@ export interface SimulateOptions extends SimulationOptions {
 const checkSimulate = declareCall("simulate", { options: isObject, test: isFunction });
 
 /**
- * Runs `test` on a cluster in memory, with the production code on a simulated network, disk and
- * clock, and with faults drawn from the seed. The same seed gives the same run, if the test uses
- * `cluster.clock` and `cluster.random`, or `virtualGlobals`.
+ * Runs `test` against an in-memory cluster: the production code on a simulated network, disk and
+ * clock, with faults chosen by the seed. The same seed reproduces the same run, as long as the test
+ * uses `cluster.clock` and `cluster.random`, or `virtualGlobals`.
  *
- * Rejects with `SimulationError` if the test throws or does not end, or if the engine breaks one of
- * its invariants, and with `INVALID_REQUEST` for options that are not valid.
+ * Rejects with `SimulationError` if the test throws or does not finish, or if the engine violates
+ * an invariant. Rejects with `INVALID_REQUEST` if the options are invalid.
  *
  * @example
  * await simulate({ seed: 42, faults: ["messageLoss"] }, async (cluster) => {
@@ -47,7 +46,7 @@ export async function simulate(
 ): Promise<SimulationResult> {
   checkSimulate({ options, test });
   const { virtualGlobals = false, ...rest } = options;
-  // Values of a user's code need not name the attempt that wrote them.
+  // Unlike the simulator's own workloads, user values do not identify the attempt that wrote them.
   const simulation = new Simulation(
     resolveSimulation(rest),
     (_nodeId, watch) =>

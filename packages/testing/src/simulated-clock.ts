@@ -1,11 +1,11 @@
 import { WorldClock } from "@d-engine/simulator";
 
 /**
- * Virtual time for the code under test. It stands still while code runs or promises settle, and
- * jumps to the next thing that happens when there is nothing else to do.
+ * A virtual clock for the code under test. Time stands still while code runs or promises settle,
+ * and then jumps to the next scheduled event.
  */
 export class SimulatedClock extends WorldClock {
-  /** Resolves after `delayMs`; rejects with `signal.reason` when the signal aborts before. */
+  /** Resolves after `delayMs` of virtual time, or rejects with `signal.reason` on abort. */
   sleep(delayMs: number, signal?: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       const onAbort = (): void => {
@@ -21,11 +21,11 @@ export class SimulatedClock extends WorldClock {
     });
   }
 
-  /** Aborts with a `TimeoutError` after `delayMs` of virtual time, as `AbortSignal.timeout`. */
+  /** Like `AbortSignal.timeout`: aborts with a `TimeoutError` after `delayMs` of virtual time. */
   abortAfter(delayMs: number): AbortSignal {
     const controller = new AbortController();
     this.setTimer(delayMs, () =>
-      controller.abort(new DOMException(`${delayMs} ms have passed`, "TimeoutError")),
+      controller.abort(new DOMException(`timed out after ${delayMs} ms`, "TimeoutError")),
     );
     return controller.signal;
   }

@@ -6,36 +6,38 @@ import type { FaultCounts, FaultNow } from "./faults/faults.js";
 import { SimulatedClock } from "./simulated-clock.js";
 import type { Simulation } from "./simulation.js";
 
-/** A node by its id, from 1; or whichever leads, or another voter that runs, at that moment. */
+/** A node id (starting from 1), the current leader, or any running follower. */
 export type NodeTarget = number | "leader" | "follower";
 
-/** One node as it is at this moment. */
+/** The current state of a simulated node. */
 export interface SimulatedNodeView {
+  /** The node's id, starting from 1. */
   readonly id: number;
+  /** The node's address on the simulated network. */
   readonly address: string;
-  /** Whether its process is there; it may still be recovering. */
+  /** Whether the node's process is running. It may still be recovering. */
   readonly running: boolean;
-  /** `undefined` while the node is down or recovers. */
+  /** The node's Raft role, or `undefined` while it is down or recovering. */
   readonly role: RoleKind | undefined;
 }
 
-/** How a client of a simulation is made. */
+/** Options for `SimulatedCluster.client`. */
 export interface SimulatedClientOptions extends Omit<ConnectOptions, "signal"> {
   /**
-   * The node on whose machine the client runs: it is cut off when that node's links are. A client
-   * without one reaches every node.
+   * The id of the node whose machine the client runs on, so that partitions affect both alike. By
+   * default, the client can reach every node.
    */
   readonly at?: number;
 }
 
-/** The mean of what chance adds to a delay, this many times, is as good as never exceeded. */
+/** A message's jitter practically never exceeds this multiple of the mean. */
 const noticedJitters = 20;
 
 /** Controls the cluster of a simulated test. */
 export class SimulatedCluster {
   /** Virtual time. Use it in the code under test instead of `setTimeout` and `Date`. */
   readonly clock: SimulatedClock;
-  /** Random numbers from the seed. Use them in the code under test instead of `Math.random`. */
+  /** Seeded random numbers. Use them in the code under test instead of `Math.random`. */
   readonly random: Prng;
   readonly #simulation: Simulation;
   #clients = 0;
@@ -51,28 +53,28 @@ export class SimulatedCluster {
     return this.#simulation.options.seed;
   }
 
-  /** A hash of everything that has happened so far. Equal simulations have equal hashes. */
+  /** A hash of all events so far. Identical runs have identical hashes. */
   get hash(): string {
     return this.#simulation.cluster.world.trace.hash;
   }
 
-  /** The number of faults of each class so far. */
+  /** The number of faults injected so far, by class. */
   get faults(): FaultCounts {
     return this.#simulation.faults.counts;
   }
 
-  /** The present state of the nodes. */
+  /** The current state of each node. */
   get nodes(): readonly SimulatedNodeView[] {
     return this.#nodes.map(viewOf);
   }
 
-  /** The id of the node that leads and serves, or `undefined`. */
+  /** The id of the leader, or `undefined` if no leader is ready to serve. */
   get leader(): number | undefined {
     const { leader } = this.#simulation.cluster;
     return leader?.driver?.status().leaderReady === true ? leader.id : undefined;
   }
 
-  /** Returns a client, which behaves like one over a real network. */
+  /** Creates a client that behaves as it would on a real network. */
   client(options: SimulatedClientOptions = {}): RemoteClient {
     const { at = 0, ...connectOptions } = options;
     if (at !== 0) this.#node(at);
@@ -86,26 +88,26 @@ export class SimulatedCluster {
     return connectLazilyOver(ports, addresses, connectOptions);
   }
 
-  /** Lets virtual time pass, in milliseconds. */
+  /** Advances virtual time by `durationMs` milliseconds. */
   advance(durationMs: number): Promise<void> {
     return this.clock.sleep(durationMs);
   }
 
-  /** Lets time pass until `condition` holds. Rejects if that takes longer than `withinMs`. */
+  /** Advances virtual time until `condition` is true. Rejects after `withinMs`. */
   async until(condition: () => boolean, withinMs = 60_000): Promise<void> {
     const deadlineMs = this.clock.nowMs() + withinMs;
     while (!condition()) {
       if (this.clock.nowMs() >= deadlineMs) {
-        throw new Error(`the awaited condition did not hold within ${withinMs} ms: ${condition}`);
+        throw new Error(`the condition did not become true within ${withinMs} ms: ${condition}`);
       }
       await this.clock.sleep(untilStepMs);
     }
   }
 
   /**
-   * Kills a node like `kill -9`, or with `power` like a power failure, which loses everything that
-   * was not synced. It stays down until `restart` or `heal`. Resolves to its id as soon as its
-   * connections are gone, after some milliseconds of virtual time.
+   * Kills a node as `kill -9` would. With `"power"`, simulates a power failure, which also loses
+   * unsynced data. The node stays down until `restart` or `heal`. Resolves to the node's id once
+   * its connections have closed, which takes a few milliseconds of virtual time.
    */
   async crash(target: NodeTarget, how: "process" | "power" = "process"): Promise<number> {
     const node = await this.#resolve(target);
@@ -121,7 +123,7 @@ export class SimulatedCluster {
     this.#node(id).start();
   }
 
-  /** Freezes a node, as a long garbage collection would. Resolves at once, to its id. */
+  /** Freezes a node like a long GC pause. Resolves to its id as soon as the pause starts. */
   async pause(target: NodeTarget, durationMs: number): Promise<number> {
     const node = await this.#resolve(target);
     this.#simulation.faults.count("pause", `pause of node ${node.id} for ${durationMs} ms`);
@@ -129,17 +131,14 @@ export class SimulatedCluster {
     return node.id;
   }
 
-  /** Cuts off a node, and the clients on its machine. Resolves to its id. */
+  /** Disconnects a node and the clients on its machine from other nodes. Resolves to its id. */
   async isolate(target: NodeTarget): Promise<number> {
     const { id } = await this.#resolve(target);
     this.partition([id]);
     return id;
   }
 
-  /**
-   * Cuts all connections between these groups of nodes. Nodes that you don't name form another
-   * group.
-   */
+  /** Cuts all connections between these groups of nodes. Unlisted nodes form one more group. */
   partition(...groups: readonly (readonly number[])[]): void {
     const { cluster, faults } = this.#simulation;
     for (const id of groups.flat()) this.#node(id);
@@ -152,9 +151,9 @@ export class SimulatedCluster {
     }
   }
 
-  /** Causes a fault now, which ends by itself. Target 0 is the leader. */
+  /** Injects a fault now, which later ends on its own. A `target` of 0 means the leader. */
   inject(fault: FaultNow): void {
-    this.#simulation.faults.strike(fault);
+    this.#simulation.faults.inject(fault);
   }
 
   /**
@@ -165,7 +164,7 @@ export class SimulatedCluster {
     this.#simulation.faults.heal();
   }
 
-  /** Adds a line to the report of a failure, and to the hash. */
+  /** Adds a line to the events in the failure report. The line also affects `hash`. */
   note(text: string): void {
     this.#simulation.cluster.world.note(`note: ${text}`, 0, 0);
   }
@@ -177,10 +176,13 @@ export class SimulatedCluster {
   #node(id: number): SimulatedNode {
     const node = this.#nodes[id - 1];
     if (node !== undefined) return node;
-    throw new EngineError("INVALID_REQUEST", `there is no node ${id}: 1 to ${this.#nodes.length}`);
+    throw new EngineError(
+      "INVALID_REQUEST",
+      `there is no node ${id}: ids range from 1 to ${this.#nodes.length}`,
+    );
   }
 
-  /** Waits, if need be, until there is such a node. */
+  /** Finds the target node, waiting for a leader or follower if necessary. */
   async #resolve(target: NodeTarget): Promise<SimulatedNode> {
     if (typeof target === "number") return this.#node(target);
     const find = () => (target === "leader" ? this.leader : this.#follower());

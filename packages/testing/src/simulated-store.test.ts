@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { simulate } from "./simulate.js";
 
-describe("what a simulated client can do with the store beyond single keys", () => {
-  it("watches over a crash of the leader, and misses and repeats nothing (W2, W3)", async () => {
+describe("Watches, leases and transactions in a simulation", () => {
+  it("continues a watch across a leader crash without gaps or duplicates", async () => {
     await simulate({ seed: 21 }, async (cluster) => {
       const client = cluster.client({ timeoutMs: 10_000 });
       const watch = client.watch({ prefix: "user/" }, { previous: true });
@@ -22,7 +22,7 @@ describe("what a simulated client can do with the store beyond single keys", () 
     });
   });
 
-  it("keeps a lease alive over a crash, and lets it end when its holder is cut off (T2)", async () => {
+  it("keeps a lease alive across a crash, and expires it when its holder is isolated", async () => {
     await simulate({ seed: 22 }, async (cluster) => {
       const beside = cluster.client({ at: 1 });
       const lease = await beside.grantLease(4_000);
@@ -41,7 +41,7 @@ describe("what a simulated client can do with the store beyond single keys", () 
     });
   });
 
-  it("commits transactions whole, and reads the past", async () => {
+  it("commits transactions atomically and reads past revisions", async () => {
     await simulate({ seed: 23 }, async (cluster) => {
       const client = cluster.client();
       const { revision } = await client.put("a", "1");

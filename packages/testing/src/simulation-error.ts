@@ -1,21 +1,22 @@
-/** What a failed simulation leaves behind. */
+/** The details of a failed simulation. */
 export interface SimulationFailure {
   readonly seed: number;
-  /** One line: what went wrong. */
+  /** A one-line description of the failure. */
   readonly reason: string;
-  /** Many lines for people: how to repeat it, which faults struck, the last events. */
+  /** A multi-line report: how to reproduce the failure, the injected faults and the last events. */
   readonly report: string;
   readonly cause?: unknown;
 }
 
 /**
- * A simulated test failed. The message begins with the seed that repeats it; `cause` is what the
- * test threw, if it threw.
+ * Thrown when a simulated test fails. The message starts with the seed that reproduces the failure.
+ * If the test threw an error, `cause` holds it.
  */
 export class SimulationError extends Error {
   override readonly name = "SimulationError";
+  /** The seed that reproduces the failure. */
   readonly seed: number;
-  /** How to repeat it, which faults struck and when, and the last events, in lines for people. */
+  /** A multi-line report: how to reproduce the failure, the injected faults and the last events. */
   readonly report: string;
 
   constructor({ seed, reason, report, cause }: SimulationFailure) {

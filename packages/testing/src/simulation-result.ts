@@ -1,16 +1,18 @@
 import type { FaultCounts } from "./faults/faults.js";
 
-/** What a simulation that succeeded consisted of. */
+/** Statistics of a successful simulation. */
 export interface SimulationResult {
+  /** The seed that reproduces this run. */
   readonly seed: number;
-  /** Over everything that happened: equal for equal simulations, 16 hexadecimal digits. */
+  /** A hash of all events, as 16 hexadecimal digits. Identical runs have identical hashes. */
   readonly hash: string;
+  /** The number of simulated events. */
   readonly events: number;
-  /** How much virtual time went by. */
+  /** The virtual time that elapsed, in milliseconds. */
   readonly virtualMs: number;
-  /** How many faults of each class struck; a test that means to meet some should look. */
+  /** The number of faults injected, by class. Check it if your test relies on certain faults. */
   readonly faults: FaultCounts;
-  /** What became of the messages between nodes, and of the calls of clients. */
+  /** Counts of network messages, both between nodes and for client calls. */
   readonly messages: {
     readonly sent: number;
     readonly lost: number;

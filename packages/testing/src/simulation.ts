@@ -9,7 +9,7 @@ type Outcome =
   | { readonly kind: "pending" | "done" }
   | { readonly kind: "failed"; readonly error: unknown };
 
-/** A cluster, its faults, and the bounds of its test: one simulation from start to end. */
+/** One simulation run, with its cluster, faults and limits. */
 export class Simulation {
   readonly options: ResolvedSimulation;
   readonly cluster: Cluster<ClusterPlan>;
@@ -30,14 +30,13 @@ export class Simulation {
   }
 
   /**
-   * Brings the cluster up, lets faults begin, and runs `test` in virtual time until it has ended.
+   * Starts the cluster and the faults, then runs `test` to completion in virtual time.
    *
-   * @throws SimulationError when the test throws, does not end within its bounds, or an invariant
-   *   of the engine breaks
+   * @throws SimulationError if the test throws or exceeds its limits, or an invariant is violated
    */
   async run(test: () => unknown): Promise<SimulationResult> {
     for (const node of this.cluster.nodes) node.start();
-    await this.#within("a first leader", leaderElectionTimeouts * this.#electionTimeoutMs, () =>
+    await this.#within("the first leader", leaderElectionTimeouts * this.#electionTimeoutMs, () =>
       this.cluster.nodes.some((node) => node.driver?.status().leaderReady === true),
     );
     this.faults.begin(this.options.faults);
@@ -51,14 +50,14 @@ export class Simulation {
       },
     );
     const hasEnded = () => outcome.kind !== "pending";
-    await this.#within("the end of the test", this.options.virtualMsMax, hasEnded);
+    await this.#within("the test to finish", this.options.virtualMsMax, hasEnded);
     this.#throwFailure(outcome);
     return this.#result();
   }
 
   async #within(what: string, withinMs: number, done: () => boolean): Promise<void> {
     const { world, witness } = this.cluster;
-    // A callback that throws ends a real process; here it ends the simulation.
+    // An exception in a callback would crash a real process, so it fails the simulation.
     const ended = await world.run(world.nowMs + withinMs, done).catch((error: unknown) => {
       throw this.failure(messageOf(error), error);
     });
@@ -72,16 +71,17 @@ export class Simulation {
     const { eventsMax } = this.options;
     if (world.events >= eventsMax) {
       return (
-        `${eventsMax} simulated events (eventsMax) have not brought ${what}: a loop that never ` +
-        "rests, or a test that needs more"
+        `gave up waiting for ${what} after ${eventsMax} simulated events (eventsMax); check ` +
+        "for a busy loop, or raise the limit"
       );
     }
     if (world.pending === 0) {
-      return `${what} cannot come: nothing is left to happen, so what is awaited is not simulated`;
+      return `stuck waiting for ${what}: no simulated events are left, so it depends on something outside the simulation`;
     }
     return (
-      `${Math.round(withinMs)} ms of virtual time have not brought ${what} (virtualMsMax); what ` +
-      "is awaited never came, or waits for real time: timers and I/O of Node.js are not simulated"
+      `timed out waiting for ${what} after ${Math.round(withinMs)} ms of virtual time ` +
+      "(virtualMsMax); check for a promise that never settles, and note that real timers and " +
+      "I/O are not simulated"
     );
   }
 
@@ -90,7 +90,6 @@ export class Simulation {
     throw this.failure(messageOf(outcome.error), outcome.error);
   }
 
-  /** The error of a simulation that went wrong in this way. */
   failure(reason: string, cause?: unknown): SimulationError {
     const report = failureReport(this, reason);
     return new SimulationError({ seed: this.options.seed, reason, report, cause });
@@ -118,5 +117,5 @@ function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** Without faults a leader is there after a few; this many split votes do not happen. */
+/** Limit for the first election, in election timeouts. This many split votes never happen. */
 const leaderElectionTimeouts = 60;

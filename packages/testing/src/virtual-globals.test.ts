@@ -7,12 +7,12 @@ const sleep = (delayMs: number) => new Promise((resolve) => setTimeout(resolve, 
 const oneHourMs = 3_600_000;
 
 describe("virtualGlobals", () => {
-  it("lets an hour of timers pass in a moment, and agrees on it with every clock", async () => {
+  it("skips an hour of virtual time and keeps all clocks consistent", async () => {
     const realStart = performance.now();
     await simulate(
       { seed: 1, nodes: 1, virtualGlobals: true, virtualMsMax: 2 * oneHourMs },
       async (cluster) => {
-        await cluster.crash(1); // A cluster that is down costs no time.
+        await cluster.crash(1); // With the cluster down, there are no events to simulate.
         const [monotonic, wall] = [performance.now(), Date.now()];
         await sleep(oneHourMs);
         expect(performance.now() - monotonic).toBeCloseTo(oneHourMs, 3);
@@ -27,7 +27,7 @@ describe("virtualGlobals", () => {
     expect(performance.now() - realStart).toBeLessThan(oneHourMs / 10);
   });
 
-  it("runs intervals, immediates and timeouts in the order of their times", async () => {
+  it("runs intervals, immediates and timeouts in time order", async () => {
     await simulate({ seed: 1, virtualGlobals: true }, async () => {
       const seen: string[] = [];
       const add = (text: string) => seen.push(text);
@@ -55,7 +55,7 @@ describe("virtualGlobals", () => {
     });
   });
 
-  it("ends AbortSignal.timeout in virtual time", async () => {
+  it("aborts AbortSignal.timeout in virtual time", async () => {
     await simulate({ seed: 1, virtualGlobals: true }, async () => {
       const signal = AbortSignal.timeout(1_000);
       await sleep(999);
@@ -65,7 +65,7 @@ describe("virtualGlobals", () => {
     });
   });
 
-  it("draws Math.random from the seed", async () => {
+  it("derives Math.random from the seed", async () => {
     const draw = async (seed: number) => {
       const drawn: number[] = [];
       await simulate({ seed, nodes: 1, virtualGlobals: true }, () => {
@@ -77,7 +77,7 @@ describe("virtualGlobals", () => {
     expect(await draw(1)).not.toEqual(await draw(2));
   });
 
-  it("leaves what runs outside the simulation its own time and chance", async () => {
+  it("keeps real time and randomness for code outside the simulation", async () => {
     const run = async (besides: () => void) => {
       let running = true;
       const foreign = (async () => {
@@ -102,7 +102,7 @@ describe("virtualGlobals", () => {
     expect(Math.min(...years)).toBeGreaterThan(2023);
   });
 
-  it("calls back in the context that set the timer", async () => {
+  it("runs a timer callback in the async context that created the timer", async () => {
     const request = new AsyncLocalStorage<string>();
     await simulate({ seed: 1, nodes: 1, virtualGlobals: true }, async () => {
       const seen = new Promise((resolve) => {
@@ -112,7 +112,7 @@ describe("virtualGlobals", () => {
     });
   });
 
-  it("puts everything back, also after a failure, and refuses two at a time", async () => {
+  it("restores the globals after a failure and rejects concurrent simulations", async () => {
     const before = [setTimeout, Date, Math.random, performance.now, AbortSignal.timeout];
     const options = { seed: 1, virtualGlobals: true };
     const failing = simulate(options, () => {

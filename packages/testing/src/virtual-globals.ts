@@ -4,7 +4,7 @@ import type { SimulatedClock } from "./simulated-clock.js";
 
 type Callback = (...args: unknown[]) => void;
 
-/** What `setTimeout` returns in virtual time. */
+/** The virtual counterpart of Node's `Timeout`. */
 class VirtualTimeout {
   readonly #clock: SimulatedClock;
   readonly #delayMs: number;
@@ -20,7 +20,7 @@ class VirtualTimeout {
     this.refresh();
   }
 
-  /** A simulation ends with its test, whether or not timers wait. */
+  /** Does nothing: a simulation ends with its test, even if timers are pending. */
   ref(): this {
     return this;
   }
@@ -54,16 +54,16 @@ class VirtualTimeout {
 
 type AnyFunction = (...args: never[]) => unknown;
 
-/** Set in everything that a simulation runs, over its promises, timers and events. */
+/** Marks the async context of a simulation, across its promises, timers and events. */
 const simulated = new AsyncLocalStorage<true>();
 let installed = false;
 
 /**
- * Runs `simulation` with timers, time of day, `performance.now` and `Math.random` that are virtual
- * for it, and puts the real ones back. What else runs in this process keeps those: a connection's
- * keep-alive, or the test runner, would change what a seed does. One at a time.
+ * Runs `simulation` with virtual timers, `Date`, `performance.now` and `Math.random`, then restores
+ * the originals. Other code in the process keeps the real ones, or a keep-alive timer or the test
+ * runner could change the outcome of a seed.
  *
- * Rejects with `INVALID_REQUEST` when they are replaced already.
+ * Rejects with `INVALID_REQUEST` if another simulation has already replaced the globals.
  */
 export async function withVirtualGlobals<T>(
   clock: SimulatedClock,
@@ -73,7 +73,7 @@ export async function withVirtualGlobals<T>(
   if (installed) {
     throw new EngineError(
       "INVALID_REQUEST",
-      "another simulation with virtualGlobals runs in this process; run them one after the other",
+      "another simulation with virtualGlobals is running in this process; run them one at a time",
     );
   }
   installed = true;
@@ -95,7 +95,7 @@ export async function withVirtualGlobals<T>(
 }
 
 function virtualTimers(clock: SimulatedClock): Record<string, AnyFunction> {
-  // With the context of the caller, as a real one has it.
+  // Preserve the caller's async context, as real timers do.
   const start = (delayMs: number, repeats: boolean, callback: Callback, args: unknown[]) =>
     new VirtualTimeout(
       clock,
@@ -121,7 +121,7 @@ function virtualTimers(clock: SimulatedClock): Record<string, AnyFunction> {
   };
 }
 
-/** As Node.js has it: at least a millisecond, and one for what is no usable number. */
+/** Like Node.js, uses 1 ms for a delay that is invalid or out of range. */
 function delayOf(delayMs: number | undefined): number {
   const number = Number(delayMs);
   return number >= 1 && number <= delayMsMax ? number : 1;
@@ -138,7 +138,7 @@ function virtualDate(clock: SimulatedClock): DateConstructor {
   });
 }
 
-/** Only for what a simulation runs. */
+/** Replaces a function for code inside the simulation only. */
 function replaceFunction(object: object, name: string, virtual: AnyFunction): () => void {
   const real = Reflect.get(object, name) as AnyFunction;
   return replace(object, name, function (this: unknown, ...args: never[]) {
@@ -146,7 +146,7 @@ function replaceFunction(object: object, name: string, virtual: AnyFunction): ()
   });
 }
 
-/** Sets a property of a global object; the answer sets it back, its attributes included. */
+/** Overrides a property. Returns a function that restores it, including its attributes. */
 function replace(object: object, name: string, value: unknown): () => void {
   const before = Object.getOwnPropertyDescriptor(object, name);
   Object.defineProperty(object, name, { value, configurable: true, writable: true });

@@ -1,17 +1,17 @@
 import type { FaultKind } from "@d-engine/simulator";
 
 /**
- * What may go wrong by itself in a simulation.
- * - `crash`: a node is killed, loses its power, or is restarted in order; it comes back later.
- * - `clusterCrash`: the same to all nodes at one moment.
- * - `pause`: a node stands still, as in a long garbage collection, and then goes on.
- * - `partition`: nodes cannot reach each other, in one direction or both.
- * - `messageLoss`: messages between nodes disappear; connections of clients break.
+ * A class of faults that a simulation can inject at random.
+ * - `crash`: a node is killed, loses power or shuts down cleanly, and restarts later.
+ * - `clusterCrash`: all nodes crash at the same moment.
+ * - `pause`: a node freezes for a while, as in a long garbage collection.
+ * - `partition`: some nodes cannot reach each other, in one or both directions.
+ * - `messageLoss`: messages between nodes are dropped, and client connections break.
  * - `messageDuplication`: messages between nodes arrive twice.
- * - `messageDelay`: messages between nodes overtake others, or a link is slow.
- * - `clock`: the clocks of nodes drift or jump.
- * - `slowDisk`, `fullDisk`: a disk takes long, or has no room, for a while.
- * - `failingDisk`: a write or sync fails, which stops the node; it is started again.
+ * - `messageDelay`: messages between nodes are reordered, or a link is slow.
+ * - `clock`: a node's clock drifts or jumps.
+ * - `slowDisk`, `fullDisk`: a disk is slow or full for a while.
+ * - `failingDisk`: a write or sync fails, which stops the node until it is restarted.
  */
 export type FaultClass =
   | "crash"
@@ -26,7 +26,7 @@ export type FaultClass =
   | "fullDisk"
   | "failingDisk";
 
-/** How the simulator calls what belongs to a class. */
+/** The simulator's fault kinds that make up each class. */
 export const faultKinds: Readonly<Record<FaultClass, readonly FaultKind[]>> = {
   crash: ["crash", "restart"],
   clusterCrash: ["crashAll"],
@@ -41,7 +41,7 @@ export const faultKinds: Readonly<Record<FaultClass, readonly FaultKind[]>> = {
   failingDisk: ["diskFailure"],
 };
 
-/** Every class of fault. */
+/** All fault classes, which is what `faults: "all"` selects. */
 export const FAULT_CLASSES = Object.freeze(Object.keys(faultKinds)) as readonly FaultClass[];
 
 const classes = new Map(

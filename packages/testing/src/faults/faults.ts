@@ -8,17 +8,16 @@ import {
 } from "@d-engine/simulator";
 import { FAULT_CLASSES, type FaultClass, faultClassOf, faultKinds } from "./fault-class.js";
 
-/** A fault that struck, and when. */
-export interface StruckFault {
-  /** Virtual milliseconds since the start. */
+export interface InjectedFault {
+  /** Virtual time since the start of the simulation. */
   readonly atMs: number;
   readonly what: string;
 }
 
-/** How many faults of each class struck. */
+/** The number of injected faults in each class. */
 export type FaultCounts = Readonly<Record<FaultClass, number>>;
 
-/** A fault without its time, of the kinds after which the whole cluster can be well again. */
+/** A fault for `SimulatedCluster.inject`: any recoverable kind, without a start time. */
 export type FaultNow =
   Exclude<Fault, { readonly kind: "bitFlip" }> extends infer One
     ? One extends Fault
@@ -26,9 +25,9 @@ export type FaultNow =
       : never
     : never;
 
-/** Everything that goes wrong in one simulation, by itself or because the test says so. */
+/** Injects and records the faults of one simulation, both random and requested by the test. */
 export class Faults {
-  readonly struck: StruckFault[] = [];
+  readonly injected: InjectedFault[] = [];
   readonly #counts = Object.fromEntries(FAULT_CLASSES.map((name) => [name, 0])) as Record<
     FaultClass,
     number
@@ -49,8 +48,8 @@ export class Faults {
   }
 
   /**
-   * From now on faults of these classes strike at random. Each class first strikes soon, and then
-   * at a rate of its own, so that seeds differ in what they consist of.
+   * Starts injecting random faults of these classes. Each class occurs once early on and then at
+   * its own random rate, so that seeds differ in their mix of faults.
    */
   begin(classes: readonly FaultClass[]): void {
     this.#drawing = true;
@@ -58,7 +57,7 @@ export class Faults {
     for (const name of classes) {
       const random = this.#random.split(name);
       const gapMs = electionTimeoutMs * random.logUniform(...gapElectionTimeouts);
-      this.#later(
+      this.#scheduleNext(
         name,
         random,
         random.uniform(0, firstElectionTimeouts * electionTimeoutMs),
@@ -67,27 +66,26 @@ export class Faults {
     }
   }
 
-  /** A fault of the test's choice strikes now. */
-  strike(fault: FaultNow): void {
+  inject(fault: FaultNow): void {
     this.count(faultClassOf(fault.kind), describe(fault));
     this.#injector.plan([{ ...fault, atMs: 0 } as Fault]);
   }
 
-  /** For a fault that the test brings about by itself. */
+  /** Records a fault without injecting it. */
   count(name: FaultClass, what: string): void {
     this.#counts[name] += 1;
-    this.struck.push({ atMs: this.#cluster.world.nowMs, what });
+    this.injected.push({ atMs: this.#cluster.world.nowMs, what });
   }
 
-  /** Ends every fault, and no more strike by themselves. */
+  /** Ends all active faults and stops injecting random ones. */
   heal(): void {
     this.#drawing = false;
     this.#injector.heal([]);
-    this.struck.push({ atMs: this.#cluster.world.nowMs, what: "everything heals" });
+    this.injected.push({ atMs: this.#cluster.world.nowMs, what: "all faults healed" });
     this.#injector = new FaultInjector(this.#cluster);
   }
 
-  #later(name: FaultClass, random: Prng, delayMs: number, gapMs: number): void {
+  #scheduleNext(name: FaultClass, random: Prng, delayMs: number, gapMs: number): void {
     this.#cluster.world.schedule(delayMs, () => {
       if (!this.#drawing) return;
       const { plan } = this.#cluster;
@@ -96,15 +94,15 @@ export class Faults {
         electionTimeoutMs: plan.raft.electionTimeoutMs,
       };
       const fault = drawFault(random, random.pick(faultKinds[name]), 0, scope);
-      this.strike(fault as FaultNow); // No class has other kinds.
-      this.#later(name, random, random.exponential(gapMs), gapMs);
+      this.inject(fault as FaultNow); // No class includes `bitFlip`.
+      this.#scheduleNext(name, random, random.exponential(gapMs), gapMs);
     });
   }
 }
 
-/** Between which means the pauses between two faults of a class lie. */
+/** Range for the mean interval between two faults of a class, in election timeouts. */
 const gapElectionTimeouts = [2, 20] as const;
-/** Within this time every class has struck once. */
+/** Every class has its first fault within this many election timeouts. */
 const firstElectionTimeouts = 3;
 
 function describe(fault: FaultNow): string {

@@ -1,24 +1,24 @@
 import { isDeepStrictEqual } from "node:util";
 
-/** What one run of one node made of one entry. */
+/** The state and result that one node produced by applying one entry. */
 export interface AppliedState {
   readonly nodeId: number;
-  /** Counts the starts of the node: after the first, entries come again from its log. */
+  /** How many times the node has started. From the second start on, it replays its log. */
   readonly start: number;
   readonly index: number;
   readonly fingerprint: string;
-  /** What `apply` returned; not compared for entries without a command. */
+  /** What `apply` returned, or `undefined` for an entry without a command. */
   readonly result: unknown;
 }
 
 /**
- * The state after each entry, as the first node to get there had it. Whoever comes later, another
- * node or the same one after a restart, must have the same.
+ * Records the state after each entry from the first node that applies it. Other nodes, and the same
+ * node after a restart, must reach the same state.
  */
 export class AppliedRecord {
   readonly #first = new Map<number, AppliedState>();
 
-  /** Says what differs, if anything does. */
+  /** Returns a description of any mismatch with the recorded state. */
   compare(state: AppliedState): string | undefined {
     const first = this.#first.get(state.index);
     if (first === undefined) {
@@ -27,22 +27,22 @@ export class AppliedRecord {
     }
     if (first.fingerprint !== state.fingerprint) {
       return (
-        `entry ${state.index} left different states: ${shown(first.fingerprint)} on ` +
-        `${who(first)}, ${shown(state.fingerprint)} on ${who(state)}`
+        `entry ${state.index} produced different states: ${shown(first.fingerprint)} on ` +
+        `${describeNode(first)}, ${shown(state.fingerprint)} on ${describeNode(state)}`
       );
     }
     if (!isDeepStrictEqual(first.result, state.result)) {
       return (
         `entry ${state.index} had different results: ${shown(String(first.result))} on ` +
-        `${who(first)}, ${shown(String(state.result))} on ${who(state)}`
+        `${describeNode(first)}, ${shown(String(state.result))} on ${describeNode(state)}`
       );
     }
     return undefined;
   }
 }
 
-function who({ nodeId, start }: AppliedState): string {
-  return start === 1 ? `node ${nodeId}` : `node ${nodeId} in its start ${start}`;
+function describeNode({ nodeId, start }: AppliedState): string {
+  return start === 1 ? `node ${nodeId}` : `node ${nodeId} (start ${start})`;
 }
 
 const shownMax = 200;

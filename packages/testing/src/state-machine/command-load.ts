@@ -2,17 +2,18 @@ import { isEngineError } from "@d-engine/core";
 import type { Prng, SimulatedNode } from "@d-engine/simulator";
 import type { Simulation } from "../simulation.js";
 
-/** A command that was answered. */
+/** A command that was applied, with its result. */
 export interface AnsweredCommand {
+  /** The bytes that were proposed. */
   readonly command: Uint8Array;
-  /** What `apply` returned on the node that led. */
+  /** What `apply` returned on the leader. */
   readonly result: unknown;
 }
 
-/** Callers that propose commands to whichever node they take for the leader, one at a time. */
+/** Simulated callers that each propose one command at a time to the presumed leader. */
 export class CommandLoad {
   readonly answered: AnsweredCommand[] = [];
-  /** Commands whose outcome is unknown: each was applied once or never. */
+  /** Commands with an unknown outcome. Each was applied at most once. */
   readonly unknown: Uint8Array[] = [];
   readonly #simulation: Simulation;
   readonly #command: (random: Prng) => Uint8Array;
@@ -23,11 +24,11 @@ export class CommandLoad {
     this.#command = command;
   }
 
-  /** Resolves when the caller has ended, after `stop`. */
+  /** Runs one caller until `stop` is called. */
   async run(random: Prng): Promise<void> {
     const { world } = this.#simulation.cluster;
     while (!this.#stopped) {
-      await world.sleep(random.exponential(pauseMs));
+      await world.sleep(random.exponential(meanDelayMs));
       const node = this.#choose(random);
       if (!this.#stopped && node.driver !== undefined) {
         await this.#propose(node, this.#command(random));
@@ -79,8 +80,7 @@ export class CommandLoad {
   }
 }
 
-/** Mean pause of a caller between two commands. */
-const pauseMs = 40;
+const meanDelayMs = 40;
 const timeoutMs = 5_000;
-/** How often a caller asks a node that may not lead. */
+/** Probability that a caller picks a random node instead of the leader. */
 const wrongNodeChance = 0.1;

@@ -3,7 +3,6 @@ import { describe, expect, it } from "vitest";
 import { forEachSeed } from "../simulate-seeds.js";
 import { type StateMachineOptions, simulateStateMachine } from "./simulate-state-machine.js";
 
-/** Adds up the first byte of each command. */
 class Sum implements StateMachine<number> {
   lastApplied = 0 as LogIndex;
   total = 0;
@@ -31,7 +30,7 @@ const options = (create: () => Sum): StateMachineOptions<Sum> => ({
 });
 
 describe("simulateStateMachine", () => {
-  it("passes a machine that keeps the rules, under every fault, over many seeds", async () => {
+  it("accepts a correct state machine under all faults for several seeds", async () => {
     const total = await forEachSeed({ from: 1, to: 3 }, (seed) =>
       simulateStateMachine({ ...options(() => new Sum()), seed, faults: "all" }),
     );
@@ -39,7 +38,7 @@ describe("simulateStateMachine", () => {
     expect(total.faults).toBeGreaterThan(30);
   });
 
-  it("shows each machine, and what was answered, to verify", async () => {
+  it("passes each node's state machine and the answered commands to verify", async () => {
     const totals: number[] = [];
     const { answered, unknown } = await simulateStateMachine({
       ...options(() => new Sum()),
@@ -59,7 +58,7 @@ describe("simulateStateMachine", () => {
     expect(unknown).toBeGreaterThanOrEqual(0);
   });
 
-  it("does the same every time for the same seed", async () => {
+  it("produces the same run for the same seed", async () => {
     const [first, again] = [
       await simulateStateMachine(options(() => new Sum())),
       await simulateStateMachine(options(() => new Sum())),
@@ -71,7 +70,7 @@ describe("simulateStateMachine", () => {
   let everywhere = 0;
   it.each<{ name: string; machine: () => Sum; problem: RegExp }>([
     {
-      name: "a state that depends on the node",
+      name: "state that depends on the node",
       machine: () =>
         new (class extends Sum {
           readonly #id = ++created % 3;
@@ -81,10 +80,11 @@ describe("simulateStateMachine", () => {
             return 0;
           }
         })(),
-      problem: /state machine: entry \d+ left different states: "\d+" on node \d, "\d+" on node \d/,
+      problem:
+        /state machine: entry \d+ produced different states: "\d+" on node \d, "\d+" on node \d/,
     },
     {
-      name: "a state outside of the machine, which a replay finds used up",
+      name: "external state that makes a replay diverge",
       machine: () =>
         new (class extends Sum {
           override apply(index: LogIndex, command: Uint8Array): number {
@@ -94,7 +94,7 @@ describe("simulateStateMachine", () => {
             return 0;
           }
         })(),
-      problem: /left different states: .* on node \d in its start \d/,
+      problem: /produced different states: .* on node \d \(start \d\)/,
     },
     {
       name: "results that depend on the node",
@@ -109,7 +109,7 @@ describe("simulateStateMachine", () => {
       problem: /entry \d+ had different results: "\d+" on node \d, "\d+" on node \d/,
     },
     {
-      name: "a check that changes the state",
+      name: "a validate method that changes the state",
       machine: () =>
         new (class extends Sum {
           override validate(): void {
@@ -119,7 +119,7 @@ describe("simulateStateMachine", () => {
       problem: /validate changed the state/,
     },
     {
-      name: "an apply that writes to the command",
+      name: "an apply method that modifies the command",
       machine: () =>
         new (class extends Sum {
           override apply(index: LogIndex, command: Uint8Array): number {
@@ -131,7 +131,7 @@ describe("simulateStateMachine", () => {
       problem: /apply wrote to the command's bytes/,
     },
     {
-      name: "entries that are not counted",
+      name: "a skip method that does not update lastApplied",
       machine: () =>
         new (class extends Sum {
           override skip(): void {
@@ -141,7 +141,7 @@ describe("simulateStateMachine", () => {
       problem: /lastApplied is 0 after entry 1/,
     },
     {
-      name: "an apply that throws",
+      name: "an apply method that throws",
       machine: () =>
         new (class extends Sum {
           override apply(index: LogIndex, command: Uint8Array): number {
@@ -152,7 +152,7 @@ describe("simulateStateMachine", () => {
       problem: /twelve is too many/,
     },
     {
-      name: "a check that refuses everything",
+      name: "a validate method that rejects every command",
       machine: () =>
         new (class extends Sum {
           override validate(): void {
@@ -161,7 +161,7 @@ describe("simulateStateMachine", () => {
         })(),
       problem: /RangeError: no|0 commands were answered/,
     },
-  ])("finds $name", async ({ machine, problem }) => {
+  ])("detects $name", async ({ machine, problem }) => {
     await expect(simulateStateMachine(options(machine))).rejects.toThrow(problem);
   });
 
@@ -174,7 +174,7 @@ describe("simulateStateMachine", () => {
     );
   });
 
-  it("refuses a load that cannot be", async () => {
+  it("rejects invalid load options", async () => {
     const load = { callers: 0, loadMs: -1 };
     await expect(
       simulateStateMachine({ ...options(() => new Sum()), ...load }),

@@ -8,48 +8,48 @@ import { AppliedRecord } from "./applied-record.js";
 import { type AnsweredCommand, CommandLoad } from "./command-load.js";
 import { WatchedMachine } from "./watched-machine.js";
 
-/** A state machine under test. */
+/** Options for `simulateStateMachine`. */
 export interface StateMachineOptions<Machine extends StateMachine<unknown>>
   extends SimulationOptions {
-  /** Makes an empty one; called at each start of each node. */
+  /** Creates an empty state machine. Called every time a node starts. */
   readonly create: () => Machine;
-  /** Makes the next command; all chance from `random`. */
+  /** Generates the next command. Use `random` for every random choice. */
   readonly command: (random: Prng) => Uint8Array;
   /**
-   * Tells states apart: equal texts for equal states, whatever way led there. Called after each
-   * entry on each node, so keep it cheap.
+   * Summarizes the state as a string. Equal states must give equal strings, however they were
+   * reached. It is called after every entry on every node, so keep it cheap.
    */
   readonly fingerprint: (machine: Machine) => string;
   /**
-   * Looks at one node's machine at the end, when all have applied the same; throws when it is
-   * wrong. Called for each node.
+   * Checks the final state, and throws if it is wrong. Called once per node, after all nodes have
+   * applied the same entries.
    */
   readonly verify?: (machine: Machine, run: StateMachineRun) => void;
   /**
-   * Callers that propose commands side by side, 1 to 100.
+   * Number of callers that propose commands concurrently, from 1 to 100.
    * @defaultValue 3
    */
   readonly callers?: number;
   /**
-   * Virtual milliseconds of load under faults.
+   * How long to propose commands under faults, in milliseconds of virtual time.
    * @defaultValue 20_000
    */
   readonly loadMs?: number;
 }
 
-/** What was proposed in a run. */
+/** The commands proposed during a run, as passed to `verify`. */
 export interface StateMachineRun {
-  /** In the order of their answers, which need not be that of the log. */
+  /** Commands that returned a result, in order of completion, which may differ from log order. */
   readonly answered: readonly AnsweredCommand[];
-  /** Each of these was applied once or never. */
+  /** Commands with an unknown outcome. Each was applied at most once. */
   readonly unknown: readonly Uint8Array[];
 }
 
-/** What a run of a state machine that succeeded consisted of. */
+/** Statistics of a successful state machine simulation. */
 export interface StateMachineResult extends SimulationResult {
-  /** Commands that were answered. */
+  /** The number of commands that returned a result. */
   readonly answered: number;
-  /** Commands whose outcome stayed unknown. */
+  /** The number of commands with an unknown outcome. */
   readonly unknown: number;
 }
 
@@ -60,14 +60,15 @@ const checkMachine = declareCall("simulateStateMachine", {
 });
 
 /**
- * Runs a state machine on every node of a simulated cluster under faults, and checks what the
- * engine relies on: the same entries give the same state and the same results on every node and
- * again when a node replays its log; `validate` changes nothing; commands are not written to;
- * `lastApplied` follows. In the end everything heals, all nodes must come to the same state, and
- * once more after all have lost their power and replayed.
+ * Runs your state machine on every node of a simulated cluster under faults, and checks what the
+ * engine relies on. The same entries must produce the same state and results on every node, and on
+ * replay. `validate` must not change the state, commands must not be modified, and `lastApplied`
+ * must track the log.
  *
- * @throws SimulationError when one of these does not hold, `verify` throws, or too few commands
- *   were answered to mean anything
+ * Finally all faults are healed and the nodes must converge, and then converge again after a power
+ * failure forces them all to replay their logs.
+ *
+ * @throws SimulationError if a check fails, `verify` throws, or too few commands were answered
  *
  * @example
  * await simulateStateMachine({
@@ -114,10 +115,10 @@ export async function simulateStateMachine<Machine extends StateMachine<unknown>
   const load = new CommandLoad(simulation, command);
   const result = await simulation.run(async () => {
     await loadUnderFaults(simulation, load, { callers, loadMs });
-    await agree(simulation);
+    await converge(simulation);
     for (const node of simulation.cluster.nodes) node.crash("power");
     simulation.faults.heal();
-    await agree(simulation);
+    await converge(simulation);
     for (const node of simulation.cluster.nodes) {
       verify?.((node.machine as WatchedMachine<Machine>).machine, load);
     }
@@ -145,34 +146,34 @@ async function loadUnderFaults(
   );
   await world.sleep(loadMs);
   simulation.faults.heal();
-  // Also without a single answer under faults, some come now.
+  // Keep the load running after healing, so that commands succeed even if none did under faults.
   await world.sleep(calmElectionTimeouts * simulation.options.plan.raft.electionTimeoutMs);
   load.stop();
   await Promise.all(running);
   if (load.answered.length >= answeredMin) return;
   throw new Error(
-    `${load.answered.length} commands were answered, fewer than ${answeredMin}: the run proves ` +
-      "nothing; does validate refuse what command makes?",
+    `only ${load.answered.length} commands were answered, but a meaningful run needs ` +
+      `${answeredMin}; check that validate accepts the generated commands`,
   );
 }
 
-/** Waits until every node has applied everything that the leader has. */
-async function agree({ cluster, options }: Simulation): Promise<void> {
+/** Waits until every node has applied the leader's whole log. */
+async function converge({ cluster, options }: Simulation): Promise<void> {
   const { world, nodes } = cluster;
   const deadlineMs = world.nowMs + agreeElectionTimeouts * options.plan.raft.electionTimeoutMs;
   for (;;) {
     const status = cluster.leader?.driver?.status();
     const agreed = nodes.every(({ machine }) => machine?.lastApplied === status?.last.index);
     if (status?.leaderReady === true && agreed) return;
-    if (world.nowMs > deadlineMs) throw new Error("the nodes did not come to the same state");
+    if (world.nowMs > deadlineMs) throw new Error("the nodes did not converge on the same state");
     await world.sleep(agreeStepMs);
   }
 }
 
-/** A run with fewer answers would pass whatever the state machine does. */
+/** Minimum number of answered commands. With fewer, even a broken state machine could pass. */
 const answeredMin = 10;
-/** How long load goes on after everything healed. */
+/** How long the load continues after healing, in election timeouts. */
 const calmElectionTimeouts = 10;
-/** How long all nodes may take to recover and catch up. */
+/** How long the nodes may take to recover and catch up, in election timeouts. */
 const agreeElectionTimeouts = 60;
 const agreeStepMs = 20;

@@ -9,11 +9,10 @@ export interface WatchedMachineSetup<Machine extends StateMachine<unknown>> {
   readonly start: number;
   readonly record: AppliedRecord;
   readonly onApplied: (entry: AppliedEntry) => void;
-  /** Told of each broken rule. */
   readonly report: (problem: string) => void;
 }
 
-/** A state machine of a user's own, looked at after each call that it gets. */
+/** Wraps a user's state machine and checks it after every call. */
 export class WatchedMachine<Machine extends StateMachine<unknown>> implements ObservedMachine {
   readonly machine: Machine;
   readonly #setup: WatchedMachineSetup<Machine>;
@@ -27,7 +26,7 @@ export class WatchedMachine<Machine extends StateMachine<unknown>> implements Ob
     return this.machine.lastApplied;
   }
 
-  /** States are compared here, after each entry, and not again by the simulator. */
+  /** Disables the simulator's state comparison, since this class does its own. */
   stateHash(): undefined {
     return undefined;
   }
@@ -49,7 +48,7 @@ export class WatchedMachine<Machine extends StateMachine<unknown>> implements Ob
     this.#applied({ index, hash: 0, attempt: undefined }, undefined);
   }
 
-  /** A command's bytes are the log's: what changes them changes what other nodes get. */
+  /** Checks that `call` leaves the command intact, since its bytes are replicated. */
   #unchanged<T>(command: Uint8Array, what: string, call: () => T): T {
     const before = hashBytes(command);
     const result = call();
