@@ -109,7 +109,7 @@ groups:
         annotations:
           summary: Node {{ $labels.node }} is blocked for {{ $value | humanizePercentage }} of the time
           description: >-
-            While its event loop is blocked, the node answers nobody, and a leader loses its role. Look for long
+            While its event loop is blocked, the node serves no calls, and a leader loses its role. Look for long
             synchronous work in the program that embeds the engine, and for a lack of CPU.
 
       - alert: DEngineDescriptorsRunOut
