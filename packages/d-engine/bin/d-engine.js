@@ -1,3 +1,3 @@
 #!/usr/bin/env node
-// Stands outside what is built, so that it exists, and can be linked and executed, before anything is built.
+// Lives outside the build output so that npm can link it before the first build.
 import "#cli";

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { keepWhileAwaited } from "./awaited-nodes.js";
 
-it("a process that would end goes on while a node has calls under way", async () => {
+it("keeps the process alive while a node has calls in flight", async () => {
   const kept: Promise<unknown>[] = [];
   const during = <T>(promise: Promise<T>): Promise<T> => {
     kept.push(promise);

@@ -5,8 +5,8 @@ type Node = Pick<Driver<unknown>, "isIdle" | "settled" | "closed">;
 const nodes = new Map<Node, Pick<ProcessRef, "during">>();
 
 /**
- * Keeps this process until the calls of `node` are answered, which alone its timers and files would not.
- * It is asked when nothing else keeps the process, so the calls themselves cost nothing.
+ * Keeps the process alive until the pending calls of `node` settle; its timers and files do not.
+ * The check runs only on `beforeExit`, so it adds no cost per call.
  */
 export function keepWhileAwaited(node: Node, keepAlive: Pick<ProcessRef, "during">): void {
   if (nodes.size === 0) process.on("beforeExit", keepAwaited);

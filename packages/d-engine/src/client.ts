@@ -1,2 +1,2 @@
-/** All of `@d-engine/client`, under the name of the package that most programs install. */
+/** Re-exports `@d-engine/client` from the main package. */
 export * from "@d-engine/client";

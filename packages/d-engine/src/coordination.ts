@@ -1,2 +1,2 @@
-/** All of `@d-engine/coordination`, under the name of the package that most programs install. */
+/** Re-exports `@d-engine/coordination` from the main package. */
 export * from "@d-engine/coordination";

@@ -21,15 +21,15 @@ import {
 } from "@d-engine/server";
 import { EngineHandle } from "./engine-handle.js";
 
-/** Settings of an engine with its own storage. */
+/** Settings for an engine with custom storage or a custom state machine. */
 export type CustomEngineConfig = EngineSettingsInput & StartHooks;
 
-/** What `EmbeddedEngine.startCustom` puts together. */
+/** The components that `EmbeddedEngine.startCustom` builds an engine from. */
 export interface CustomEngineParts<Result> {
   readonly storage: StorageEngine;
   /**
-   * The state machine, either empty or as an earlier run on the same storage left it. Only this
-   * engine may change it from now on.
+   * The state machine, either empty or in the state left by an earlier run on the same storage.
+   * Only this engine may modify it after the start.
    */
   readonly stateMachine: StateMachine<Result>;
   readonly config?: CustomEngineConfig;
@@ -54,7 +54,7 @@ export class CustomEngine<Result> extends EngineHandle<Result> {
     this.#driver = driver;
   }
 
-  /** The same as `EmbeddedEngine.startCustom`. */
+  /** Equivalent to `EmbeddedEngine.startCustom`. */
   static start<Result>(parts: CustomEngineParts<Result>): Promise<CustomEngine<Result>> {
     return new ProcessRef().during(CustomEngine.#start(parts));
   }
@@ -77,13 +77,13 @@ export class CustomEngine<Result> extends EngineHandle<Result> {
   }
 
   /**
-   * Replicates a command. Resolves to the answer of the state machine once the command is durable
-   * on a majority and applied here. The bytes are copied before this returns.
+   * Replicates a command. Resolves to the state machine's result once the command is durable on a
+   * majority and applied locally. The bytes are copied before this returns.
    *
-   * If you abort it, it rejects with `signal.reason`. The command may still take effect then, as
-   * after every error whose `outcome` is `unknown`.
+   * Aborting rejects with `signal.reason`. The command may still take effect, as it may after any
+   * error whose `outcome` is `unknown`.
    *
-   * @throws EngineError like `EngineClient.put`
+   * @throws EngineError the same errors as `EngineClient.put`
    */
   async propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
     checkPropose({ command, options });

@@ -31,17 +31,14 @@ import { startConfigOf } from "./start-config.js";
 
 /** The data directory and the settings. Only `dataDir` is required. */
 export interface EngineConfig extends Omit<EngineSettingsInput, "address">, PortConfig, StartHooks {
-  /**
-   * The data directory, which is created if it does not exist. Only one engine at a time can open
-   * it.
-   */
+  /** The data directory, created if it does not exist. Only one engine can open it at a time. */
   readonly dataDir: string;
 }
 
-/** The settings of an engine that a `SharedEngine` or a command starts. */
+/** Internal settings for an engine that a `SharedEngine` or a CLI command starts. */
 export interface ClaimingConfig extends EngineConfig {
   readonly claim?: DirectoryClaim;
-  /** 2 if another thread keeps a copy of the data. */
+  /** The number of in-memory copies of the store: 2 if another thread mirrors it. */
   readonly storeCopies?: number;
 }
 
@@ -71,7 +68,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
     this.#server = ports.server;
     this.#adminServer = ports.adminServer;
     this.#timeoutMs = timeoutMs;
-    // A node whose disk has failed must not keep a port that looks alive.
+    // Close the ports after a failure, so that the node does not appear healthy.
     void super.closed.then((error) => {
       this.#failure.report(error);
       return this.#closePorts();
@@ -79,9 +76,9 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
   }
 
   /**
-   * Opens or creates the data directory, replays its log, and listens if you have set an address.
-   * Resolves when local reads are up to date. A single node accepts writes then; in a cluster,
-   * `waitReady` tells you when there is a leader. If it rejects, nothing is left open.
+   * Opens or creates the data directory, replays its log, and listens if an address is set.
+   * Resolves when local reads are up to date. A single node then accepts writes; in a cluster, use
+   * `waitReady` to wait for a leader. If it rejects, nothing is left open.
    *
    * @throws EngineError `DATA_DIR_LOCKED` if another engine has the directory; `DATA_CORRUPTION`,
    *   with file and offset, if stored bytes have changed; `VERSION_MISMATCH` if a newer version
@@ -129,7 +126,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
     let adminServer: AdminServer | undefined;
     try {
       const { snapshotBytesPerSecond, requestTimeoutMs } = settings.driver;
-      // First: it tells how a start goes on that waits for the cluster.
+      // Open the admin port first: it reports progress while startup waits for the cluster.
       adminServer = await openAdminPort(started, given, settings.security.tlsCert !== "", logger);
       const server =
         listen === undefined
@@ -159,8 +156,8 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
   }
 
   /**
-   * Returns a client that works on every kind of node and asks the leader where necessary. Closing
-   * it does not close the engine.
+   * Returns a client that works on any node and forwards calls to the leader when necessary.
+   * Closing it does not close the engine.
    */
   client(): ForwardingClient {
     const { node, security } = this.#started;
@@ -199,17 +196,19 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
     return this.#auth;
   }
 
-  /** The `host:port` on which the engine listens, or `undefined` if it does not. */
+  /** The `host:port` that the engine listens on, or `undefined` if it is not listening. */
   get address(): string | undefined {
     return this.#server?.address;
   }
 
-  /** The `host:port` for operators, or `undefined` without `adminListen`. */
+  /** The `host:port` of the admin HTTP port, or `undefined` if `adminListen` is not set. */
   get adminAddress(): string | undefined {
     return this.#adminServer?.address;
   }
 
-  /** The operations of this node as servers need them: bytes in, views of the state out. */
+  /**
+   * The node's low-level interface for servers, which takes bytes and returns views of the state.
+   */
   get localNode(): LocalNode {
     return this.#started.node;
   }
@@ -223,7 +222,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
   }
 
   /**
-   * Answers the clients of another thread of this process, until the engine ends.
+   * Serves clients in another thread of this process until the engine stops. @internal
    * @internal
    */
   serveThread(
@@ -237,8 +236,9 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
   }
 
   /**
-   * Resolves when the engine has ended, with the error that ended it, if there was one, such as
-   * `DATA_DIR_LOST` within two seconds of its directory being deleted or moved. Never rejects, and does not keep the process running.
+   * Resolves when the engine has stopped, to the error that stopped it, if any. For example,
+   * `DATA_DIR_LOST` is reported within two seconds of the directory being deleted or moved. Never
+   * rejects, and does not keep the process alive.
    */
   override get closed(): Promise<Error | undefined> {
     return super.closed.then(async (error) => {
@@ -248,13 +248,13 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
   }
 
   /**
-   * Hands over leadership, gives calls in progress up to `closeTimeoutMs` to finish, closes the
-   * port and releases the data directory. Later calls reject with `CLOSED`. You can call it again.
-   * It never rejects; `closed` reports what went wrong.
+   * Transfers leadership, gives in-flight calls up to `closeTimeoutMs` to finish, closes the port
+   * and releases the data directory. Later calls reject with `CLOSED`. Safe to call more than once.
+   * Never rejects; `closed` reports any error.
    */
   override async close(): Promise<void> {
     await this.#admin?.close();
-    // Its callers are served by whoever has the directory next, so that it is given up behind them.
+    // Close the local socket before releasing the directory. The next host serves its callers.
     await this.#localPort?.close(this.state === "running");
     await super.close();
     await this.#closePorts();
@@ -269,7 +269,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
   }
 }
 
-/** The settings, with the limits of etcd where none is given. */
+/** Applies etcd's limits as defaults for those that are not set. */
 function withLimits<Settings extends object>(settings: Settings): Settings {
   const given = Object.entries(settings).filter(([, value]) => value !== undefined);
   return { ...ETCD_LIMITS, ...Object.fromEntries(given) } as Settings;

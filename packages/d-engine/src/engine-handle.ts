@@ -11,10 +11,10 @@ import {
 import { keepWhileAwaited } from "./awaited-nodes.js";
 import { type WaitReadyOptions, waitReady } from "./wait-ready.js";
 
-/** What every running engine offers, whatever its state machine. */
+/** The API that all running engines share, regardless of their state machine. */
 export abstract class EngineHandle<Result> implements AsyncDisposable {
   readonly #driver: Driver<Result>;
-  /** Of calls that wait for what only the engine brings about. */
+  /** Keeps the process alive while a call is waiting on the engine. */
   protected readonly keepAlive = new ProcessRef();
 
   protected constructor(driver: Driver<Result>) {
@@ -22,38 +22,36 @@ export abstract class EngineHandle<Result> implements AsyncDisposable {
     keepWhileAwaited(driver, this.keepAlive);
   }
 
-  /** `running` until `close` is called or the disk fails. */
+  /** The engine's state: `running` until `close` is called or the disk fails. */
   get state(): NodeState {
     return this.#driver.state;
   }
 
-  /** Resolves when the engine has ended, with the error that ended it, if any. Never rejects. */
+  /** Resolves when the engine has stopped, to the error that stopped it, if any. Never rejects. */
   get closed(): Promise<Error | undefined> {
     return this.#driver.closed;
   }
 
-  /**
-   * The id of this node and of its cluster, which are fixed when the data directory is created.
-   */
+  /** The node and cluster IDs, which are fixed when the data directory is created. */
   get identity(): NodeIdentity {
     return this.#driver.identity;
   }
 
-  /** The leader, as far as this node knows. */
+  /** The current leader as known to this node, or `undefined` if it knows of none. */
   get leaderInfo(): LeaderInfo | undefined {
     return this.#driver.leader.current;
   }
 
-  /** Whether this node leads. This may have changed by the time you act on it. */
+  /** Whether this node is the leader. This may have changed by the time you act on it. */
   get isLeader(): boolean {
     return this.leaderInfo?.leaderId === this.identity.nodeId;
   }
 
   /**
-   * Resolves when there is a leader. On a node that takes the place of a lost one, that is not before it can
-   * vote: until then, no other node should be restarted.
+   * Resolves when there is a leader. On a node that replaces a lost member, it also waits until the
+   * node can vote; do not restart any other node before then.
    *
-   * @throws EngineError `CLUSTER_UNAVAILABLE` after `timeoutMs`, `CLOSED` when the engine ends
+   * @throws EngineError `CLUSTER_UNAVAILABLE` after `timeoutMs`, `CLOSED` if the engine stops
    * @example
    * const { leaderId, term } = await engine.waitReady({ timeoutMs: 5_000 });
    */
@@ -66,19 +64,20 @@ export abstract class EngineHandle<Result> implements AsyncDisposable {
   }
 
   /**
-   * Resolves when this node, the only one to vote, has elected itself: a write or two. On a disk that
-   * takes none it does not, and serves local reads; what ended an engine is told by `closed`.
+   * Waits for a sole voter to elect itself, which takes one or two disk writes. Does not throw if
+   * the disk rejects them (local reads still work) or if the engine stops (`closed` reports why).
    */
   protected async elected(electionTimeoutMs: number): Promise<void> {
     await this.waitReady({ timeoutMs: electionTimeoutMs }).catch((error: unknown) => {
-      const told = isEngineError(error, "CLUSTER_UNAVAILABLE") || isEngineError(error, "CLOSED");
-      if (!told) throw error;
+      const isExpected =
+        isEngineError(error, "CLUSTER_UNAVAILABLE") || isEngineError(error, "CLOSED");
+      if (!isExpected) throw error;
     });
   }
 
   /**
-   * Reports the leader now and after each change, or `undefined` while there is none. If you are
-   * slow, you get only the newest state. Ends with the engine.
+   * Yields the current leader, then each change; `undefined` means that there is no leader. A slow
+   * consumer sees only the latest state. Ends when the engine stops.
    *
    * @example
    * for await (const leader of engine.leaderChangeNotifier()) {
@@ -90,8 +89,8 @@ export abstract class EngineHandle<Result> implements AsyncDisposable {
   }
 
   /**
-   * Reports the members now and after each change that this node applies. If you are slow, you get
-   * only the newest state. Ends with the engine.
+   * Yields the current members, then each change that this node applies. A slow consumer sees only
+   * the latest state. Ends when the engine stops.
    *
    * @example
    * for await (const { members, learners } of engine.watchMembership()) {
@@ -102,26 +101,25 @@ export abstract class EngineHandle<Result> implements AsyncDisposable {
     return new Changes(membershipSource(this.#driver), { keepAlive: this.keepAlive });
   }
 
-  /** Returns the counters since the start, and the lengths of the queues. */
+  /** Returns the engine's counters since startup and its current queue lengths. */
   metrics(): DriverMetrics {
     return this.#driver.metrics();
   }
 
   /**
-   * Finishes accepted calls within `closeTimeoutMs`, and releases the data directory. Later calls
-   * reject with `CLOSED`. You can call it again. It never rejects; `closed` reports what went
-   * wrong.
+   * Waits up to `closeTimeoutMs` for accepted calls, then releases the data directory. Later calls
+   * reject with `CLOSED`. Safe to call more than once. Never rejects; `closed` reports any error.
    */
   close(): Promise<void> {
     return this.keepAlive.during(this.#driver.close());
   }
 
-  /** The same as `close`. */
+  /** An alias of `close`. */
   stop(): Promise<void> {
     return this.close();
   }
 
-  /** The same as `close`. */
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

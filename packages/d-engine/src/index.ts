@@ -1,5 +1,5 @@
 /**
- * The engine in your process, and what it is set up with. Begin with {@link EmbeddedEngine}.
+ * Runs d-engine inside your process. Start with {@link EmbeddedEngine}.
  * @module d-engine
  */
 

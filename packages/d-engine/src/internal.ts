@@ -1,4 +1,4 @@
-/** What tests and tools of this repository look at; no program does. */
+/** Internals for this repository's tests and tools. Not part of the public API. */
 export { readEnvironment } from "./config/environment.js";
 export { readFlags } from "./config/named-values.js";
 export { resolveConfig } from "./config/resolve-config.js";

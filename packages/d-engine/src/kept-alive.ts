@@ -3,8 +3,8 @@ import type { ProcessRef } from "@d-engine/server";
 type Call = (...args: unknown[]) => unknown;
 
 /**
- * `target` with calls, and streams, that keep the process until they are answered. What a node does by
- * itself does not: its timers and files would let a program end that awaits nothing else.
+ * Wraps `target` so that its pending calls and streams keep the process alive. The node's own
+ * timers and files do not, so a program that awaits only such a call would otherwise exit.
  */
 export function keptAlive<T extends object>(target: T, keepAlive: ProcessRef): T {
   const kept = new Map<unknown, Call>();

@@ -1,11 +1,11 @@
 import { EngineError } from "@d-engine/core";
 
 /**
- * Loads etcd's API, which few programs want. Bundlers make a file of its own of what is imported by name at
- * run time, and refuse to where a program is to be one file: so the name is put together here. The package of
- * all packages has it inside (`tools/build/one-package`).
+ * Loads the optional etcd API. The specifier is built at run time because bundlers split a literal
+ * dynamic import into its own file, which fails for single-file builds. The all-in-one package
+ * includes the module (`tools/build/one-package`).
  *
- * @throws EngineError `INVALID_REQUEST` where a bundle has left it out
+ * @throws EngineError `INVALID_REQUEST` if a bundler has omitted the package
  */
 export async function loadEtcd(): Promise<typeof import("@d-engine/etcd")> {
   const etcdPackage = ["@d-engine", "etcd"].join("/");
@@ -13,7 +13,7 @@ export async function loadEtcd(): Promise<typeof import("@d-engine/etcd")> {
     return await import(/* @vite-ignore */ etcdPackage);
   } catch (cause) {
     const message =
-      "etcd's API needs the package @d-engine/etcd, which is missing: leave d-engine out of the bundle";
+      "the etcd API requires the package @d-engine/etcd, which is missing: mark d-engine as external in your bundler";
     throw new EngineError("INVALID_REQUEST", message, { cause });
   }
 }

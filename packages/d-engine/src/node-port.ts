@@ -20,37 +20,37 @@ import {
 import { usableListenAddress } from "@d-engine/server/internal";
 import { loadEtcd } from "./load-etcd.js";
 
-/** Where a node is reached. */
+/** A node's network settings. */
 export interface PortConfig {
   /**
-   * `host:port` to serve clients and peers at; port 0 lets the system choose. The host `[::]` means all
-   * interfaces, IPv4 and IPv6, and also works where IPv6 is disabled.
-   * @defaultValue none for an embedded engine that is alone; its own address among the initial
-   *   cluster otherwise, and that port on all interfaces if the cluster is a pattern of host names
+   * The `host:port` to listen on for clients and peers; port 0 picks a free port. The host `[::]`
+   * means all interfaces, IPv4 and IPv6, and also works where IPv6 is disabled.
+   * @defaultValue none for a single embedded engine; otherwise its address in `initialCluster`, or
+   *   that port on all interfaces if `initialCluster` is a pattern of host names
    */
   readonly listen?: string | undefined;
   /**
-   * `host:port` that clients and peers are told for this node.
-   * @defaultValue its address in the initial cluster, otherwise where it listens
+   * The `host:port` that clients and peers use to reach this node.
+   * @defaultValue its address in `initialCluster`, otherwise its listen address
    */
   readonly advertise?: string | undefined;
   /**
-   * `host:port` to answer operators at, over HTTP: `/health`, `/primary`, `/replica`, `/metrics`.
-   * Nobody has to log in there; port 0 lets the system choose.
-   * @defaultValue nowhere
+   * The `host:port` of the admin HTTP port, which serves `/health`, `/primary`, `/replica` and
+   * `/metrics` without authentication. Port 0 picks a free port.
+   * @defaultValue no admin port
    */
   readonly adminListen?: string | undefined;
   /**
-   * How much the web page at `adminListen` shows, and does: `off`, there is none; `status`, members,
-   * lag and charts; `readOnly`, keys, locks and leases too; `full`, changes as well. Where the cluster
-   * asks for users, everybody sees what their user may read; where it does not, everybody sees all.
+   * What the web console at `adminListen` offers: `off` disables it; `status` shows members, lag
+   * and charts; `readOnly` adds keys, locks and leases; `full` also allows changes. With
+   * authentication enabled, users see only what they may read; without it, everyone sees
+   * everything.
    * @defaultValue "status"
    */
   readonly console?: ConsoleLevel | undefined;
   /**
-   * Whether the port also speaks the API of etcd v3, for programs that know that. Set it on all members
-   * alike. Larger values and transactions are allowed then, and more of the past is kept, unless you set
-   * these limits.
+   * Whether the port also serves the etcd v3 API. Use the same value on all members. It raises the
+   * default limits for value size, transaction size and history.
    * @defaultValue false
    */
   readonly etcd?: boolean | undefined;
@@ -60,22 +60,22 @@ interface Surroundings extends PortConfig, OwnMember {
   readonly join?: readonly string[] | string | undefined;
 }
 
-/** What a node listens at, if at all, and the address that goes into a new data directory. */
+/** A node's listen address, if any, and the address to store in a new data directory. */
 export interface ResolvedPort {
   readonly nodeId: number;
   readonly listen: string | undefined;
   readonly address: string;
-  /** Where others reach the node; `undefined` if it does not listen, or at no address that can be told. */
+  /** Where others reach the node; `undefined` if it is not listening on a dialable address. */
   readonly reachedAt: string | undefined;
-  /** What clients are told; `undefined`: where it listens. */
+  /** The address advertised to clients; `undefined` means the listen address. */
   readonly advertise: string | undefined;
 }
 
 /**
- * Derives the one from the other: a member of a cluster listens where the others expect it, and a
- * node that listens is known by that address.
+ * Derives missing addresses: a cluster member listens on its configured address, and a listening
+ * node advertises its listen address.
  *
- * @throws EngineError `INVALID_ADDRESS` or `INVALID_REQUEST` for what cannot be read
+ * @throws EngineError `INVALID_ADDRESS` or `INVALID_REQUEST` if a value cannot be parsed
  */
 export function resolvePort(config: Surroundings): ResolvedPort {
   const { advertise, initialCluster } = config;
@@ -89,25 +89,26 @@ export function resolvePort(config: Surroundings): ResolvedPort {
   const listen = config.listen ?? own;
   if (config.join !== undefined) checkReachable(listen, advertise);
   const known = { nodeId, listen, advertise };
-  const told = advertise === undefined ? own : parseHostPort(advertise).text;
-  if (told !== undefined) return { ...known, address: told, reachedAt: listen && told };
+  const advertised = advertise === undefined ? own : parseHostPort(advertise).text;
+  if (advertised !== undefined)
+    return { ...known, address: advertised, reachedAt: listen && advertised };
   if (listen === undefined) {
     return { ...known, address: ENGINE_DEFAULTS.address, reachedAt: undefined };
   }
   const { port, text } = parseHostPort(listen, { portMin: 0 });
   const address = port === 0 ? ENGINE_DEFAULTS.address : text;
-  return { ...known, address, reachedAt: canBeCalled(listen) ? text : undefined };
+  return { ...known, address, reachedAt: isDialable(listen) ? text : undefined };
 }
 
-/** Whether an address to listen at is one to call, too. */
-function canBeCalled(listen: string): boolean {
+/** Whether a listen address can be dialed, that is, has no wildcard host or port 0. */
+function isDialable(listen: string): boolean {
   return !/(^0\.0\.0\.0:|^\[::\]:|:0$)/.test(listen);
 }
 
 /**
- * A pattern comes without settings for each machine. Its host names may lead to 127.0.1.1 on the
- * machine itself, or to no address yet, so that the node listens on all interfaces. Others are told
- * its address in the pattern, which a node that was added later continues.
+ * With a pattern there are no per-machine settings, and a host name may resolve to 127.0.1.1
+ * locally or not yet at all, so listen on all interfaces. The node advertises its address in the
+ * pattern, which is extrapolated for nodes added later.
  */
 function portInPattern(config: Surroundings, nodeId: number, pattern: string): ResolvedPort {
   const own = addressInPattern(pattern, nodeId);
@@ -118,22 +119,23 @@ function portInPattern(config: Surroundings, nodeId: number, pattern: string): R
   return { nodeId, listen, address, reachedAt: text, advertise: text };
 }
 
-/** The cluster calls a node that joins, so it must listen at an address that can be told. */
+/** The cluster dials a joining node, so that node needs a dialable address. */
 function checkReachable(listen: string | undefined, advertise: string | undefined): void {
-  const known = listen !== undefined && canBeCalled(listen);
+  const known = listen !== undefined && isDialable(listen);
   if (listen !== undefined && (known || advertise !== undefined)) return;
-  const given = listen === undefined ? "it does not listen" : `${listen} is no address to call`;
+  const given = listen === undefined ? "it is not listening" : `${listen} cannot be dialed`;
   throw new EngineError(
     "INVALID_REQUEST",
-    `a node that joins a cluster must be reached by it: ${given}; set listen to a host and port, ` +
-      "and advertise where others reach it under another address",
+    `a joining node must be reachable by the cluster, but ${given}; set listen to a ` +
+      "specific host and port, and set advertise if others reach the node at a different " +
+      "address",
   );
 }
 
-/** Opens the port for operators, if one is wanted, with the console behind it. */
+/** Opens the admin port, including the console, if `adminListen` is set. */
 export async function openAdminPort(
   started: StartedKvNode,
-  { adminListen, console: level = CONSOLE_USUAL }: PortConfig,
+  { adminListen, console: level = CONSOLE_DEFAULT }: PortConfig,
   clientsNeedTls: boolean,
   logger: Logger = silentLogger,
 ): Promise<AdminServer | undefined> {
@@ -147,7 +149,7 @@ export async function openAdminPort(
       site,
       nowMs: () => performance.now(),
       onBug: (error, path) =>
-        logger.error(`answering ${path} failed because of a bug in d-engine`, { error }),
+        logger.error(`request for ${path} failed because of a bug in d-engine`, { error }),
     });
   } catch (error) {
     site?.close();
@@ -155,10 +157,10 @@ export async function openAdminPort(
   }
 }
 
-/** What `/metrics` tells as well, to whoever asks. */
-export const CONSOLE_USUAL: ConsoleLevel = "status";
+/** The default console level, which reveals no more than the unauthenticated `/metrics`. */
+export const CONSOLE_DEFAULT: ConsoleLevel = "status";
 
-/** Opens the port of a started node: clients and peers come in through it. */
+/** Opens a started node's port for clients and peers. */
 export async function openPort(
   { node, attempts, peers, security, instances, founding, ports }: StartedKvNode,
   listen: string,
@@ -167,7 +169,7 @@ export async function openPort(
   snapshotBytesPerSecond: number,
 ): Promise<GrpcServer> {
   const isSecure = security.clientTls !== undefined;
-  // Not loaded by programs that have no use for it.
+  // Load the etcd API only if it is enabled.
   const other = etcd ? await etcdOver({ node, isSecure }) : undefined;
   return await startGrpcServer({
     node,
@@ -183,7 +185,7 @@ export async function openPort(
     listen,
     ...(advertise === undefined ? {} : { advertise }),
     onBug: (error, method) =>
-      logger?.error(`answering ${method} failed because of a bug in d-engine`, { error }),
+      logger?.error(`call to ${method} failed because of a bug in d-engine`, { error }),
   });
 }
 
@@ -194,12 +196,12 @@ async function etcdOver(
   return (member) => etcdApi({ ...node, ...member });
 }
 
-/** Limits that programs written for etcd count on. What is set stands. */
+/** Default limits that etcd clients rely on. Explicit settings take precedence. */
 export const ETCD_LIMITS = Object.freeze({
   valueBytesMax: 1.5 * 1024 * 1024,
-  // Its own limit is another, which its services look at.
+  // The etcd services enforce etcd's own operation limit separately.
   txnOperationsMax: 10_000,
-  // Kubernetes reads up to ten minutes of the past.
+  // Kubernetes reads up to ten minutes of history.
   historyEventsMax: 1_000_000,
   historyBytesMax: 512 * 1024 * 1024,
 });

@@ -4,7 +4,9 @@ import { ENGINE_DEFAULTS } from "@d-engine/server";
 import { EmbeddedEngine, type EngineConfig } from "./embedded-engine.js";
 import { startConfigOf } from "./start-config.js";
 
-/** The settings of an `EmbeddedEngine` with a number as `nodeId`. A standalone engine always listens. */
+/**
+ * The settings of an `EmbeddedEngine`, with a numeric `nodeId`. A standalone engine always listens.
+ */
 export interface StandaloneConfig extends Omit<EngineConfig, "nodeId"> {
   readonly nodeId?: number | undefined;
 }
@@ -17,11 +19,11 @@ export interface StandaloneConfig extends Omit<EngineConfig, "nodeId"> {
  * console.log(`listening on ${server.address}`);
  */
 export class StandaloneEngine implements AsyncDisposable {
-  /** The engine itself, for use in this process. */
+  /** The underlying engine, for use in this process. */
   readonly engine: EmbeddedEngine;
   /** The absolute path of the data directory. */
   readonly dataDir: string;
-  /** The `host:port` on which the engine listens. */
+  /** The `host:port` that the engine listens on. */
   readonly address: string;
 
   private constructor(engine: EmbeddedEngine, address: string, dataDir: string) {
@@ -30,7 +32,10 @@ export class StandaloneEngine implements AsyncDisposable {
     this.dataDir = dataDir;
   }
 
-  /** Starts and listens. Rejects like `EmbeddedEngine.start`, and leaves nothing open then. */
+  /**
+   * Starts the engine and listens. On failure, rejects like `EmbeddedEngine.start` and leaves
+   * nothing open.
+   */
   static async start(given: EngineConfig): Promise<StandaloneEngine> {
     const config: EngineConfig = startConfigOf(given);
     const alone = config.listen === undefined && config.initialCluster === undefined;
@@ -40,8 +45,8 @@ export class StandaloneEngine implements AsyncDisposable {
   }
 
   /**
-   * Starts, serves until `signal` aborts, and closes. Rejects if the start fails or the node ends
-   * with an error.
+   * Starts the engine, serves until `signal` aborts, then closes. Rejects if startup fails or the
+   * node stops with an error.
    */
   static async run(config: EngineConfig & { readonly signal: AbortSignal }): Promise<void> {
     const { signal } = config;
@@ -54,27 +59,30 @@ export class StandaloneEngine implements AsyncDisposable {
     if (error !== undefined) throw error;
   }
 
-  /** Resolves when node and port have ended, with the error that ended it. Never rejects. */
+  /**
+   * Resolves when the node and its port have closed, to the error that stopped it, if any. Never
+   * rejects.
+   */
   get closed(): Promise<Error | undefined> {
     return this.engine.closed;
   }
 
-  /** As `EmbeddedEngine.watchMembership`. */
+  /** Yields the current members, then each change. See `EmbeddedEngine.watchMembership`. */
   watchMembership(): AsyncIterableIterator<MembershipSnapshot> {
     return this.engine.watchMembership();
   }
 
-  /** Hands leadership on, lets calls under way finish, and closes. Idempotent; never rejects. */
+  /** Transfers leadership, lets in-flight calls finish, and closes. Idempotent; never rejects. */
   close(): Promise<void> {
     return this.engine.close();
   }
 
-  /** The same as `close`. */
+  /** An alias of `close`. */
   stop(): Promise<void> {
     return this.close();
   }
 
-  /** The same as `close`. */
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

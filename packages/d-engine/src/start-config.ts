@@ -2,10 +2,10 @@ import { EngineError } from "@d-engine/client";
 import { nearest, shownArgument } from "@d-engine/client/internal";
 
 /**
- * What an engine is started with: a directory with or without settings behind it, or both in one
- * object. The settings are looked at later.
+ * Normalizes the arguments of `start` (a path and optional settings, or one object). The settings
+ * are validated later.
  *
- * @throws EngineError `INVALID_REQUEST` when there is no directory
+ * @throws EngineError `INVALID_REQUEST` if no data directory is given
  */
 export function startConfigOf<Config extends { readonly dataDir: string }>(
   config: string | Config,

@@ -1,2 +1,2 @@
-/** All of `@d-engine/testing`, under the name of the package that most programs install. */
+/** Re-exports `@d-engine/testing` from the main package. */
 export * from "@d-engine/testing";

@@ -5,13 +5,13 @@ import { waitReady } from "./wait-ready.js";
 const noFailure = () => undefined;
 
 describe("waitReady", () => {
-  it("resolves at once when there is a leader", async () => {
+  it("resolves immediately if there is a leader", async () => {
     const leaders = new ScriptedLeaders();
     leaders.set(2);
     expect(await waitReady(leaders, noFailure, {})).toEqual({ leaderId: 2, term: 1 });
   });
 
-  it("resolves with the first leader that comes, and lets go of everything", async () => {
+  it("resolves with the first leader and unsubscribes", async () => {
     const leaders = new ScriptedLeaders();
     const abort = new AbortController();
     const waiting = waitReady(leaders, noFailure, { signal: abort.signal });
@@ -32,30 +32,32 @@ describe("waitReady", () => {
     expect(timers()).toHaveLength(before);
   });
 
-  it.each([2 ** 31, Number.POSITIVE_INFINITY])("waits for %d ms, if told to", async (timeoutMs) => {
+  it.each([2 ** 31, Number.POSITIVE_INFINITY])("supports a timeout of %d ms", async (timeoutMs) => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     const leaders = new ScriptedLeaders();
     const waiting = waitReady(leaders, noFailure, { timeoutMs });
     waiting.catch(() => undefined);
-    // A timer that is asked for too much ends after a millisecond, these like those of the platform.
+    // Like real timers, fake timers fire after 1 ms if the delay overflows.
     await vi.advanceTimersByTimeAsync(2 ** 31 - 1);
     leaders.set(1);
     expect(await waiting).toMatchObject({ leaderId: 1 });
   });
 
-  it("gives up after timeoutMs", async () => {
+  it("rejects after timeoutMs", async () => {
     const waiting = waitReady(new ScriptedLeaders(), noFailure, { timeoutMs: 1 });
     await expect(waiting).rejects.toMatchObject({ code: "CLUSTER_UNAVAILABLE" });
   });
 
-  it("says that the node has yet to get its vote, where that is all", async () => {
+  it("explains a timeout while the node is waiting to become a voter", async () => {
     const hindrances = { awaitsVote: () => true };
     const waiting = waitReady(new ScriptedLeaders(), noFailure, { timeoutMs: 1 }, hindrances);
-    await expect(waiting).rejects.toThrow("could not vote within 1 ms: it is catching up");
+    await expect(waiting).rejects.toThrow(
+      "did not become a voter within 1 ms: it is still catching up",
+    );
   });
 
-  it("rejects with the reason of an abort, before and while it waits", async () => {
+  it("rejects with the abort reason, whether aborted before or during the wait", async () => {
     const abort = new AbortController();
     const signal = abort.signal;
     const waiting = waitReady(new ScriptedLeaders(), noFailure, { signal });
@@ -64,7 +66,7 @@ describe("waitReady", () => {
     await expect(waitReady(new ScriptedLeaders(), noFailure, { signal })).rejects.toBe("enough");
   });
 
-  it("rejects with CLOSED, and the cause, when the engine ends", async () => {
+  it("rejects with CLOSED and the cause when the engine stops", async () => {
     const leaders = new ScriptedLeaders();
     const failure = new Error("EIO");
     const waiting = waitReady(leaders, () => failure, {});

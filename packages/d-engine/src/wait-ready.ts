@@ -7,10 +7,10 @@ import {
 } from "@d-engine/client/internal";
 import { checkTimeout, EngineError } from "@d-engine/core";
 
-/** Bounds of `waitReady`. */
+/** Options for `waitReady`. */
 export interface WaitReadyOptions {
   /**
-   * Milliseconds to wait at most, any number above 0; `Infinity`: as long as it takes.
+   * The maximum time to wait, in milliseconds. Must be positive; `Infinity` disables the timeout.
    * @defaultValue 30000
    */
   readonly timeoutMs?: number;
@@ -20,20 +20,20 @@ export interface WaitReadyOptions {
 
 const checkWaitReady = declareOptions<WaitReadyOptions>("waitReady", CALL_CHECKS);
 
-/** What an error says that ends the wait. */
-export interface Hindrances {
-  /** What keeps the node from taking part in its cluster, if anything does. */
+/** Explains in a timeout error why the node is not ready. */
+export interface NotReadyReasons {
+  /** Describes what prevents the node from participating in its cluster, if anything. */
   readonly waitsFor?: (() => string | undefined) | undefined;
-  /** Whether there is a leader, and the node is about to get a vote that the cluster needs. */
+  /** Whether a leader exists but this node has yet to become a voter that the cluster needs. */
   readonly awaitsVote: () => boolean;
 }
 
-/** Resolves as soon as `source` knows a leader; rejects when time, signal or engine end first. */
+/** Resolves once `source` knows a leader. Rejects on timeout, abort or engine shutdown. */
 export async function waitReady(
   source: ChangeSource<LeaderInfo | undefined>,
   failure: () => Error | undefined,
   options: WaitReadyOptions | undefined,
-  hindrances?: Hindrances,
+  reasons?: NotReadyReasons,
 ): Promise<LeaderInfo> {
   checkWaitReady(options);
   const signal = options?.signal;
@@ -46,8 +46,8 @@ export async function waitReady(
       else if (source.ended) reject(engineEnded(failure()));
     };
     const unsubscribe = source.subscribe(check);
-    // It keeps the process alive while it waits, which nothing else may do.
-    const timer = systemClock.setTimer(timeoutMs, () => reject(notReady(timeoutMs, hindrances)));
+    // This timer may be the only thing that keeps the process alive.
+    const timer = systemClock.setTimer(timeoutMs, () => reject(notReady(timeoutMs, reasons)));
     const onAbort = (): void => reject(signal?.reason);
     signal?.addEventListener("abort", onAbort);
     cleanUp = () => {
@@ -66,17 +66,18 @@ export async function waitReady(
 
 const waitReadyTimeoutMs = 30_000;
 
-function notReady(timeoutMs: number, hindrances: Hindrances | undefined): EngineError {
-  const waitsFor = hindrances?.waitsFor?.() ?? "are enough members running?";
-  const message = hindrances?.awaitsVote()
-    ? `this node takes the place of a lost one, and could not vote within ${timeoutMs} ms: it is catching up`
+function notReady(timeoutMs: number, reasons: NotReadyReasons | undefined): EngineError {
+  const waitsFor = reasons?.waitsFor?.() ?? "are enough members running?";
+  const message = reasons?.awaitsVote()
+    ? `this node is replacing a lost member and did not become a voter within ${timeoutMs} ms: it is still catching up`
     : `no leader was elected within ${timeoutMs} ms; ${waitsFor}`;
   return new EngineError("CLUSTER_UNAVAILABLE", message);
 }
 
 function engineEnded(failure: Error | undefined): EngineError {
-  if (failure === undefined) return new EngineError("CLOSED", "the engine closed while waiting");
-  return new EngineError("CLOSED", `the engine stopped while waiting: ${failure.message}`, {
+  if (failure === undefined)
+    return new EngineError("CLOSED", "the engine was closed before it was ready");
+  return new EngineError("CLOSED", `the engine stopped before it was ready: ${failure.message}`, {
     cause: failure,
   });
 }

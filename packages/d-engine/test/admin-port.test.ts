@@ -13,8 +13,8 @@ afterEach(() => rmSync(dataDir, { recursive: true, force: true }));
 
 const settings = { segmentBytes: 4 * 1024 * 1024, adminListen: "127.0.0.1:0" };
 
-describe("the port for operators", () => {
-  it("tells liveness, readiness and role, and ends with the engine", async () => {
+describe("the admin port", () => {
+  it("reports liveness, readiness and role, and closes with the engine", async () => {
     const engine = await EmbeddedEngine.start({ dataDir, ...settings });
     await engine.waitReady();
     const base = `http://${engine.adminAddress}`;
@@ -42,7 +42,7 @@ describe("the port for operators", () => {
   });
 
   it.each(["//:bad", "//[", "http://[::x", "*", "/%", `/${"x".repeat(7_000)}`, "/metrics?x"])(
-    "answers whatever is asked, and the node lives: %s (scenario 78)",
+    "responds to an unusual request target without crashing: %s",
     async (target) => {
       await using engine = await EmbeddedEngine.start({ dataDir, ...settings });
       await engine.waitReady();
@@ -63,7 +63,7 @@ describe("the port for operators", () => {
     },
   );
 
-  it("shows what the node did in the text of Prometheus", async () => {
+  it("exposes metrics in the Prometheus text format", async () => {
     await using engine = await EmbeddedEngine.start({ dataDir, ...settings });
     await engine.waitReady();
     await using client = engine.client();
@@ -106,7 +106,7 @@ describe("the port for operators", () => {
     expect(grown('d_engine_commit_duration_seconds_bucket{le="+Inf"}')).toBe(1);
   });
 
-  it("says what is wrong with its address, and leaves nothing open", async () => {
+  it("reports a port in use and leaves nothing open", async () => {
     await using first = await EmbeddedEngine.start({ dataDir, ...settings });
     const other = mkdtempSync(join(tmpdir(), "admin-port-"));
     const start = EmbeddedEngine.start({
@@ -116,7 +116,7 @@ describe("the port for operators", () => {
     });
     await expect(start).rejects.toMatchObject({
       code: "INVALID_ADDRESS",
-      message: `cannot listen on ${first.adminAddress} for operators: the port is in use`,
+      message: `cannot listen on admin address ${first.adminAddress}: the port is in use`,
     });
     await using second = await EmbeddedEngine.start({ dataDir: other, ...settings });
     expect(second.state).toBe("running");

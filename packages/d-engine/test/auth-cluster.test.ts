@@ -26,7 +26,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Runs a command line; the standard input is what is asked for. */
+/** Runs a CLI command against the cluster with the given standard input. */
 async function run(stdin: string, ...args: readonly string[]) {
   const { io, result } = capture(stdin);
   const code = await runCli([...args, "--endpoints", cluster.addresses.join(",")], io);
@@ -39,11 +39,14 @@ async function runs(...args: readonly string[]): Promise<string> {
   return out;
 }
 
-describe("a cluster that asks for users", () => {
-  it("is set up by commands, and asks from the change on", async () => {
+describe("a cluster with authentication", () => {
+  it("requires a user once the CLI has enabled authentication", async () => {
     expect(await runs("auth", "status")).toContain("authentication is off");
     const early = await run("", "auth", "enable");
-    expect(early).toMatchObject({ code: 1, err: expect.stringContaining("role root") });
+    expect(early).toMatchObject({
+      code: 1,
+      err: expect.stringContaining("no user with the root role"),
+    });
     expect(await run("correct horse\n", "user", "add", "root")).toMatchObject({ code: 0 });
     await runs("user", "grant-role", "root", "root");
     expect(await runs("status")).not.toContain("cluster_secret");
@@ -69,7 +72,7 @@ describe("a cluster that asks for users", () => {
     expect(guessed).toMatchObject({ code: 1, err: expect.not.stringContaining("guess") });
   });
 
-  it("gives roles rights over keys, and tokens to programs", async () => {
+  it("enforces role permissions for a user with a token", async () => {
     await runs("role", "add", "team", ...asRoot);
     await runs("role", "grant-permission", "team", "readwrite", "team/", "--prefix", ...asRoot);
     await runs("role", "grant-permission", "team", "read", "k", ...asRoot);
@@ -99,7 +102,7 @@ describe("a cluster that asks for users", () => {
     expect(readFileSync(join(folder, "backup")).includes("correct horse")).toBe(false);
   });
 
-  it("lets the programs of its nodes do everything, from whichever node", async () => {
+  it("gives embedded clients full access on every node", async () => {
     for (const engine of cluster.engines) {
       const client = engine.client();
       await client.put("own", "1");
@@ -116,7 +119,7 @@ describe("a cluster that asks for users", () => {
     expect(roles.map(({ name }) => name)).toEqual(["own-1", "own-2", "own-3", "team"]);
   });
 
-  it("ends a watch with the right to it, on every node, and refuses a put in flight", async () => {
+  it("ends watches on every node and rejects in-flight puts when a permission is revoked", async () => {
     const token = readFileSync(join(folder, "token"), "utf8").trim();
     const clients = await Promise.all(
       cluster.addresses.map((address) => connect([address], { token })),
@@ -148,12 +151,12 @@ describe("a cluster that asks for users", () => {
     await writing;
     for (const end of ends) expect(await end).toMatchObject({ code: "PERMISSION_DENIED" });
     expect(isEngineError(refused, "PERMISSION_DENIED"), String(refused)).toBe(true);
-    // What was refused had no effect, and what was acknowledged is there.
+    // The rejected put had no effect, and the acknowledged puts are stored.
     expect(await runs("get", "team/n", ...asRoot)).toBe(`${acknowledged - 1}\n`);
     await Promise.all(clients.map((client) => client.close()));
   });
 
-  it("sends its keys to no node that root has not added, and its users to one that joins", async () => {
+  it("admits a node only after root adds it, then replicates the users to it", async () => {
     const address = `127.0.0.1:${await freePort()}`;
     const config = {
       dataDir: join(folder, "4"),
@@ -167,14 +170,14 @@ describe("a cluster that asks for users", () => {
     await using engine = await EmbeddedEngine.start({ ...config, joinAs: "readOnly" });
     await engine.waitReady({ timeoutMs: 10_000 });
     await engine.client().get("k");
-    await using nobody = await connect([address]);
-    const eventual = nobody.get("k", { consistency: "eventual" });
+    await using anonymous = await connect([address]);
+    const eventual = anonymous.get("k", { consistency: "eventual" });
     await expect(eventual).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
     await runs("member", "remove", "4", ...asRoot);
     await engine.closed;
   });
 
-  it("tells whoever asks how each of its nodes stands", async () => {
+  it("reports each node's status without credentials", async () => {
     const { leaderId } = await cluster.engines[0]!.waitReady();
     for (const [at, address] of cluster.addresses.entries()) {
       await using admin = connectAdmin([address]);
@@ -184,7 +187,7 @@ describe("a cluster that asks for users", () => {
       expect(report).toMatchObject({ nodeId: at + 1, role, leaderReady: own, leaderId });
       expect(report.appliedIndex).toBeGreaterThan(0);
       const others = [1, 2, 3].filter((id) => id !== leaderId);
-      // One that was removed just now hears of it for an election timeout.
+      // A removed peer stays listed for an election timeout, while it is being notified.
       const peers = async () => (await admin.status()).peers.map(({ id }) => id);
       await expect.poll(peers).toEqual(own ? others : []);
       for (const peer of report.peers) expect(peer.matchIndex).toBeGreaterThan(0);
@@ -192,7 +195,7 @@ describe("a cluster that asks for users", () => {
     }
   });
 
-  it("asks after a backup of it was restored, too, and knows its users", async () => {
+  it("keeps authentication and users after a restore from backup", async () => {
     const address = `127.0.0.1:${await freePort()}`;
     const dataDir = join(folder, "restored");
     const to = ["--data-dir", dataDir, "--initial-cluster", `1=${address}`];
@@ -215,16 +218,16 @@ describe("a cluster that asks for users", () => {
     await engine.client().put("k", "own");
   });
 
-  it("stops asking when it is told to", async () => {
+  it("allows anonymous requests after auth disable", async () => {
     await runs("auth", "disable", ...asRoot);
     await runs("put", "k", "w");
     expect(await runs("auth", "status", "--json")).toContain('"enabled":false');
   });
 });
 
-it("shares its users with clients of etcd, whatever they are called", async () => {
+it("shares users with etcd clients, even those with unusual names", async () => {
   const dataDir = join(folder, "etcd");
-  // Not a name that d-engine's own clients can give.
+  // d-engine's own clients cannot create a user with this name.
   const user = "system:node/ä b";
   const listen = `127.0.0.1:${await freePort()}`;
   await using engine = await EmbeddedEngine.start({ dataDir, listen, etcd: true });

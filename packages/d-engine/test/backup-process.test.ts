@@ -6,7 +6,7 @@ import { NodeProcesses } from "./node-processes.js";
 
 const restoredAbove = 1e9;
 
-describe("a backup of a cluster of three", () => {
+describe("a backup of a three-node cluster", () => {
   let source: NodeProcesses;
   let file: string;
   let revision: number;
@@ -17,7 +17,7 @@ describe("a backup of a cluster of three", () => {
     for (let at = 0; at < 50; at += 1) await client.put(`k/${at}`, `v${at}`);
     ({ revision } = await client.scanPrefix(""));
     file = join(source.folder, "backup");
-    // Whichever node is asked: the one that saves need not lead.
+    // The node that serves the backup does not have to be the leader.
     const at = source.addresses().slice(2).join(",");
     const saved = await source.run("snapshot", "save", file, "--endpoints", at);
     expect(saved).toMatchObject({ status: 0, stderr: "" });
@@ -25,7 +25,7 @@ describe("a backup of a cluster of three", () => {
   afterAll(() => source[Symbol.asyncDispose]());
 
   it.each([1, 5])(
-    "is restored into a new cluster of %i (R19)",
+    "restores into a new cluster of size %i",
     async (size) => {
       await using target = await NodeProcesses.of(size);
       const ids = Array.from({ length: size }, (_, at) => at + 1);
@@ -52,7 +52,7 @@ describe("a backup of a cluster of three", () => {
     60_000,
   );
 
-  it("is refused by name when it is damaged, and nothing is made of it", async () => {
+  it("rejects a damaged file, names it in the error and creates no directory", async () => {
     const bytes = readFileSync(file);
     bytes[bytes.length >> 1]! ^= 1;
     const damaged = join(source.folder, "damaged");

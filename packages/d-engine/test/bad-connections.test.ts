@@ -49,7 +49,7 @@ async function start(config: Partial<EngineConfig> = {}, ca?: Buffer) {
 
 describe("compression", () => {
   it.each(["snappy", "constructor", "valueOf", "__proto__"])(
-    "refuses the encoding %s, and lists those that it accepts",
+    "rejects the encoding %s and lists the accepted encodings",
     async (encoding) => {
       const node = await start();
       const headers = grpc(CHECK, { "grpc-encoding": encoding });
@@ -69,7 +69,7 @@ describe("compression", () => {
     }
     const held = new RegExp(`requests_unfinished_bytes\\S* ${10 * (bomb.length - 5)}\n`);
     await expect.poll(node.metrics).toMatch(held);
-    // A compressed call behind them is decompressed after any of theirs.
+    // This call is queued for decompression after any that the calls above started.
     const empty = grpcFrame(gzipSync(Buffer.alloc(0)), 1);
     await node.request(grpc(CHECK, { "grpc-encoding": "gzip" }), empty);
     expect(await node.metrics()).toMatch(held);
@@ -110,7 +110,7 @@ describe("resets", () => {
     await socket.closed;
     expect(node.lines.filter((line) => line.startsWith("closed"))).toEqual([
       expect.stringMatching(
-        /^closed the connection from 127.0.0.1:\d+: too many streams were reset/,
+        /^closed the connection from 127.0.0.1:\d+: too many rapid stream resets/,
       ),
     ]);
     expect(await node.metrics()).toMatch(/connection_floods_total\S* 1\n/);
@@ -132,7 +132,7 @@ describe("plain HTTP over HTTP/2", () => {
     );
   });
 
-  it("streams a watch, and ends it when the caller goes", async () => {
+  it("streams a watch and ends it when the client cancels", async () => {
     const node = await start({ etcd: true });
     const stream = node.session().request({ ":method": "POST", ":path": "/v3/watch" });
     let text = "";
@@ -152,14 +152,17 @@ describe("plain HTTP over HTTP/2", () => {
     { etcd: true, method: "POST", path: CHECK, type: "application/json", status: 415 },
     { etcd: false, method: "POST", path: CHECK, type: "application/grpc-web", status: 415 },
     { etcd: false, method: "GET", path: CHECK, type: "application/grpc", status: 405 },
-  ])("answers $method $path ($type) with $status", async ({ etcd, method, path, type, status }) => {
-    const node = await start({ etcd });
-    const headers = { ":method": method, ":path": path, "content-type": type };
-    expect((await node.request(headers)).status).toBe(status);
-  });
+  ])(
+    "responds to $method $path ($type) with $status",
+    async ({ etcd, method, path, type, status }) => {
+      const node = await start({ etcd });
+      const headers = { ":method": method, ":path": path, "content-type": type };
+      expect((await node.request(headers)).status).toBe(status);
+    },
+  );
 });
 
-it("recognizes an HTTP/1.1 request that arrives byte by byte, whatever its headers are called", async () => {
+it("recognizes an HTTP/1.1 request that arrives byte by byte with unusual header names", async () => {
   const node = await start({ etcd: true });
   const socket = await node.raw();
   socket.socket.setNoDelay(true);
@@ -187,7 +190,7 @@ describe.runIf(hasOpenssl)("a failed TLS handshake", () => {
       tlsCa: authority.caFile,
       tlsClientAuth: "require",
     });
-    // The TCP check of a load balancer is not worth a line.
+    // A load balancer's TCP health check must not be logged.
     (await node.raw()).socket.end();
     for (let attempt = 0; attempt < 3; attempt++) {
       const { socket, closed } = await node.raw();

@@ -1,14 +1,14 @@
 import { Writable } from "node:stream";
 import type { CliIo } from "../src/cli/cli-io.js";
 
-/** What a command has written. */
+/** The captured output of a command. */
 export interface Captured {
   readonly out: string;
   readonly bytes: Buffer;
   readonly err: string;
 }
 
-/** The streams of a command that runs within a test. */
+/** Creates in-memory streams for running a command in a test. */
 export function capture(
   stdin: Buffer | string = "",
   environment: CliIo["environment"] = {},
@@ -31,7 +31,7 @@ export function capture(
         err += `${line}\n`;
       },
       log,
-      leaveWithin: () => undefined,
+      exitWithin: () => undefined,
       flushed: async () => undefined,
       ended: new AbortController().signal,
       terminal: undefined,

@@ -4,7 +4,7 @@ import { ScriptedLeaders } from "../src/testing/leader-source.js";
 import { readyEngine } from "./engine-in.js";
 
 describe("Changes", () => {
-  it("begins with the leader of now, and gives a slow reader the newest alone", async () => {
+  it("yields the current leader first, and only the latest to a slow reader", async () => {
     const leaders = new ScriptedLeaders();
     const changes = new Changes(leaders);
     expect(await changes.next()).toEqual({ done: false, value: undefined });
@@ -17,7 +17,7 @@ describe("Changes", () => {
     expect((await next).value).toMatchObject({ leaderId: 4 });
   });
 
-  it.each(["break", "throw"])("is released by a %s in the loop", async (how) => {
+  it.each(["break", "throw"])("unsubscribes after a %s in the loop", async (how) => {
     const leaders = new ScriptedLeaders();
     const loop = async () => {
       for await (const _ of new Changes(leaders)) {
@@ -30,7 +30,7 @@ describe("Changes", () => {
     expect(leaders.listeners.size).toBe(0);
   });
 
-  it("wakes a waiting reader when it is returned", async () => {
+  it("wakes a waiting reader when return is called", async () => {
     const leaders = new ScriptedLeaders();
     const changes = new Changes(leaders);
     await changes.next();
@@ -51,7 +51,7 @@ describe("Changes", () => {
     expect(seen).toEqual([1]);
   });
 
-  it("has one consumer", async () => {
+  it("rejects a second consumer", async () => {
     const leaders = new ScriptedLeaders();
     const changes = new Changes(leaders);
     changes[Symbol.asyncIterator]();

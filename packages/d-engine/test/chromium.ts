@@ -4,24 +4,24 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { chromium, type Page } from "playwright-core";
 
-/** The Chromium of this machine; nothing is downloaded. */
+/** The locally installed Chromium; nothing is downloaded. */
 const executablePath = ["chromium", "chromium-browser", "google-chrome"]
   .map((name) => spawnSync("which", [name], { encoding: "utf8" }).stdout.trim())
   .find((path) => path !== "");
 
 export const hasChromium = executablePath !== undefined;
 
-/** Where pictures of pages go. */
+/** The directory for screenshots. */
 const pictures =
   process.env.D_ENGINE_SCREENSHOTS ??
   join(import.meta.dirname, "..", "..", "..", ".tmp", "screenshots");
 
-/** A page in a browser without a window, with a profile of its own. */
+/** A page in a headless browser with a fresh profile. */
 export interface Browser extends AsyncDisposable {
   readonly page: Page;
-  /** What the page complained of: errors, and what its policy forbade. */
+  /** Page errors and Content Security Policy violations. */
   readonly complaints: readonly string[];
-  /** Keeps what is seen as a file. */
+  /** Saves a screenshot. */
   picture(name: string): Promise<void>;
 }
 
@@ -41,17 +41,17 @@ export async function openBrowser(): Promise<Browser> {
     ],
   });
   const page = context.pages()[0] ?? (await context.newPage());
-  const complaints: string[] = [];
-  page.on("pageerror", ({ message }) => complaints.push(message));
+  const errors: string[] = [];
+  page.on("pageerror", ({ message }) => errors.push(message));
   page.on("console", (message) => {
-    // That a call was refused is part of what is tried; the page has told it by itself.
+    // Tests provoke rejected requests on purpose, and the page reports those itself.
     const isRefusal = message.text().startsWith("Failed to load resource");
-    if (message.type() === "error" && !isRefusal) complaints.push(message.text());
+    if (message.type() === "error" && !isRefusal) errors.push(message.text());
   });
   mkdirSync(pictures, { recursive: true });
   return {
     page,
-    complaints,
+    complaints: errors,
     picture: async (name) => {
       await page.screenshot({ path: join(pictures, `${name}.png`), fullPage: true });
     },

@@ -10,12 +10,12 @@ import { ReplacedHost } from "./replaced-host.js";
 import { type ThreeEngines, threeEngines } from "./three-engines.js";
 
 /**
- * What every client does alike, whatever it reaches the cluster through. One cluster serves all
- * tests; each has keys of its own.
+ * The contract that every client must satisfy, regardless of transport. All tests share one cluster
+ * and use separate keys.
  */
 
 const roots: string[] = [];
-const places: HostElection[] = [];
+const elections: HostElection[] = [];
 let replaced: ReplacedHost | undefined;
 let cluster: ThreeEngines;
 
@@ -26,7 +26,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  for (const place of places) await place.close();
+  for (const election of elections) await election.close();
   await replaced?.[Symbol.asyncDispose]();
   await cluster[Symbol.asyncDispose]();
   for (const root of roots) rmSync(root, { recursive: true });
@@ -38,17 +38,17 @@ const kinds: { readonly name: string; readonly make: () => Promise<EngineClient>
   { name: "embedded in a follower", make: async () => (await cluster.follower()).client() },
   {
     name: "a guest of a follower",
-    // In its directory, as another process of that machine is.
+    // Opens the follower's directory, as another local process would.
     make: async () => {
       const follower = await cluster.follower();
       const directory = roots[follower.identity.nodeId - 1]!;
-      const place = await HostElection.open({ dataDir: directory, mayHost: false });
-      places.push(place);
-      return place.client();
+      const election = await HostElection.open({ dataDir: directory, mayHost: false });
+      elections.push(election);
+      return election.client();
     },
   },
   {
-    name: "a guest whose host is replaced all the time",
+    name: "a guest whose host is constantly replaced",
     make: () => {
       if (replaced === undefined) {
         const root = mkdtempSync(join(tmpdir(), "d-engine-"));
@@ -59,8 +59,8 @@ const kinds: { readonly name: string; readonly make: () => Promise<EngineClient>
     },
   },
   {
-    name: "in another thread than a follower",
-    // The threads are one here; what they tell each other is the same.
+    name: "connected to a follower through a thread link",
+    // Both ends run in one thread here, but exchange the same messages.
     make: async () => {
       const { port1, port2 } = new MessageChannel();
       const options = { localReads: true, progressMs: 20 };
@@ -71,10 +71,10 @@ const kinds: { readonly name: string; readonly make: () => Promise<EngineClient>
 ];
 
 const dayMs = 86_400_000;
-/** More than a timer counts, more than a message has room for, and no bound at all. */
+/** Timeouts that overflow a timer or the wire format, and no timeout at all. */
 const longTimesMs = [2 ** 31, 60 * dayMs, Number.MAX_SAFE_INTEGER, Number.POSITIVE_INFINITY];
 
-it.each(longTimesMs)("a client without sessions lets a call take %d ms", async (timeoutMs) => {
+it.each(longTimesMs)("a client without sessions accepts a timeout of %d ms", async (timeoutMs) => {
   const bounds = { timeoutMs, connectTimeoutMs: timeoutMs, silenceTimeoutMs: timeoutMs };
   await using client = await connect(cluster.addresses, {
     ...bounds,
@@ -94,13 +94,13 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
   });
   afterAll(() => client.close());
 
-  /** A prefix that no other test has. */
+  /** Returns a key prefix that no other test uses. */
   const fresh = (): string => {
     number += 1;
     return `${name}/${number}/`;
   };
 
-  it("reads ranges in parts and in order, with all that is known of a key", async () => {
+  it("reads ranges with limit and order, including key metadata", async () => {
     const at = fresh();
     for (const key of ["a", "b", "c"]) await client.put(at + key, key);
     const { revision } = await client.put(`${at}b`, "B");
@@ -125,7 +125,7 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
     });
   });
 
-  it("pages through one revision, whatever is written meanwhile", async () => {
+  it("pages through a single revision despite concurrent writes", async () => {
     const at = fresh();
     for (const key of ["a", "b", "c", "d", "e"]) await client.put(at + key, "1");
     const seen: string[] = [];
@@ -137,7 +137,7 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
     expect(seen).toEqual(["a1", "b1", "c1", "d1", "e1"]);
   });
 
-  it("reads the past, and says of the future that it is yet to come", async () => {
+  it("reads past revisions and rejects future ones", async () => {
     const key = fresh();
     const { revision } = await client.put(key, "old");
     await client.put(key, "new");
@@ -150,7 +150,7 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
     });
   });
 
-  it("carries out transactions, and ones within them, whose conditions were tested before", async () => {
+  it("runs nested transactions, evaluating all conditions up front", async () => {
     const at = fresh();
     await client.put(`${at}a`, "1");
     const done = await client
@@ -198,7 +198,7 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
     expect((await client.scanPrefix(at)).entries.map(({ key }) => text(key))).toEqual([`${at}c`]);
   });
 
-  it("compacts: what is older is told to be gone, by reads and by watches", async () => {
+  it("rejects reads and watches of compacted revisions", async () => {
     const key = fresh();
     const { revision } = await client.put(key, "1");
     await client.put(key, "2");
@@ -210,7 +210,7 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
     expect(await watch.next()).toEqual({ done: true, value: undefined });
   });
 
-  it("grants, lists and revokes leases, and their keys go with them", async () => {
+  it("grants, lists and revokes leases, deleting their keys", async () => {
     const at = fresh();
     const lease = await client.grantLease(60_000);
     const { revision } = await client.put(`${at}a`, "v", { lease });
@@ -237,13 +237,13 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
       how: "a transaction",
       put: (key) => client.txn().then({ kind: "put", key, value: "v", ttlMs: 300 }).commit(),
     },
-  ])("ends a key of $how after its time to live, and not before", async ({ put }) => {
+  ])("expires a key written by $how after its TTL, and no earlier", async ({ put }) => {
     const key = fresh();
     const watch = client.watch(key);
     await watch.ready();
     const sentMs = performance.now();
     await put(key);
-    // Where there is no host for longer than the key lives, nobody can see it in between.
+    // During a host change, the key may expire before it can be read.
     if (!isReplaced) {
       expect(await kindsOf(watch, 1)).toEqual(["put"]);
       expect(await client.getString(key)).toBe("v");
@@ -253,7 +253,7 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
     await watch.return?.();
   });
 
-  it("changes a value and keeps the time that the key has left", async () => {
+  it("keeps the key's lease when a put uses keepLease", async () => {
     const key = fresh();
     const refused = { code: "KEY_NOT_FOUND", outcome: "rejected" };
     await expect(client.put(key, "1", { keepLease: true })).rejects.toMatchObject(refused);
@@ -272,13 +272,13 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
     }
   });
 
-  it.each([0, -1, 0.5, Number.NaN])("refuses a time to live of %s", async (ttlMs) => {
+  it.each([0, -1, 0.5, Number.NaN])("rejects a TTL of %s", async (ttlMs) => {
     await expect(client.put(fresh(), "v", { ttlMs })).rejects.toMatchObject({
       code: "INVALID_REQUEST",
     });
   });
 
-  it.each(longTimesMs)("lets a call take %d ms", async (timeoutMs) => {
+  it.each(longTimesMs)("accepts a timeout of %d ms", async (timeoutMs) => {
     const key = fresh();
     await client.put(key, "v", { timeoutMs, ttlMs: 30 * dayMs });
     expect(await client.getString(key, { timeoutMs, consistency: "linearizable" })).toBe("v");
@@ -287,7 +287,7 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
     expect(await client.listMembers({ timeoutMs })).toHaveLength(isReplaced ? 1 : 3);
   });
 
-  it("keeps leases and sessions that live for months", async () => {
+  it("supports leases and sessions with a TTL of months", async () => {
     const lease = await client.grantLease(90 * dayMs);
     const session = await client.openSession({ ttlMs: 90 * dayMs });
     await session.put(fresh(), "v");
@@ -296,14 +296,14 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
     await lease.revoke();
   });
 
-  it("refuses what is no lease, and a lease beside a time to live", async () => {
+  it("rejects an invalid lease ID, and a lease combined with a TTL", async () => {
     const refused = { code: "INVALID_REQUEST" };
     await expect(client.put("k", "v", { lease: 5, ttlMs: 5 })).rejects.toMatchObject(refused);
     await expect(client.put("k", "v", { lease: -1 })).rejects.toMatchObject(refused);
     await expect(client.leaseTimeToLive(-1)).rejects.toMatchObject(refused);
   });
 
-  it("opens sessions, whose writes do what they say, and end with them", async () => {
+  it("writes through a session and rejects writes after it closes", async () => {
     const at = fresh();
     const session = await client.openSession();
     expect(await session.compareAndSwap(`${at}a`, undefined, "1")).toBe(true);
@@ -323,7 +323,7 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
     await expect(session.put(at, "v")).rejects.toMatchObject({ code: "CLOSED" });
   });
 
-  it("watches from a past revision on, with what was there before", async () => {
+  it("watches from a past revision, including previous values", async () => {
     const at = fresh();
     const { revision } = await client.put(`${at}a`, "1");
     await client.put(`${at}a`, "2");
@@ -347,7 +347,7 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
     expect(await watch.next()).toEqual({ done: true, value: undefined });
   });
 
-  it("resumes where another watch has ended, and brings one kind alone where asked", async () => {
+  it("resumes a watch where another ended, and filters by event kind", async () => {
     const key = fresh();
     const first = client.watch(key);
     await first.ready();
@@ -361,7 +361,7 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
     await second.return?.();
   });
 
-  it("moves a watch on while others are written to", async () => {
+  it("advances a watch's revision when other keys are written", async () => {
     const watch = client.watch(fresh());
     await watch.ready();
     const next = watch.next();
@@ -371,7 +371,7 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
     expect(await next).toEqual({ done: true, value: undefined });
   });
 
-  it("loses nothing when the reader of a watch is slow", async () => {
+  it("loses no events when a watch is read slowly", async () => {
     const key = fresh();
     const watch = client.watch(key);
     await watch.ready();
@@ -384,7 +384,7 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
     await watch.return?.();
   });
 
-  it("ends a watch by its signal, and by a break", async () => {
+  it("ends a watch on abort or break", async () => {
     const key = fresh();
     const aborting = new AbortController();
     const watch = client.watch(key, { signal: aborting.signal });
@@ -404,7 +404,7 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
     expect(await again.next()).toEqual({ done: true, value: undefined });
   });
 
-  it("gives bytes that belong to the reader", async () => {
+  it("returns copies of bytes that the caller may modify", async () => {
     const key = fresh();
     const watch = client.watch(key);
     await watch.ready();
@@ -416,7 +416,7 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
     await watch.return?.();
   });
 
-  it("ends what it has opened when it is closed", async () => {
+  it("ends its watches and leases on close", async () => {
     const other = await make();
     const lease = await other.grantLease(60_000);
     const watch = other.watch(fresh());
@@ -434,7 +434,7 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
 
-/** The next events of a watch, however they are divided. */
+/** Collects the next `count` events of a watch, across batches. */
 async function take(watch: Watch, count: number): Promise<WatchEvent[]> {
   const events: WatchEvent[] = [];
   while (events.length < count) {

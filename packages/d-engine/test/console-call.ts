@@ -1,4 +1,4 @@
-/** Calls the console of a node as its page does. */
+/** Calls a node's console API the way the web page does. */
 export async function consoleCall(
   address: string | undefined,
   path: string,
@@ -9,7 +9,7 @@ export async function consoleCall(
     method: "POST",
     headers: { "content-type": "application/json", "x-d-engine-console": "1", ...headers },
     body: JSON.stringify(fields),
-    // A stream is told from a refusal by its type, and is not read.
+    // A streaming response is recognized by its content type and never read.
     signal: AbortSignal.timeout(20_000),
   });
   if (response.headers.get("content-type")?.startsWith("text/event-stream")) {

@@ -11,7 +11,7 @@ import { type ThreeEngines, threeEngines } from "./three-engines.js";
 
 if (!hasChromium) tellSkipped("a browser", "no chromium (Debian: chromium)");
 
-/** What a hostile client stores, so that whoever looks at it runs it. */
+/** A stored XSS payload. */
 const markup = "<img src=x onerror=alert(1)><script>alert(1)</script>";
 
 describe.skipIf(!hasChromium)("the console in a browser", () => {
@@ -24,14 +24,14 @@ describe.skipIf(!hasChromium)("the console in a browser", () => {
   beforeAll(async () => {
     await ensureBuilt(["packages/console/web"]);
     folder = mkdtempSync(join(tmpdir(), "console-page-"));
-    // On a busy machine an election may come in between, which calls then wait for.
+    // On a busy machine, calls may have to wait for an election.
     const waits = { requestTimeoutMs: 60_000 };
     const config = { adminListen: "127.0.0.1:0", console: "full", ...waits } as const;
     const directories = [1, 2, 3].map((id) => join(folder, `${id}`));
     cluster = await threeEngines(directories, config);
     leader = await cluster.leader();
     browser = await openBrowser();
-    // The page asks by elements of its own: whatever opens one of these was smuggled in.
+    // The page uses its own dialog elements, so a native dialog means that a script was injected.
     browser.page.on("dialog", (dialog) => {
       dialogs.push(dialog.message());
       void dialog.dismiss();
@@ -45,16 +45,16 @@ describe.skipIf(!hasChromium)("the console in a browser", () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  /** Nothing reaches beyond the window, whose width is a phone's at the end. */
+  /** Takes a screenshot and checks that the page does not overflow horizontally. */
   async function picture(name: string): Promise<void> {
     await browser.picture(name);
     const beyond = "document.documentElement.scrollWidth - innerWidth";
     expect(await browser.page.evaluate(beyond)).toBe(0);
   }
 
-  it("shows every member with its role, and charts that have values", async () => {
+  it("shows every member with its role, and charts with data", async () => {
     const { page } = browser;
-    // Whoever leads by now: on a busy machine that is not always who it was.
+    // Accept any leader, since leadership may change on a busy machine.
     await page.locator(".member.leads").waitFor();
     await expect.poll(() => page.locator(".member.fine").count(), { timeout: 20_000 }).toBe(2);
     expect(await page.locator(".topology path").count()).toBe(2);
@@ -63,7 +63,7 @@ describe.skipIf(!hasChromium)("the console in a browser", () => {
     await picture("cluster");
   });
 
-  it("shows keys as they change, and never runs what is in them", async () => {
+  it("shows live key changes and never executes markup in values", async () => {
     const { page } = browser;
     await using client = leader.client();
     await client.put("config/page", markup);
@@ -84,7 +84,7 @@ describe.skipIf(!hasChromium)("the console in a browser", () => {
     await picture("keys");
   });
 
-  it("offers no button of another key while it reads one", async () => {
+  it("hides the previous key's buttons while another key is loading", async () => {
     const { page } = browser;
     let answer = (): void => undefined;
     const answers = new Promise<void>((resolve) => {
@@ -106,10 +106,10 @@ describe.skipIf(!hasChromium)("the console in a browser", () => {
     await page.getByRole("button", { name: "Cancel" }).click();
   });
 
-  it("changes a key by keyboard alone, and only once that is confirmed", async () => {
+  it("edits a key using only the keyboard, and only after confirmation", async () => {
     const { page } = browser;
     await page.getByRole("button", { name: "config/new" }).press("Enter");
-    // The focus goes to the key that was read, which must not come between the next one and its press.
+    // Wait until the loaded key takes focus, so that it cannot steal the next key press.
     await page.getByRole("heading", { name: "config/new" }).waitFor();
     await page.getByRole("button", { name: "Edit…" }).press("Enter");
     await page.getByLabel("Value", { exact: true }).fill("2");
@@ -124,12 +124,12 @@ describe.skipIf(!hasChromium)("the console in a browser", () => {
     expect(await leader.client().getString("config/new")).toBe("2");
   });
 
-  it("tells who holds a lock, and who waits", async () => {
+  it("shows a lock's holder and waiters", async () => {
     const { page } = browser;
     const lock = await tryLock(leader.client(), "invoices");
     const waiting = new AbortController();
     const waiter = withLock(leader.client(), "invoices", () => undefined, waiting).catch(() => {
-      // It gives up at the end of this test.
+      // The waiter is aborted at the end of this test.
     });
     await page.getByRole("link", { name: "Locks" }).click();
     await page.getByText("held · 1 waiting").waitFor();
@@ -140,7 +140,7 @@ describe.skipIf(!hasChromium)("the console in a browser", () => {
     await lock?.release();
   });
 
-  it("asks for a login where the cluster does, and again when that has ended", async () => {
+  it("requires a login when authentication is on, and again after the login expires", async () => {
     const { page } = browser;
     await leader.auth.addUser("root", { password: "correct horse" });
     await leader.auth.grantRole("root", "root");
@@ -161,7 +161,7 @@ describe.skipIf(!hasChromium)("the console in a browser", () => {
     await page.getByText("Nothing is held").waitFor();
   });
 
-  it("says on a phone, too, who is gone, and that there is no leader", async () => {
+  it("shows unreachable members and a missing leader on a phone-sized screen", async () => {
     const { page } = browser;
     await page.setViewportSize({ width: 390, height: 844 });
     await page.emulateMedia({ colorScheme: "dark" });
@@ -173,7 +173,7 @@ describe.skipIf(!hasChromium)("the console in a browser", () => {
     await others[1]?.close();
     await page.getByText("There is no leader, so nothing can be written.").waitFor();
     await leader.close();
-    await page.getByText(/has not answered since .* This page shows old data/).waitFor();
+    await page.getByText(/has not responded for .* This page shows stale data/).waitFor();
     await picture("node-gone");
     expect(dialogs).toEqual([]);
     expect(browser.complaints).toEqual([]);

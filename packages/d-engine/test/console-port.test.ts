@@ -8,13 +8,13 @@ import { engineIn, readyEngine, temporaryDirectory } from "./engine-in.js";
 
 const adminListen = "127.0.0.1:0";
 
-describe("the level of the console", () => {
+describe("the console level", () => {
   it.each([
     { level: "off", expected: { session: 404, keys: 404, put: 404 } },
     { level: undefined, expected: { session: 200, keys: 403, put: 403 } },
     { level: "readOnly", expected: { session: 200, keys: 200, put: 403 } },
     { level: "full", expected: { session: 200, keys: 200, put: 200 } },
-  ] as const)("bounds what it does for anybody: $level", async ({ level, expected }) => {
+  ] as const)("limits the available operations: $level", async ({ level, expected }) => {
     const engine = await readyEngine({ adminListen, console: level });
     const fields = { key: base64("k"), value: base64("v"), modRevision: 0 };
     for (const [path, status] of Object.entries(expected)) {
@@ -33,22 +33,22 @@ describe("the level of the console", () => {
     expect((await fetch(`http://${engine.adminAddress}/health`)).status).toBe(200);
   });
 
-  it("is refused when there is no such", async () => {
+  it("rejects an unknown level", async () => {
     const given = { adminListen, console: "all" as ConsoleLevel };
     const start = engineIn(temporaryDirectory(), given);
     await expect(start).rejects.toThrow("console must be one of off, status, readOnly, full");
   });
 
-  it("says at the start who can read keys, when that is whoever comes by", async () => {
+  it("warns at startup if anyone on the network can read keys", async () => {
     const lines: string[] = [];
     const logger = { ...silentLogger, warn: (line: string) => void lines.push(line) };
     await engineIn(temporaryDirectory(), { adminListen: "0.0.0.0:0", console: "readOnly", logger });
     expect(lines).toEqual([
-      expect.stringContaining("everybody who can reach 0.0.0.0:0 can read keys"),
+      expect.stringContaining("anyone who can reach 0.0.0.0:0 can read keys"),
     ]);
   });
 
-  it("stays below the wire when clients speak TLS and a page does not", async () => {
+  it("denies remote access over plain HTTP when clients must use TLS", async () => {
     const parts = { segmentBytes: 4 * 1024 * 1024 };
     const started = await startKvNode(temporaryDirectory(), resolveSettings(parts));
     const options = { started, level: "full", listen: adminListen, logger: silentLogger } as const;
@@ -76,13 +76,13 @@ describe("the level of the console", () => {
   });
 });
 
-describe("the console and hostile requests (scenario 78)", () => {
+describe("the console under hostile requests", () => {
   const json = "Content-Type: application/json\r\nX-D-Engine-Console: 1\r\n";
   const call = (head: string, body = "{}"): string =>
     `POST /api/keys HTTP/1.1\r\nConnection: close\r\n${head}Content-Length: ${body.length}\r\n\r\n${body}`;
   const here = "Host: 127.0.0.1\r\n";
 
-  it("refuses them, says why, and the node lives", async () => {
+  it("rejects them with the right status and keeps the node running", async () => {
     const engine = await readyEngine({ adminListen, console: "full" });
     const [host, port] = engine.adminAddress!.split(":");
     const ask = (bytes: string): Promise<string> =>
@@ -92,49 +92,45 @@ describe("the console and hostile requests (scenario 78)", () => {
         socket.on("data", (piece) => {
           answer += piece.toString();
         });
-        socket.on("error", () => undefined); // refused in the middle of what it sends
+        socket.on("error", () => undefined); // the server may reject the request mid-upload
         socket.on("close", () => resolve(answer.split(" ")[1] ?? ""));
       });
     const table: readonly (readonly [string, string, string])[] = [
-      ["as the page asks", "200", call(here + json)],
+      ["a normal request from the page", "200", call(here + json)],
+      ["an API call through DNS rebinding", "421", call(`Host: evil.example\r\n${json}`)],
       [
-        "by a name of a stranger that resolves to this address",
-        "421",
-        call(`Host: evil.example\r\n${json}`),
-      ],
-      [
-        "for the page, by such a name",
+        "a page request through DNS rebinding",
         "421",
         "GET / HTTP/1.1\r\nHost: evil.example:80\r\nConnection: close\r\n\r\n",
       ],
-      ["by a form of another site", "403", call(`${here}Content-Type: text/plain\r\n`)],
-      ["without JSON", "415", call(`${here}Content-Type: text/plain\r\nX-D-Engine-Console: 1\r\n`)],
-      ["by a script of another site", "403", call(`${here}${json}Sec-Fetch-Site: cross-site\r\n`)],
+      ["a cross-site form post", "403", call(`${here}Content-Type: text/plain\r\n`)],
       [
-        "whether another site may",
-        "405",
-        `OPTIONS /api/keys HTTP/1.1\r\n${here}Connection: close\r\n\r\n`,
+        "a non-JSON content type",
+        "415",
+        call(`${here}Content-Type: text/plain\r\nX-D-Engine-Console: 1\r\n`),
       ],
-      ["by GET", "405", `GET /api/keys HTTP/1.1\r\n${here}Connection: close\r\n\r\n`],
-      ["with what is no JSON", "400", call(here + json, "{")],
-      ["with a list", "400", call(here + json, "[]")],
-      ["with too much", "413", call(here + json, `{"prefix":"${"A".repeat(600_000)}"}`)],
-      ["with a wrong kind of field", "400", call(here + json, '{"prefix":{"__proto__":[]}}')],
-      ["with a wrong number", "400", call(here + json, '{"limit":1e9}')],
+      ["a cross-site fetch", "403", call(`${here}${json}Sec-Fetch-Site: cross-site\r\n`)],
+      ["a CORS preflight", "405", `OPTIONS /api/keys HTTP/1.1\r\n${here}Connection: close\r\n\r\n`],
+      ["a GET request", "405", `GET /api/keys HTTP/1.1\r\n${here}Connection: close\r\n\r\n`],
+      ["malformed JSON", "400", call(here + json, "{")],
+      ["a JSON array as the body", "400", call(here + json, "[]")],
+      ["an oversized body", "413", call(here + json, `{"prefix":"${"A".repeat(600_000)}"}`)],
+      ["a field of the wrong type", "400", call(here + json, '{"prefix":{"__proto__":[]}}')],
+      ["a number out of range", "400", call(here + json, '{"limit":1e9}')],
       [
-        "for a file elsewhere",
+        "path traversal",
         "404",
         `GET /console/../package.json HTTP/1.1\r\n${here}Connection: close\r\n\r\n`,
       ],
       [
-        "for what is inherited",
+        "an inherited property name as the path",
         "404",
         `GET /constructor HTTP/1.1\r\n${here}Connection: close\r\n\r\n`,
       ],
     ];
     for (const [name, status, bytes] of table)
       expect([name, await ask(bytes)]).toEqual([name, status]);
-    // A body that never ends, and one that breaks off.
+    // Disconnect in the middle of the body.
     const broken = connect(Number(port), host, () => {
       broken.write(call(here + json).replace("Length: 2", "Length: 9"), () => broken.destroy());
     });
@@ -143,7 +139,7 @@ describe("the console and hostile requests (scenario 78)", () => {
     expect(engine.state).toBe("running");
   });
 
-  it("bounds open pages, and has room again when they are closed", async () => {
+  it("limits the number of open pages and frees slots when they close", async () => {
     const engine = await readyEngine({ adminListen, console: "full" });
     const at = engine.adminAddress;
     const open = new AbortController();
@@ -154,7 +150,7 @@ describe("the console and hostile requests (scenario 78)", () => {
         body: "{}",
         signal: open.signal,
       });
-    // Kept: `fetch` ends the stream of an answer that the garbage collector has taken.
+    // Keep the responses: `fetch` cancels the stream of one that is garbage-collected.
     const answers = await Promise.all(Array.from({ length: 34 }, stream));
     expect(answers.filter(({ status }) => status === 429)).toHaveLength(2);
     expect((await fetch(`http://${at}/health`)).status).toBe(200);

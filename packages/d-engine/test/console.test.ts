@@ -16,7 +16,7 @@ let follower: EmbeddedEngine;
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), "console-"));
-  // On a busy machine an election may come in between, which calls then wait for.
+  // On a busy machine, calls may have to wait for an election.
   const waits = { requestTimeoutMs: 60_000 };
   const config = { adminListen: "127.0.0.1:0", console: "full", ...waits } as const;
   cluster = await threeEngines(
@@ -34,8 +34,8 @@ afterAll(async () => {
 
 const key = base64("team/rate");
 
-describe("the console of a cluster that asks for no users", () => {
-  it("writes on every node, and only over what the page has shown", async () => {
+describe("the console without authentication", () => {
+  it("writes through any node, but only if the key is unchanged since the page showed it", async () => {
     const at = follower.adminAddress;
     const put = (value: string, modRevision: number) =>
       consoleCall(at, "put", { key, value: base64(value), modRevision });
@@ -46,7 +46,7 @@ describe("the console of a cluster that asks for no users", () => {
     expect(body).toMatchObject({ value: base64("1"), entry: { key, valueBytes: 1, version: 1 } });
   });
 
-  it("turns pages of keys, each behind the last one", async () => {
+  it("paginates keys", async () => {
     await using client = leader.client();
     for (const n of [1, 2, 3, 4, 5]) await client.put(`page/${n}`, `${n}`);
     const seen: string[] = [];
@@ -62,7 +62,7 @@ describe("the console of a cluster that asks for no users", () => {
     expect(seen).toEqual(["page/1", "page/2", "page/3", "page/4", "page/5"]);
   });
 
-  it("tells who holds a lock, by which token, and ends its lease", async () => {
+  it("shows a lock's holder and fencing token, and revokes its lease", async () => {
     await using client = leader.client();
     const lock = await tryLock(client, "invoices");
     const { body } = await consoleCall(leader.adminAddress, "locks");
@@ -78,7 +78,7 @@ describe("the console of a cluster that asks for no users", () => {
     await lock?.release();
   });
 
-  it("tells how schedules stand", async () => {
+  it("shows the state of schedules", async () => {
     await using client = leader.client();
     const work = () => {
       throw new Error("no such table");
@@ -92,7 +92,7 @@ describe("the console of a cluster that asks for no users", () => {
   });
 });
 
-/** What each call takes, and something to ask it with; `open` says nothing of keys. */
+/** The access level and sample arguments of each call. `open` calls reveal nothing about keys. */
 const CALLS: Readonly<Record<string, readonly ["open" | "user" | "keys" | "root", object]>> = {
   session: ["open", {}],
   overview: ["open", {}],
@@ -111,14 +111,14 @@ const CALLS: Readonly<Record<string, readonly ["open" | "user" | "keys" | "root"
 };
 
 const ALLOWED = {
-  nobody: ["open"],
+  anonymous: ["open"],
   bob: ["open", "user"],
   alice: ["open", "user", "keys"],
   root: ["open", "user", "keys", "root"],
 } as const;
 
-describe("the console of a cluster that asks for users", () => {
-  const tokens = new Map<string, Readonly<Record<string, string>>>([["nobody", {}]]);
+describe("the console with authentication", () => {
+  const tokens = new Map<string, Readonly<Record<string, string>>>([["anonymous", {}]]);
 
   beforeAll(async () => {
     const { auth } = leader;
@@ -134,23 +134,23 @@ describe("the console of a cluster that asks for users", () => {
       await auth.grantRole(user, user);
     }
     await auth.enable();
-    // Until it has applied that, a node gives no tokens; then it has.
+    // A node issues tokens only after applying `enable`. This read waits for that.
     await follower.client().get("k", { consistency: "linearizable" });
     for (const user of ["root", "alice", "bob"]) {
-      // The follower may not have heard of the user yet, and asks first.
+      // The follower may not know the user yet, so it catches up before responding.
       const given = { user, password: user.slice(0, 1) };
       const { body } = await consoleCall(follower.adminAddress, "login", given);
       tokens.set(user, { authorization: `Bearer ${body.token}` });
     }
   });
 
-  it("has said of every call what it takes", () => {
+  it("lists an access level for every API call", () => {
     const paths = [...callsOf(undefined as unknown as Overview).keys()];
     expect(Object.keys(CALLS).map((path) => `/api/${path}`)).toEqual(paths);
   });
 
   it.each(Object.keys(ALLOWED) as (keyof typeof ALLOWED)[])(
-    "gives %s the rights of that user, on leader and follower",
+    "enforces the permissions of %s on both leader and follower",
     async (user) => {
       const allowed: readonly string[] = ALLOWED[user];
       for (const { adminAddress } of [leader, follower]) {
@@ -163,13 +163,13 @@ describe("the console of a cluster that asks for users", () => {
           expect([path, isDenial]).toEqual([path, !allowed.includes(right)]);
         }
         const codes = new Set(Object.values(refused));
-        const expected = { nobody: ["UNAUTHENTICATED"], root: [] }[user as "root"];
+        const expected = { anonymous: ["UNAUTHENTICATED"], root: [] }[user as "root"];
         expect([...codes]).toEqual(expected ?? ["PERMISSION_DENIED"]);
       }
     },
   );
 
-  it("refuses a wrong password, and a token that is none, without a word of it", async () => {
+  it("rejects a wrong password or forged token without echoing it", async () => {
     const at = leader.adminAddress;
     const wrong = await consoleCall(at, "login", { user: "alice", password: "guessed" });
     expect(wrong).toMatchObject({ status: 401, body: { code: "UNAUTHENTICATED" } });
@@ -179,7 +179,7 @@ describe("the console of a cluster that asks for users", () => {
     expect(JSON.stringify(forged.body)).not.toContain("secret");
   });
 
-  it("ends a watch with the right to its keys", async () => {
+  it("ends a watch when permission for its keys is revoked", async () => {
     const response = await fetch(`http://${leader.adminAddress}/api/watch`, {
       method: "POST",
       headers: {

@@ -27,7 +27,7 @@ import { connectOver } from "../../client/src/remote/connect.js";
 import { freePort } from "../../server/test/free-port.js";
 import { EmbeddedEngine } from "../src/index.js";
 
-/** Recipes over a real node, its disk and its connections, in the process and from outside. */
+/** Tests the coordination recipes against a real node, both embedded and over the network. */
 
 let dataDir: string;
 let address: string;
@@ -62,7 +62,7 @@ describe.each(kinds)("recipes over a client that is $name", ({ name, make }) => 
     await other.close();
   });
 
-  it("let one at a time have a lock, with growing tokens, and count right", async () => {
+  it("grant a lock to one holder at a time, with increasing fencing tokens", async () => {
     const key = `${name}/counter`;
     const tokens: number[] = [];
     const add = (by: EngineClient) =>
@@ -77,10 +77,10 @@ describe.each(kinds)("recipes over a client that is $name", ({ name, make }) => 
     expect(new Set(tokens).size).toBe(20);
   });
 
-  it("refuse a lock that somebody has, and the writes of who has lost it", async () => {
+  it("refuse a held lock and reject writes from a holder that lost it", async () => {
     const first = await tryLock(client, `${name}/x`);
     expect(await tryLock(other, `${name}/x`)).toBeUndefined();
-    // As when its lease has ended without its knowing.
+    // Simulate a lease that expired without the holder noticing.
     const held = await other.range({ prefix: "_coordination/lock/" }, { keysOnly: true });
     for (const { key } of held.entries) await other.delete(key);
     await using next = await tryLock(other, `${name}/x`);
@@ -94,7 +94,7 @@ describe.each(kinds)("recipes over a client that is $name", ({ name, make }) => 
     await first!.release();
   });
 
-  it("hold a semaphore to its limit, and to one limit", async () => {
+  it("enforce a semaphore's limit and reject a conflicting limit", async () => {
     let inside = 0;
     let most = 0;
     const work = async () => {
@@ -112,27 +112,27 @@ describe.each(kinds)("recipes over a client that is $name", ({ name, make }) => 
     await expect(wrong).rejects.toMatchObject({ code: "INVALID_REQUEST" });
   });
 
-  it("elect one after the other, and tell who observes", async () => {
+  it("elect candidates in turn and notify observers", async () => {
     const election = `${name}/leader`;
     const leaders = observe(other, election);
-    const told = async () => {
+    const nextLeader = async () => {
       const { value: leader } = await leaders.next();
       return leader && Buffer.from(leader.value).toString();
     };
-    expect(await told()).toBeUndefined();
+    expect(await nextLeader()).toBeUndefined();
     const first = await elect(client, election, { value: "one" });
-    expect(await told()).toBe("one");
+    expect(await nextLeader()).toBe("one");
     const second = elect(other, election, { value: "two" });
     await first.proclaim("one, port 2");
-    expect(await told()).toBe("one, port 2");
+    expect(await nextLeader()).toBe("one, port 2");
     await first.resign();
     await using next = await second;
     expect(next.token).toBeGreaterThan(first.token);
-    expect(await told()).toBe("two");
+    expect(await nextLeader()).toBe("two");
     await leaders.return?.();
   });
 
-  it("run work at one of two, and at the other when that is closed", async () => {
+  it("run work on one of two clients and fail over when it closes", async () => {
     const election = `${name}/work`;
     const [leaving, staying] = [await make(), other];
     const led = (by: EngineClient, signal?: AbortSignal) => {
@@ -167,7 +167,7 @@ describe.each(kinds)("recipes over a client that is $name", ({ name, make }) => 
   });
 });
 
-/** Counts what goes to the node and back. */
+/** Records each request sent to the node. */
 class CountingTransport extends NodeConnections {
   readonly calls: string[] = [];
 
@@ -190,12 +190,12 @@ class CountingTransport extends NodeConnections {
   }
 }
 
-it("takes and gives up an uncontended lock in two round trips, two writes", async () => {
+it("acquires and releases an uncontended lock in two round trips and two writes", async () => {
   const options = resolveConnectOptions([address]);
   const ports = grpcPorts(options);
   const transport = new CountingTransport(options, ports);
   await using client = await connectOver({ transport, ...ports }, [address]);
-  await withLock(client, "first", () => undefined); // gets the lease
+  await withLock(client, "first", () => undefined); // grants the lease
   const { revision: before } = await client.put("before", "");
   transport.calls.length = 0;
   await withLock(client, "second", () => undefined);

@@ -23,7 +23,7 @@ class Counter implements StateMachine<number> {
 }
 
 describe("EmbeddedEngine.startCustom", () => {
-  it("replicates the commands of a state machine of one's own, and replays them", async () => {
+  it("replicates and replays the commands of a custom state machine", async () => {
     const directory = temporaryDirectory();
     const start = (stateMachine: Counter) =>
       EmbeddedEngine.startCustom({

@@ -7,7 +7,7 @@ import { expect, it } from "vitest";
 import type { DiagnosticsEvents } from "../src/index.js";
 import { EmbeddedEngine } from "../src/index.js";
 
-it("an engine publishes what happens to it on node:diagnostics_channel", async () => {
+it("publishes engine events on node:diagnostics_channel", async () => {
   const dataDir = mkdtempSync(join(tmpdir(), "diagnostics-"));
   const heard: [string, object][] = [];
   const names: readonly (keyof DiagnosticsEvents)[] = [

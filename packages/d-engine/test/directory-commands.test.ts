@@ -15,7 +15,7 @@ async function run(args: readonly string[], stdin = "") {
   return { code: await runCli(args, io), ...result() };
 }
 
-/** A directory with one key, and no engine. */
+/** Creates a data directory with one key and no running engine. */
 async function stoppedDirectory(): Promise<string> {
   const dataDir = join(scratchFolder(), "data");
   await using engine = await EmbeddedEngine.start(dataDir, small);
@@ -48,7 +48,7 @@ describe.skipIf(process.platform === "win32")("a command with --data-dir", () =>
     }
   });
 
-  it("yields to d-engine start, and keeps its lock", async () => {
+  it("yields to d-engine start and keeps its lock", async () => {
     const dataDir = await stoppedDirectory();
     const job = [process.execPath, "-e", "console.log('working'); setInterval(() => {}, 1000)"];
     const lock = await command("lock", "job", "--data-dir", dataDir, "--", ...job).says(/working/);
@@ -59,7 +59,7 @@ describe.skipIf(process.platform === "win32")("a command with --data-dir", () =>
     expect(await lock.kill("SIGTERM")).toMatchObject({ status: 143 });
   });
 
-  it("stops its job when the directory is deleted, and says why", async () => {
+  it("stops its job and reports the cause when the directory is deleted", async () => {
     const dataDir = await stoppedDirectory();
     const job = [process.execPath, "-e", "console.log('working'); setInterval(() => {}, 1000)"];
     const lock = await command(
@@ -81,7 +81,7 @@ describe.skipIf(process.platform === "win32")("a command with --data-dir", () =>
     expect(await watch.ended).toMatchObject({ status: 1, stderr });
   });
 
-  it("does not act as the member whose directory it opens", async () => {
+  it("does not act as the cluster member whose directory it opens", async () => {
     const directories = [1, 2, 3].map((id) => join(scratchFolder(), String(id)));
     await using cluster = await threeEngines(directories);
     await (await cluster.leader()).client().put("key", "value");
@@ -93,7 +93,7 @@ describe.skipIf(process.platform === "win32")("a command with --data-dir", () =>
 
     expect(await run(["get", "key", "--data-dir", dataDir, "--timeout", "300"])).toMatchObject({
       code: 1,
-      err: expect.stringContaining("its node is not running"),
+      err: expect.stringContaining("whose node is not running"),
     });
     const backup = join(scratchFolder(), "backup");
     const save = ["snapshot", "save", backup, "--consistency", "eventual", "--data-dir", dataDir];
@@ -103,7 +103,7 @@ describe.skipIf(process.platform === "win32")("a command with --data-dir", () =>
     ).toEqual([]);
   });
 
-  it("is honored by every command that has --endpoints", async () => {
+  it("is supported by every command that has --endpoints", async () => {
     const absent = join(scratchFolder(), "absent");
     const leaves = (parent: Command): Command[] =>
       parent.commands.flatMap((child) => (child.commands.length > 0 ? leaves(child) : [child]));
@@ -126,12 +126,12 @@ describe.skipIf(process.platform === "win32")("a command with --data-dir", () =>
         [...given, ...(leaf.name() === "txn" ? [] : args)],
         "\nput key value\n",
       );
-      expect.soft(err, names.join(" ")).toContain(`there is no data in ${absent}`);
+      expect.soft(err, names.join(" ")).toContain(`no data found in ${absent}`);
     }
     expect(existsSync(absent)).toBe(false);
   });
 
-  it("makes status report on that directory, without opening it", async () => {
+  it("reports the status of that directory without opening it", async () => {
     const dataDir = await stoppedDirectory();
     const status = ["status", "--data-dir", dataDir, "--endpoints", "127.0.0.1:1"];
     const before = filesIn(dataDir);

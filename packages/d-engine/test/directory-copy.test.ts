@@ -7,7 +7,7 @@ import { freePort } from "../../server/test/free-port.js";
 import { EmbeddedEngine } from "../src/index.js";
 import { scratchFolder, small, startedProcess } from "./engine-processes.js";
 
-/** Copies as a volume snapshot does, while no file changes. */
+/** Copies a directory while its process is suspended, like a volume snapshot. */
 function copy(flags: string, from: string, user: EngineProcess): string {
   user.signal("SIGSTOP");
   execFileSync("cp", [flags, from, `${from}.copy`]);
@@ -16,7 +16,7 @@ function copy(flags: string, from: string, user: EngineProcess): string {
 }
 
 describe.skipIf(process.platform !== "linux")("a copy of a data directory", () => {
-  it("does not revoke the leases of a process that lives next to the original", async () => {
+  it("does not revoke the leases of a process that uses the original", async () => {
     const folder = scratchFolder();
     const ports = [await freePort(), await freePort(), await freePort(), await freePort()];
     const initialCluster = [1, 2, 3].map((id) => `${id}=127.0.0.1:${ports[id - 1]}`).join(",");
@@ -35,7 +35,7 @@ describe.skipIf(process.platform !== "linux")("a copy of a data directory", () =
 
     const clone = copy("-a", dataDir, holder);
     await startedProcess(clone, { settings: { ...member(3), listen: `127.0.0.1:${ports[3]}` } });
-    // The clone removes a list when it is done with it.
+    // The clone deletes each lease list after processing it.
     const lists = () => readdirSync(join(clone, "lock")).filter((name) => name.endsWith(".leases"));
     await expect.poll(lists).toEqual([]);
     expect(leases).toHaveLength(1);
@@ -50,21 +50,24 @@ describe.skipIf(process.platform !== "linux")("a copy of a data directory", () =
       name: "x".repeat(100),
       platform: "darwin",
     },
-  ])("with $what becomes a store of its own", async ({ flags, name, platform }) => {
-    const dataDir = join(scratchFolder(), name);
-    const original = await startedProcess(dataDir, { platform });
-    await original.call("put", "key", "original");
-    const copied = copy(flags, dataDir, original);
+  ])(
+    "becomes an independent store even if it contains $what",
+    async ({ flags, name, platform }) => {
+      const dataDir = join(scratchFolder(), name);
+      const original = await startedProcess(dataDir, { platform });
+      await original.call("put", "key", "original");
+      const copied = copy(flags, dataDir, original);
 
-    const clones = await Promise.all([1, 2].map(() => startedProcess(copied, { platform })));
-    for (const clone of clones) await clone.call("put", "key", "copy");
-    const newcomer = await startedProcess(dataDir, { platform });
-    expect(await newcomer.call("hostPid")).toBe(original.pid);
-    await original.end("kill");
-    expect(await newcomer.call("get", "key")).toBe("original");
-  });
+      const clones = await Promise.all([1, 2].map(() => startedProcess(copied, { platform })));
+      for (const clone of clones) await clone.call("put", "key", "copy");
+      const newcomer = await startedProcess(dataDir, { platform });
+      expect(await newcomer.call("hostPid")).toBe(original.pid);
+      await original.end("kill");
+      expect(await newcomer.call("get", "key")).toBe("original");
+    },
+  );
 
-  it("of a single node frees the locks of the processes that had it", async () => {
+  it("frees the locks held by the original's processes, for a single node", async () => {
     const dataDir = join(scratchFolder(), "data");
     const holder = await startedProcess(dataDir);
     await holder.call("lock", "job");
@@ -73,7 +76,7 @@ describe.skipIf(process.platform !== "linux")("a copy of a data directory", () =
     expect(holder.lostLocks).toEqual([]);
   });
 
-  it("opens on macOS at a path that is too long for the sockets that a crash left in it", async () => {
+  it("opens on macOS even if its path is too long for the sockets left by a crash", async () => {
     const folder = scratchFolder();
     const [dataDir, moved] = [join(folder, "data"), join(folder, "x".repeat(100))];
     const first = await startedProcess(dataDir, { platform: "darwin" });

@@ -23,14 +23,14 @@ const losses = [
   { what: "moved", lose: (path: string) => renameSync(path, `${path}.old`), says: "data.old" },
 ];
 
-describe.skipIf(process.platform !== "linux")("an engine whose directory is taken away", () => {
+describe.skipIf(process.platform !== "linux")("an engine whose directory disappears", () => {
   describe.each(losses)("$what", ({ lose, says }) => {
     it.each([
       { kind: "embedded", count: 1 },
       { kind: "threaded", count: 1 },
       { kind: "shared", count: 3 },
     ] as const)(
-      "stops in every idle process, and ends their locks: $kind",
+      "stops in every idle process and releases their locks: $kind",
       async ({ kind, count }) => {
         const dataDir = join(scratchFolder(), "data");
         const all = await Promise.all(
@@ -51,7 +51,7 @@ describe.skipIf(process.platform !== "linux")("an engine whose directory is take
       },
     );
 
-    it("ends d-engine start with the exit code that prevents a restart", async () => {
+    it("makes d-engine start exit with the code that prevents a restart", async () => {
       const dataDir = join(scratchFolder(), "data");
       const node = await command(
         "start",
@@ -66,7 +66,7 @@ describe.skipIf(process.platform !== "linux")("an engine whose directory is take
   });
 
   it.each(["linux", "darwin"])(
-    "acknowledges no write into a deleted log file on %s",
+    "does not acknowledge a write to a deleted log file on %s",
     async (platform) => {
       const dataDir = scratchFolder();
       const engine = await startedProcess(dataDir, { kind: "embedded", platform });
@@ -77,7 +77,7 @@ describe.skipIf(process.platform !== "linux")("an engine whose directory is take
   );
 
   it.each(["linux", "darwin"])(
-    "never touches a backup that is restored in its place on %s",
+    "never modifies a backup that is restored to the same path on %s",
     async (platform) => {
       const folder = scratchFolder();
       const [dataDir, backup] = [join(folder, "data"), join(folder, "backup")];
@@ -88,7 +88,7 @@ describe.skipIf(process.platform !== "linux")("an engine whose directory is take
         await startedProcess(dataDir, { platform }),
         await startedProcess(dataDir, { platform }),
       ];
-      // Each put fills an eighth of a log file, so new files are due all the time.
+      // Each put fills an eighth of a log file, so new files are created constantly.
       const writing = all.map(async (each) => {
         for (;;) await each.call("put", "key", "x".repeat(8_000));
       });
@@ -97,7 +97,7 @@ describe.skipIf(process.platform !== "linux")("an engine whose directory is take
       for (const each of all) each.signal("SIGSTOP");
       renameSync(dataDir, `${dataDir}.old`);
       for (const each of all) each.signal("SIGCONT");
-      // Without descriptor paths, an operation that has passed its check may still be on its way.
+      // Without /proc/self/fd paths, an operation that passed its check may still be in flight.
       if (platform === "darwin") await all[0]!.call("hostPid");
       renameSync(backup, dataDir);
 
@@ -131,7 +131,7 @@ describe.skipIf(process.platform !== "linux")("an engine whose directory is take
     expect(await other.client().get("key")).toBeUndefined();
   });
 
-  it("gives a new engine to a process that starts one on the new directory", async () => {
+  it("lets the process start a new engine on a recreated directory", async () => {
     const dataDir = join(scratchFolder(), "data");
     await using first = await SharedEngine.start(dataDir, small);
     await first.client().put("key", "value");
@@ -142,7 +142,7 @@ describe.skipIf(process.platform !== "linux")("an engine whose directory is take
   });
 
   it.each(["linux", "darwin"])(
-    "is not affected when a link to it is removed on %s",
+    "keeps running when only a symlink to the directory is removed on %s",
     async (platform) => {
       const folder = scratchFolder();
       const [dataDir, link] = [join(folder, "data"), join(folder, "link")];
@@ -161,7 +161,7 @@ describe.skipIf(process.platform !== "linux")("an engine whose directory is take
   );
 });
 
-describe.skipIf(process.platform !== "linux")("a cleaner of old files", () => {
+describe.skipIf(process.platform !== "linux")("a cleanup job that deletes old files", () => {
   async function usedDirectory(settings: object) {
     const dataDir = scratchFolder();
     const host = await startedProcess(dataDir, { settings });
@@ -180,7 +180,7 @@ describe.skipIf(process.platform !== "linux")("a cleaner of old files", () => {
     { what: "the oldest log file", pattern: /\.log$/, at: 0 },
     { what: "the next log file", pattern: /\.log$/, at: -1 },
     { what: "the snapshots", pattern: /^snapshots\/.*\.pb$/, at: undefined },
-  ])("stops host and guest by deleting $what", async ({ pattern, at }) => {
+  ])("stops both host and guest if it deletes $what", async ({ pattern, at }) => {
     const { dataDir, host, guest, matching } = await usedDirectory({ snapshotEntries: 50 });
     await expect.poll(() => host.lines.join()).toContain("snapshot up to");
     const names = at === undefined ? matching(pattern) : [matching(pattern).at(at)!];
@@ -191,7 +191,7 @@ describe.skipIf(process.platform !== "linux")("a cleaner of old files", () => {
     }
   });
 
-  it("does no harm by deleting spare log files", async () => {
+  it("does no harm if it deletes spare log files", async () => {
     const purging = { snapshotEntries: 20, logTailBytes: 0 };
     const { dataDir, host, matching, write } = await usedDirectory(purging);
     while (matching(/\.spare$/).length === 0) await write();

@@ -16,7 +16,7 @@ import {
 const locked = { code: "DATA_DIR_LOCKED" };
 
 describe.skipIf(process.platform !== "linux")("the lock on a data directory", () => {
-  it("stays with a host that is out of descriptors", async () => {
+  it("stays with a host that has run out of file descriptors", async () => {
     const dataDir = scratchFolder();
     const host = await startedProcess(dataDir);
     await host.call("exhaustDescriptors");
@@ -37,7 +37,7 @@ describe.skipIf(process.platform !== "linux")("the lock on a data directory", ()
     { where: "between network namespaces", wrapper: ["unshare", "--net"] },
     { where: "without the flock program", wrapper: withoutFlock },
   ])(
-    "stays with a stopped host whose lock files are deleted, $where",
+    "stays with a suspended host whose lock files are deleted, $where",
     async ({ wrapper }, { skip }) => {
       if (wrapper) skip(whyNoNamespaces() !== undefined, whyNoNamespaces());
       const dataDir = scratchFolder();
@@ -53,7 +53,7 @@ describe.skipIf(process.platform !== "linux")("the lock on a data directory", ()
     },
   );
 
-  it("tells a guest how to find a stopped host that has lost its sockets", async () => {
+  it("explains how to find a suspended host that has lost its sockets", async () => {
     const dataDir = scratchFolder();
     (await startedProcess(dataDir)).signal("SIGSTOP");
     rmSync(join(dataDir, "lock"), { recursive: true });
@@ -63,7 +63,7 @@ describe.skipIf(process.platform !== "linux")("the lock on a data directory", ()
     });
   });
 
-  it("has its files restored, so that guests join and locks pass on as before", async () => {
+  it("restores its deleted files, so that guests can join and locks are still handed over", async () => {
     const dataDir = scratchFolder();
     const host = await startedProcess(dataDir);
     const holder = await startedProcess(dataDir);
@@ -80,7 +80,7 @@ describe.skipIf(process.platform !== "linux")("the lock on a data directory", ()
     expect(host.lines.join()).toContain("have been restored");
   });
 
-  it("stops its holder if an older version took the directory while the files were missing", async () => {
+  it("stops its holder if an older version took the directory while the lock files were missing", async () => {
     const dataDir = scratchFolder();
     const host = await startedProcess(dataDir, { kind: "embedded" });
     host.signal("SIGSTOP");
@@ -115,20 +115,20 @@ describe.skipIf(process.platform !== "linux")("the lock on a data directory", ()
   }, 180_000);
 });
 
-describe.skipIf(process.platform !== "linux")("a passing shortage of descriptors", () => {
-  it("does not close a guest that meets it during a takeover", async () => {
+describe.skipIf(process.platform !== "linux")("a temporary shortage of file descriptors", () => {
+  it("does not close a guest during a takeover", async () => {
     const dataDir = scratchFolder();
     const host = await startedProcess(dataDir);
     const guest = await startedProcess(dataDir);
     await guest.call("exhaustDescriptors");
     await host.end("kill");
-    // Its connections to the host have just given it descriptors back.
+    // Exhaust them again, since closing the connections to the host freed some.
     await expect
       .poll(async () => {
         await guest.call("exhaustDescriptors");
         return guest.lines.join();
       })
-      .toContain("does not host the engine at the moment");
+      .toContain("cannot host the engine right now");
     await guest.call("freeDescriptors");
     await guest.call("put", "key", "value", 30_000);
     expect([guest.closed, await guest.call("hostPid")]).toEqual([undefined, guest.pid]);
@@ -146,7 +146,7 @@ describe.skipIf(process.platform !== "linux")("a passing shortage of descriptors
     expect(engine.closed).toBeUndefined();
   });
 
-  it("is named by a start that fails, which does not blame the disk", async () => {
+  it("is reported as the cause of a failed start, instead of the disk", async () => {
     const child = engineProcess(scratchFolder());
     await child.call("exhaustDescriptors");
     await expect(child.call("start")).rejects.toThrow(/EMFILE.*raise ulimit -n$/);

@@ -24,7 +24,7 @@ import {
 } from "./engine-processes.js";
 import { anotherUser } from "./shared-processes.js";
 
-/** A project folder with a program `app.mjs`, in which d-engine is installed. */
+/** Creates a project folder with d-engine installed and `program` in `app.mjs`. */
 function project(program: string): string {
   const folder = scratchFolder();
   symlinkSync(join(import.meta.dirname, "../../../node_modules"), join(folder, "node_modules"));
@@ -36,7 +36,7 @@ const heartbeats = (dataDir: string): number =>
   JSON.parse(readFileSync(join(dataDir, "lock/holder"), "utf8")).beats;
 
 describe.skipIf(process.platform !== "linux")("a data directory in a project", () => {
-  it("changes no file that nodemon watches, through heartbeats, takeovers and restarts", async () => {
+  it("changes no file that nodemon watches during heartbeats, takeovers and restarts", async () => {
     const dataDir = scratchFolder();
     const watched = () =>
       Object.entries(filesIn(dataDir)).filter(([name]) => /\.(json|[cm]?js)$/.test(name));
@@ -63,7 +63,7 @@ describe.skipIf(process.platform !== "linux")("a data directory in a project", (
     expect(output).toBe("up\n");
   });
 
-  it("gives git nothing to add, except the user's own files", async () => {
+  it("is ignored by git, except for the user's own files", async () => {
     const folder = scratchFolder();
     const dataDir = join(folder, "data");
     await using engine = await EmbeddedEngine.start(dataDir, small);
@@ -85,7 +85,7 @@ describe.skipIf(process.platform !== "linux")("a data directory in a project", (
     { how: "exit", options: { kind: "threaded" } },
     { how: "idle", options: { settings: { inThread: true } } },
   ] as const)(
-    "can be copied with fs.cp after the program ends by $how, with $options",
+    "can be copied with fs.cp after the program ends ($how, $options)",
     async ({ how, options }) => {
       const folder = scratchFolder();
       const program = await startedProcess(join(folder, "data"), options);
@@ -103,7 +103,7 @@ describe.skipIf(process.platform !== "linux")("a data directory in a project", (
     { how: "exit", platform: "darwin" },
     { how: "kill", platform: "darwin" },
   ] as const)(
-    "passes on the lock of a guest that ends by $how on $platform",
+    "releases the lock of a guest that ends ($how, $platform)",
     async ({ how, platform }) => {
       const dataDir = scratchFolder();
       const [host, guest] = [
@@ -119,7 +119,7 @@ describe.skipIf(process.platform !== "linux")("a data directory in a project", (
     },
   );
 
-  it("says that the permission model, not the disk, keeps it from starting", () => {
+  it("blames the permission model rather than the disk for a failed start", () => {
     const cwd = project('await (await SharedEngine.start("./data")).close();');
     const flag = process.allowedNodeEnvironmentFlags.has("--permission")
       ? "--permission"
@@ -131,8 +131,8 @@ describe.skipIf(process.platform !== "linux")("a data directory in a project", (
   });
 });
 
-describe.skipIf(process.platform !== "linux")("a machine without a boot id", () => {
-  it("is still this machine under another name and with a corrected clock", async ({ skip }) => {
+describe.skipIf(process.platform !== "linux")("a machine without a boot ID", () => {
+  it("is recognized after its host name and clock change", async ({ skip }) => {
     skip(whyNoNamespaces() !== undefined, whyNoNamespaces());
     const dataDir = scratchFolder();
     const named = (name: string) =>
@@ -156,7 +156,7 @@ describe.skipIf(process.platform !== "linux")("a machine without a boot id", () 
 
 const user = anotherUser();
 
-describe.skipIf(user === undefined)("a script that is run as root (needs root)", () => {
+describe.skipIf(user === undefined)("a script that runs as root (needs root)", () => {
   function serviceFolder(): string {
     const folder = scratchFolder();
     chmodSync(folder, 0o755);
@@ -170,7 +170,7 @@ describe.skipIf(user === undefined)("a script that is run as root (needs root)",
         !name.endsWith(".tmp"),
     );
 
-  it("gives all that it creates to the service's user, who can join and take over", async () => {
+  it("chowns its files to the service user, who can then join and take over", async () => {
     const folder = serviceFolder();
     const dataDir = join(folder, "var", "data");
     const script = await startedProcess(dataDir, { settings: { snapshotEntries: 10 } });
@@ -185,7 +185,7 @@ describe.skipIf(user === undefined)("a script that is run as root (needs root)",
     await service.call("lock", "job", 15_000);
   });
 
-  it("leaves nothing of root's behind as a command, or as a guest that is killed", async () => {
+  it("leaves no root-owned files, whether it is a command or a killed guest", async () => {
     const dataDir = serviceFolder();
     await (await startedProcess(dataDir, { user: user! })).end("kill");
     expect(await command("put", "key", "value", "--data-dir", dataDir).ended).toMatchObject({
@@ -200,7 +200,7 @@ describe.skipIf(user === undefined)("a script that is run as root (needs root)",
     await service.call("lock", "job", 15_000);
   });
 
-  it("does not lock the service out with a temporary file that it had not given away yet", async () => {
+  it("does not lock the service out with a leftover root-owned temporary file", async () => {
     const dataDir = serviceFolder();
     await (await startedProcess(dataDir, { user: user! })).end("exit");
     writeFileSync(join(dataDir, ".starts.tmp"), "", { mode: 0o600 });

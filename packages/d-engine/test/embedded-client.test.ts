@@ -24,7 +24,7 @@ describe("EmbeddedClient", () => {
     expect(await client.getMulti(["a/1", "a/2"])).toEqual([undefined, Uint8Array.of(0, 255)]);
   });
 
-  it.each(levels)("reads its own writes at level %s", async (consistency) => {
+  it.each(levels)("reads its own writes with consistency %s", async (consistency) => {
     const client = (await readyEngine()).client();
     for (const value of ["1", "2", "3"]) {
       await client.put("k", value);
@@ -32,7 +32,7 @@ describe("EmbeddedClient", () => {
     }
   });
 
-  it("hands out copies: writing to a result changes nothing", async () => {
+  it("returns copies, so modifying a result does not affect the store", async () => {
     const client = (await readyEngine()).client();
     await client.put("k", "abc");
     const [scanned] = (await client.scanPrefix("k")).entries;
@@ -47,7 +47,7 @@ describe("EmbeddedClient", () => {
     expect(await client.getString("k")).toBe("abc");
   });
 
-  it("copies arguments before it returns its promise", async () => {
+  it("copies its arguments synchronously", async () => {
     const client = (await readyEngine()).client();
     const key = Uint8Array.of(107);
     const value = Uint8Array.of(1, 2, 3);
@@ -66,10 +66,10 @@ describe("EmbeddedClient", () => {
     { name: "an oversized key", call: { key: "k".repeat(4097), value: "v" } },
     { name: "an oversized value", call: { key: "k", value: "v".repeat(1024 * 1024 + 1) } },
     { name: "a key with a lone surrogate", call: { key: "\ud800", value: "v" } },
-    { name: "a key of another type", call: { key: 7 as unknown as string, value: "v" } },
-    { name: "a value of another type", call: { key: "k", value: null as unknown as string } },
-    { name: "a TTL that is none", call: { key: "k", value: "v", ttlMs: -1 } },
-  ])("refuses $name with INVALID_REQUEST, and the node serves on", async ({ call }) => {
+    { name: "a key of the wrong type", call: { key: 7 as unknown as string, value: "v" } },
+    { name: "a value of the wrong type", call: { key: "k", value: null as unknown as string } },
+    { name: "a negative TTL", call: { key: "k", value: "v", ttlMs: -1 } },
+  ])("rejects $name with INVALID_REQUEST and keeps serving", async ({ call }) => {
     const client = (await readyEngine()).client();
     const { key, value, ...options } = call;
     await expect(client.put(key, value, options)).rejects.toMatchObject({
@@ -82,7 +82,7 @@ describe("EmbeddedClient", () => {
   it.each([
     { name: "an empty key", key: "" },
     { name: "an oversized key", key: "k".repeat(4097) },
-  ])("refuses to read $name, at every level and locally", async ({ key }) => {
+  ])("rejects a read of $name at every consistency level and locally", async ({ key }) => {
     const client = (await readyEngine()).client();
     const invalid = { code: "INVALID_REQUEST" };
     for (const consistency of levels) {
@@ -91,7 +91,7 @@ describe("EmbeddedClient", () => {
     expect(() => client.getLocal(key)).toThrow(expect.objectContaining(invalid));
   });
 
-  it("takes keys and values of any UTF-8 text, long ones too", async () => {
+  it("accepts any UTF-8 text in keys and values, including long strings", async () => {
     const client = (await readyEngine()).client();
     const samples = ["é", "日本語", "😀", "a".repeat(4096), "x\u0000y", "ß".repeat(2048)];
     for (const sample of samples) {
@@ -101,7 +101,7 @@ describe("EmbeddedClient", () => {
     }
   });
 
-  it("closes alone: the engine serves on, its own calls in flight end", async () => {
+  it("finishes its in-flight calls on close and leaves the engine running", async () => {
     const engine = await readyEngine();
     const client = engine.client();
     const write = client.put("k", "v");
@@ -114,7 +114,7 @@ describe("EmbeddedClient", () => {
     expect(await other.getString("k")).toBe("v");
   });
 
-  it("may be closed while it closes", async () => {
+  it("allows concurrent calls to close", async () => {
     const client = (await readyEngine()).client();
     void client.put("k", "v");
     await Promise.all([client.close(), client.close()]);

@@ -6,7 +6,7 @@ import { isEngineError } from "../src/index.js";
 import { engineIn, readyEngine, temporaryDirectory } from "./engine-in.js";
 
 describe("EmbeddedEngine.start", () => {
-  it("makes a cluster of one voter, with random ids, in a fresh directory (R13)", async () => {
+  it("creates a single-voter cluster with random IDs in a fresh directory", async () => {
     const [first, second] = [await readyEngine(), await readyEngine()];
     expect(await first.waitReady()).toEqual({ leaderId: 1, term: 1 });
     expect(first.isLeader).toBe(true);
@@ -19,13 +19,13 @@ describe("EmbeddedEngine.start", () => {
     ]);
   });
 
-  it("resolves, on a node without others, when that takes writes", async () => {
+  it("resolves on a single node once it accepts writes", async () => {
     const engine = await engineIn(temporaryDirectory());
     await engine.client().put("k", "v");
     expect(await engine.client().getString("k", { consistency: "linearizable" })).toBe("v");
   });
 
-  it("finds data and identity again after a close, and says how far it is", async () => {
+  it("recovers data and identity after a close, and reports progress", async () => {
     const dataDir = temporaryDirectory();
     const first = await engineIn(dataDir);
     await first.waitReady();
@@ -39,7 +39,7 @@ describe("EmbeddedEngine.start", () => {
     expect([...phases]).toContain("replay");
   });
 
-  it("refuses a directory that another engine has", async () => {
+  it("rejects a directory that another engine has open", async () => {
     const dataDir = temporaryDirectory();
     const first = await engineIn(dataDir);
     await expect(engineIn(dataDir)).rejects.toMatchObject({
@@ -50,7 +50,7 @@ describe("EmbeddedEngine.start", () => {
     await expect(engineIn(dataDir)).resolves.toBeDefined();
   });
 
-  it("refuses a log whose middle is not what was written (scenario 53)", async () => {
+  it("rejects a log that is corrupt in the middle", async () => {
     const dataDir = temporaryDirectory();
     const first = await engineIn(dataDir);
     await first.waitReady();
@@ -67,11 +67,11 @@ describe("EmbeddedEngine.start", () => {
     { name: "an empty data directory name", config: { dataDir: "" } },
     { name: "an unknown setting", config: { dataDir: "x", colour: 1 } as { dataDir: string } },
     { name: "a setting out of range", config: { dataDir: "x", requestTimeoutMs: -1 } },
-  ])("refuses $name with INVALID_REQUEST", async ({ config }) => {
+  ])("rejects $name with INVALID_REQUEST", async ({ config }) => {
     await expect(EmbeddedEngine.start(config)).rejects.toMatchObject({ code: "INVALID_REQUEST" });
   });
 
-  it("ends with the reason of an abort, and leaves the directory free", async () => {
+  it("rejects with the abort reason and releases the directory", async () => {
     const dataDir = temporaryDirectory();
     const abort = new AbortController();
     const start = engineIn(dataDir, { signal: abort.signal });
@@ -82,12 +82,12 @@ describe("EmbeddedEngine.start", () => {
 });
 
 describe("EmbeddedEngine.waitReady", () => {
-  it("rejects with CLOSED when the engine closes meanwhile, and afterwards", async () => {
+  it("rejects with CLOSED during and after a close", async () => {
     const engine = await engineIn(temporaryDirectory());
     const waiting = engine.waitReady();
     const closing = engine.close();
     const [outcome] = await Promise.allSettled([waiting, closing]);
-    // Either may come first: the election of a lone voter takes one sync.
+    // Either may finish first, since a sole voter's election takes only one sync.
     if (outcome.status === "rejected") expect(outcome.reason).toMatchObject({ code: "CLOSED" });
     else expect(outcome.value).toMatchObject({ leaderId: 1 });
     await expect(engine.waitReady()).rejects.toMatchObject({ code: "CLOSED" });
@@ -107,7 +107,7 @@ describe("EmbeddedEngine lifecycle", () => {
     expect(outer.leaderInfo).toBeUndefined();
   });
 
-  it("may be closed twice, and by stop", async () => {
+  it("tolerates repeated calls to close and stop", async () => {
     const engine = await readyEngine();
     await engine.close();
     await engine.stop();
@@ -115,7 +115,7 @@ describe("EmbeddedEngine lifecycle", () => {
     expect(engine.state).toBe("closed");
   });
 
-  it("may be closed while it closes, and finishes what it accepted", async () => {
+  it("allows concurrent closes and finishes accepted writes", async () => {
     const engine = await readyEngine();
     const writes = Array.from({ length: 50 }, (_, at) => engine.client().put(`k${at}`, "v"));
     await Promise.all([engine.close(), engine.close(), engine.close()]);
@@ -127,7 +127,7 @@ describe("EmbeddedEngine lifecycle", () => {
     );
   });
 
-  it("leaves nothing but files, so that its directory can be copied", async () => {
+  it("leaves only regular files, so that its directory can be copied", async () => {
     const directory = temporaryDirectory();
     const engine = await engineIn(directory);
     await engine.close();
@@ -135,13 +135,13 @@ describe("EmbeddedEngine lifecycle", () => {
   });
 });
 
-/** Flips one bit in the middle of the first place where `text` stands in the log. */
+/** Flips one bit at the first occurrence of `text` in the log. */
 function flipByteOf(dataDir: string, text: string): void {
   const [name] = readdirSync(join(dataDir, "log")).sort();
   const path = join(dataDir, "log", name ?? "");
   const bytes = readFileSync(path);
   const at = bytes.indexOf(text);
-  if (at < 0) throw new Error(`${path} does not hold ${text}`);
+  if (at < 0) throw new Error(`${path} does not contain ${text}`);
   bytes[at] = (bytes[at] ?? 0) ^ 1;
   writeFileSync(path, bytes);
 }

@@ -4,14 +4,14 @@ import { join } from "node:path";
 import { onTestFinished } from "vitest";
 import { EmbeddedEngine, type EngineConfig } from "../src/embedded-engine.js";
 
-/** A directory of its own for one test, removed afterwards. */
+/** Creates a directory that is removed after the test. */
 export function temporaryDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), "d-engine-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   return directory;
 }
 
-/** Starts a small engine that is closed after the test at the latest. */
+/** Starts a small engine that is closed automatically after the test. */
 export async function engineIn(
   dataDir: string,
   config: Partial<EngineConfig> = {},
@@ -21,7 +21,7 @@ export async function engineIn(
   return engine;
 }
 
-/** The same, once it takes writes. */
+/** Starts a small engine in a temporary directory and waits until it accepts writes. */
 export async function readyEngine(config: Partial<EngineConfig> = {}): Promise<EmbeddedEngine> {
   const engine = await engineIn(temporaryDirectory(), config);
   await engine.waitReady({ timeoutMs: 10_000 });

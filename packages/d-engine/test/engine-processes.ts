@@ -9,7 +9,7 @@ import {
 } from "../../../tools/faults/chaos/ownership/engine-process.js";
 import { CommandProcess } from "./node-processes.js";
 
-/** Log files that are quick to create and to fill. */
+/** Settings for small log files, which are quick to create and fill. */
 export const small = { segmentBytes: 64 * 1024, valueBytesMax: 8 * 1024 };
 
 /** A folder that is removed when the test ends. */
@@ -19,7 +19,7 @@ export function scratchFolder(): string {
   return folder;
 }
 
-/** A process that has not started its engine yet, and is killed when the test ends. */
+/** Spawns a process whose engine is not started yet. It is killed when the test ends. */
 export function engineProcess(
   dataDir: string,
   options: Partial<EngineOptions> = {},
@@ -42,14 +42,14 @@ export async function startedProcess(
   return child;
 }
 
-/** Runs the command line. It is killed when the test ends. */
+/** Spawns the CLI. The process is killed when the test ends. */
 export function command(...args: readonly string[]): CommandProcess {
   const running = new CommandProcess(args);
   onTestFinished(async () => void (await running.kill("SIGKILL")));
   return running;
 }
 
-/** The files below a folder, each with its inode, size and time of last change. */
+/** Lists the files under a folder with their inode, size and modification time. */
 export function filesIn(folder: string): Record<string, string> {
   const names = readdirSync(folder, { recursive: true, encoding: "utf8" });
   const entries = names.flatMap((name) => {
@@ -60,13 +60,13 @@ export function filesIn(folder: string): Record<string, string> {
   return Object.fromEntries(entries);
 }
 
-/** Why a test that needs namespaces is skipped; `undefined` if it can run. */
+/** Returns the reason to skip tests that need namespaces, or `undefined` if they can run. */
 export function whyNoNamespaces(): string | undefined {
   const { status } = spawnSync("unshare", ["--mount", "--net", "--uts", "true"]);
   return status === 0 ? undefined : "needs root and unshare";
 }
 
-/** A wrapper that runs a shell command in new namespaces, and then the process. */
+/** Returns a wrapper that runs `setup` and then the process in new namespaces. */
 export function inNamespaces(flags: readonly string[], setup: string): readonly string[] {
   return ["unshare", ...flags, "sh", "-c", `${setup} && exec "$@"`, "sh"];
 }

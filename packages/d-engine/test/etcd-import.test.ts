@@ -13,11 +13,11 @@ import { runCli } from "../src/cli/run-cli.js";
 import { EmbeddedEngine } from "../src/index.js";
 import { type Captured, capture } from "./captured-io.js";
 
-/** As etcd chooses them. */
+/** A lease ID of the size that etcd generates. */
 const leaseId = 0x694d_95ab_12cd_34efn;
 const everything = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
-/** What programs are moved from. Where etcd is not installed, that is an engine which speaks its API. */
+/** The migration source: real etcd if installed, otherwise an engine that serves the etcd API. */
 interface Old extends EtcdLike, AsyncDisposable {
   readonly address: string;
 }
@@ -46,7 +46,7 @@ async function startOld(): Promise<Old> {
   return Object.assign(channel, { address: at, [Symbol.asyncDispose]: dispose });
 }
 
-/** A command that runs until it is stopped. */
+/** Starts a command that runs until `stop` is called. */
 function begin(...args: string[]): { result(): Captured; stop(): Promise<number> } {
   const stop = new AbortController();
   const { io, result } = capture();
@@ -68,12 +68,12 @@ async function run(...args: string[]): Promise<Captured & { readonly code: numbe
 
 const contentOf = async (side: EtcdLike) => plain(await side.ask(KV.method.range, everything));
 async function leasesOf(side: EtcdLike): Promise<readonly string[]> {
-  const told = await side.ask(Lease.method.leaseLeases, {});
-  if (!("answer" in told)) throw new Error(told.text);
-  return told.answer.leases.map(({ ID }) => `${ID}`).sort();
+  const expected = await side.ask(Lease.method.leaseLeases, {});
+  if (!("answer" in expected)) throw new Error(expected.text);
+  return expected.answer.leases.map(({ ID }) => `${ID}`).sort();
 }
 
-/** Writes as programs do: keys that come and go, several at once, and keys with a lease. */
+/** Writes a realistic mix of puts, deletes, transactions and leased keys. */
 async function write(side: EtcdLike, count: number, names: string): Promise<void> {
   const key = (n: number) => Buffer.from(`${names}/${n % 7}`);
   for (let n = 0; n < count; n++) {
@@ -88,7 +88,7 @@ async function write(side: EtcdLike, count: number, names: string): Promise<void
 }
 
 describe("d-engine etcd import", () => {
-  it("copies etcd and follows it, until somebody switches over", async () => {
+  it("copies etcd and mirrors its changes until the switchover", async () => {
     await using old = await startOld();
     await old.ask(Lease.method.leaseGrant, { ID: leaseId, TTL: 600n });
     await write(old, 20, "before");
@@ -106,7 +106,7 @@ describe("d-engine etcd import", () => {
     );
     await expect.poll(() => moving.result().out).toContain("start it with: d-engine start");
     expect(moving.result().out).toContain(`--listen ${listen}`);
-    // What etcd forgets now has been received.
+    // The import has already received the revisions that etcd compacts here.
     await write(old, 10, "between");
     await old.ask(KV.method.compact, { revision: 30n });
     await using engine = await EmbeddedEngine.start({ dataDir, listen, etcd: true });
@@ -117,18 +117,18 @@ describe("d-engine etcd import", () => {
     expect(await contentOf(channel)).toEqual(await contentOf(old));
     expect(await leasesOf(channel)).toEqual(await leasesOf(old));
 
-    // Another run goes on where the first has ended, unless somebody has written in the meantime.
+    // A second run resumes where the first ended, unless the node was written to in between.
     await write(old, 3, "after");
     const again = ["etcd", "import", "--from", address, "--to", listen, "--once"];
     expect(await run(...again)).toMatchObject({ code: 0, out: /all of etcd/ });
     expect(await contentOf(channel)).toEqual(await contentOf(old));
     await engine.client().put("stranger", "");
-    const told = { code: 1, err: expect.stringContaining("somebody else has written") };
-    expect(await run(...again)).toMatchObject(told);
+    const expected = { code: 1, err: expect.stringContaining("another client has written") };
+    expect(await run(...again)).toMatchObject(expected);
     channel.close();
   });
 
-  it("takes a snapshot, which an export gives back as it was", async () => {
+  it("imports a snapshot that round-trips through export, and rejects a corrupt one", async () => {
     const [first, second] = [join(directory, "first.db"), join(directory, "second.db")];
     {
       await using engine = await EmbeddedEngine.start({
@@ -155,7 +155,7 @@ describe("d-engine etcd import", () => {
     const other = join(directory, "other");
     expect(await run("etcd", "import", "--from", second, "--data-dir", other)).toMatchObject({
       code: 1,
-      err: expect.stringContaining("does not have the checksum at its end"),
+      err: expect.stringContaining("checksum mismatch in"),
     });
     expect(existsSync(other)).toBe(false);
   });

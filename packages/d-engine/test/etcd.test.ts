@@ -31,14 +31,14 @@ async function start(etcd: boolean, more: Partial<EngineConfig> = {}): Promise<E
   return await EmbeddedEngine.start({ dataDir: join(directory, "data"), listen, etcd, ...more });
 }
 
-describe("an engine that speaks etcd's API", () => {
-  it("tells its version over HTTP", async () => {
+describe("an engine that serves the etcd API", () => {
+  it("reports its version over HTTP", async () => {
     await using engine = await start(true);
     const answer = await fetch(`http://${engine.address}/version`);
     expect(await answer.json()).toMatchObject({ etcdserver: "3.6.11" });
   });
 
-  it("speaks JSON over HTTP, and ends that with the engine", async () => {
+  it("serves JSON over HTTP and ends open streams when the engine closes", async () => {
     const engine = await start(true);
     const ask = (path: string, body: unknown) =>
       fetch(`http://${engine.address}/v3/${path}`, { method: "POST", body: JSON.stringify(body) });
@@ -56,7 +56,7 @@ describe("an engine that speaks etcd's API", () => {
     expect(new TextDecoder().decode((await reader.read()).value)).toContain('"error"');
   });
 
-  it.runIf(hasOpenssl)("speaks both protocols over TLS", async () => {
+  it.runIf(hasOpenssl)("serves both protocols over TLS", async () => {
     const authority = new Authority(directory);
     const own = authority.issue("node", "IP:127.0.0.1");
     const tls = { tlsCert: own.certFile, tlsKey: own.keyFile, tlsCa: authority.caFile };
@@ -79,9 +79,9 @@ describe("an engine that speaks etcd's API", () => {
   });
 
   it.each([
-    { name: "nothing", begun: "", told: "" },
-    { name: "half a request", begun: "GET /version HTTP/1.1\r\n", told: "408 Request Timeout" },
-  ])("lets go of a connection that says $name", async ({ begun, told }) => {
+    { name: "nothing", begun: "", expected: "" },
+    { name: "half a request", begun: "GET /version HTTP/1.1\r\n", expected: "408 Request Timeout" },
+  ])("closes a connection that sends $name", async ({ begun, expected }) => {
     const limits = { handshakeTimeoutMs: 1_000, slowRequestMs: 1_000 };
     await using engine = await start(true, limits);
     const [host, port] = engine.address!.split(":");
@@ -89,10 +89,10 @@ describe("an engine that speaks etcd's API", () => {
     socket.write(begun);
     let answer = "";
     for await (const part of socket) answer += part;
-    expect(answer).toContain(told);
+    expect(answer).toContain(expected);
   });
 
-  it("says nothing of it unless it is told to", async () => {
+  it("does not serve the etcd API unless it is enabled", async () => {
     await using engine = await start(false);
     const { status } = await fetch(`http://${engine.address}/version`);
     expect(status).toBe(400);
@@ -100,7 +100,7 @@ describe("an engine that speaks etcd's API", () => {
     expect(engine.localNode.status().revision).toBe(1);
   });
 
-  it.runIf(hasEtcdctl)("is used by etcdctl, and by its own clients, on the same keys", async () => {
+  it.runIf(hasEtcdctl)("shares keys between etcdctl and native clients", async () => {
     await using engine = await start(true);
     const env = { ...process.env, ETCDCTL_API: "3" };
     const etcdctl = async (...args: string[]): Promise<string> => {

@@ -7,7 +7,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 
 const root = join(import.meta.dirname, "../../..");
 
-/** Runs a program in `folder`, where `d-engine` is either the single package or the workspace's. */
+/** Runs a program in `folder`, where `d-engine` resolves to the all-in-one or workspace package. */
 function run(folder: string, body: string): Promise<{ stdout: string; stderr: string }> {
   const dataDir = mkdtempSync(join(tmpdir(), "grpc-library-"));
   onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }));

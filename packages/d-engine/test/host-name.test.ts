@@ -6,7 +6,7 @@ import { engineIn, temporaryDirectory } from "./engine-in.js";
 
 afterEach(() => vi.restoreAllMocks());
 
-it("A node starts with the same configuration when its machine has another name", async () => {
+it("restarts with the same configuration after the machine is renamed", async () => {
   const dataDir = temporaryDirectory();
   const port = await freePort();
   const initialCluster = `localhost:{${port}..${port}}`;
@@ -26,7 +26,7 @@ it("A node starts with the same configuration when its machine has another name"
   await expect(elsewhere).rejects.toThrow('this machine, "renamed"');
 });
 
-it("A node that continues the pattern joins the first members, and its settings stay true", async () => {
+it("lets a node beyond the pattern's range join the initial members without changing its settings", async () => {
   let port = await freePort();
   for (let next = await freePort(); next !== port + 1; next = await freePort()) port = next;
   const initialCluster = `127.0.0.1:{${port}..${port}}`;

@@ -21,7 +21,7 @@ async function until(what: () => boolean): Promise<void> {
 }
 
 describe("join", () => {
-  it("grows one node to three voters, under writes of which none fails", async () => {
+  it("grows from one node to three voters without a failed write", async () => {
     const base = temporaryDirectory();
     const at: string[] = [];
     for (let id = 1; id <= 3; id += 1) at.push(`127.0.0.1:${await freePort()}`);
@@ -43,7 +43,7 @@ describe("join", () => {
       join: at.slice(0, 1),
       logger,
     });
-    // Asked through the second, which does not lead.
+    // Join through the second node, which is not the leader.
     const third = await start({ dataDir: join(base, "3"), listen: at[2], nodeId: 3, join: at[1] });
     const engines = [first, second, third];
     await until(() => engines.every((engine) => voters(engine).length === 3));
@@ -63,10 +63,10 @@ describe("join", () => {
     const again = { dataDir: join(base, "2"), listen: at[1], nodeId: 2, join: at[0], logger };
     const back = await start(again);
     await until(() => back.leaderInfo !== undefined);
-    expect(lines).toContainEqual(expect.stringMatching(/^join is used to find the members/));
+    expect(lines).toContainEqual(expect.stringMatching(/^join is only used to discover members/));
   });
 
-  it("gives a waiting learner the vote of a voter that is gone, without losing a write", async () => {
+  it("promotes a standby learner to replace a dead voter without losing a write", async () => {
     const base = temporaryDirectory();
     const at: string[] = [];
     for (let id = 1; id <= 4; id += 1) at.push(`127.0.0.1:${await freePort()}`);
@@ -94,10 +94,10 @@ describe("join", () => {
     expect(await spare.client().getString("kept")).toBe("1");
   });
 
-  it("is repeated as the same node after a crash between answer and identity", async () => {
+  it("retries as the same node after a crash between the join response and saving the identity", async () => {
     const base = temporaryDirectory();
     const at = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
-    // What a leader gives a removed node to hear of it, however busy the machine is.
+    // The leader notifies a removed node for this long, so allow for a busy machine.
     const electionTimeoutMs = 3_000;
     const founding = { dataDir: join(base, "1"), listen: at[0], nodeId: 1, electionTimeoutMs };
     const first = await start(founding);
@@ -121,7 +121,7 @@ describe("join", () => {
     await first.localNode.membership.change(removal);
     expect((await next).value).toMatchObject({ members: [1], learners: [] });
     expect(await second.closed).toMatchObject({ code: "NODE_REMOVED" });
-    // Its own log says so before it starts; or the first, soon after, if that was faster before, too.
+    // The node learns of its removal from its own log, or from the leader just after starting.
     const again = start({ ...config, joinAs: "readOnly" });
     expect(
       await again.then(
@@ -137,7 +137,7 @@ describe("join", () => {
     expect(await rest).toEqual({ done: true, value: undefined });
   });
 
-  it("begins with the leader's newest snapshot, after a crash on the way too", async () => {
+  it("starts from the leader's latest snapshot, even after a crash during the transfer", async () => {
     const base = temporaryDirectory();
     const at = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
     const first = await start({ dataDir: join(base, "1"), listen: at[0], nodeId: 1 });
@@ -157,14 +157,14 @@ describe("join", () => {
     const second = await start(config);
     expect(second.metrics().snapshotIndex).toBe(lastIncluded.index);
     expect(lines).toContainEqual(
-      expect.stringContaining(`pulled 100 % of the snapshot at ${lastIncluded.index}`),
+      expect.stringContaining(`downloaded 100% of the snapshot at index ${lastIncluded.index}`),
     );
     await until(() => voters(second).includes(2 as never) || voters(second).length === 1);
     const read = second.client().getString("d", { consistency: "linearizable" });
     expect([await read, second.client().getLocal("a")]).toEqual(["1", Uint8Array.of(49)]);
   });
 
-  it("refuses a directory under an id that another one has (scenario 35)", async () => {
+  it("rejects a new directory that claims an existing member's ID", async () => {
     const base = temporaryDirectory();
     const at = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
     const first = await start({ dataDir: join(base, "1"), listen: at[0], nodeId: 1 });
@@ -178,7 +178,7 @@ describe("join", () => {
     });
   });
 
-  it("lets a node catch up that knows its leader as it was before it came anew (R13)", async () => {
+  it("lets a node catch up after its leader was replaced by a new incarnation", async () => {
     const base = temporaryDirectory();
     const at: string[] = [];
     for (let id = 1; id <= 3; id += 1) at.push(`127.0.0.1:${await freePort()}`);
@@ -198,10 +198,10 @@ describe("join", () => {
     const { nodeId } = replaced.identity;
     await change({ kind: "removeNode", nodeId });
     await replaced.closed;
-    const second = await start({ ...node(2, "anew"), join: at[0] });
+    const second = await start({ ...node(2, "2-new"), join: at[0] });
     const promotion = { kind: "promoteLearner", nodeId, status: "active" } as const;
     const promote = () => change(promotion).then(() => "done", String);
-    // Refused as long as it is behind, or has not answered yet.
+    // Promotion is rejected until the learner has responded and caught up.
     await expect.poll(promote, { timeout: 15_000 }).toBe("done");
     await first.admin.transferLeadership(nodeId);
     await second.waitReady();
@@ -213,15 +213,19 @@ describe("join", () => {
   });
 
   it.each([
-    { name: "no address", config: {}, says: "does not listen" },
-    { name: "a port of chance", config: { listen: "127.0.0.1:0" }, says: "no address to call" },
+    { name: "a missing listen address", config: {}, says: "is not listening" },
+    { name: "an ephemeral port", config: { listen: "127.0.0.1:0" }, says: "cannot be dialed" },
     {
-      name: "initialCluster beside it",
+      name: "initialCluster combined with join",
       config: { listen: "127.0.0.1:9081", initialCluster: "1=127.0.0.1:9081" },
-      says: "exclude each other",
+      says: "are mutually exclusive",
     },
-    { name: "a bad endpoint", config: { listen: "127.0.0.1:9081", join: "x" }, says: '"x" is not' },
-  ])("refuses $name", async ({ config, says }) => {
+    {
+      name: "an invalid endpoint",
+      config: { listen: "127.0.0.1:9081", join: "x" },
+      says: '"x" is not',
+    },
+  ])("rejects $name", async ({ config, says }) => {
     const dataDir = temporaryDirectory();
     const asked = { dataDir, nodeId: 1, join: "127.0.0.1:9081", ...config };
     await expect(start(asked)).rejects.toMatchObject({ message: expect.stringContaining(says) });

@@ -4,15 +4,15 @@ import { encodePut, Slab } from "../../codec/src/index.js";
 import { freePort } from "../../server/test/free-port.js";
 import { engineIn, readyEngine, temporaryDirectory } from "./engine-in.js";
 
-describe("A time to live", () => {
-  it("can be given to the first write of a node, and ends it", async () => {
+describe("a TTL", () => {
+  it("works on a node's very first write and expires the key", async () => {
     const client = (await readyEngine()).client();
     await client.put("k", "v", { ttlMs: 300 });
     expect(await client.getString("k")).toBe("v");
     await expect.poll(() => client.getString("k"), { timeout: 5_000 }).toBeUndefined();
   });
 
-  it("waits in a new cluster for all members to be met, and then needs them no more (R14)", async () => {
+  it("is unavailable in a new cluster until every member has been seen once", async () => {
     const base = temporaryDirectory();
     const ports = [await freePort(), await freePort(), await freePort()];
     const initialCluster = ports.map((port, at) => `${at + 1}=127.0.0.1:${port}`).join(",");
@@ -30,9 +30,9 @@ describe("A time to live", () => {
     const leader = engines[leaderId === 1 ? 0 : 1];
     const client = leader.client();
     await client.put("plain", "v");
-    // Asked itself: a client would ask others too, and tell of the last.
+    // Ask the leader directly: a client would try other nodes and report the last error.
     const early = leader.localNode.write(encodePut(new Slab(), bytes("k"), bytes("v"), 60_000));
-    await expect(early).rejects.toThrow("has not met node 3");
+    await expect(early).rejects.toThrow("has not heard from node 3");
     const third = await start(3);
     const written = () =>
       client.put("k", "v", { ttlMs: 60_000 }).then(

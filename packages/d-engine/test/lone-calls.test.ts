@@ -6,7 +6,7 @@ import { threeEngines } from "./three-engines.js";
 
 const reads = 300;
 
-/** How often frames of this process waited for the end of a turn, for each read. */
+/** Returns how often, per read, the frame writer defers to the next event-loop iteration. */
 async function turnsAwaitedBy(read: () => Promise<unknown>): Promise<number> {
   await read();
   let immediates = 0;
@@ -23,13 +23,13 @@ async function turnsAwaitedBy(read: () => Promise<unknown>): Promise<number> {
   return immediates / reads;
 }
 
-it("sends each message of a lone linearizable read without waiting for the end of a turn", async () => {
+it("sends the messages of a single linearizable read without waiting for the next event-loop iteration", async () => {
   await using cluster = await threeEngines([1, 2, 3].map(() => temporaryDirectory()));
   const follower = (await cluster.follower()).client();
   await using remote = await connect(cluster.addresses);
   await remote.put("key", "value");
   const options = { consistency: "linearizable" } as const;
-  // A message that waits would add a turn to every read; pings add a few in all.
+  // A deferred message would add one iteration per read; pings add only a few in total.
   expect(await turnsAwaitedBy(() => remote.get("key", options))).toBeLessThan(0.5);
   expect(await turnsAwaitedBy(() => follower.get("key", options))).toBeLessThan(0.5);
 });

@@ -8,7 +8,7 @@ import { temporaryDirectory } from "./engine-in.js";
 const quick = { electionTimeoutMs: 300, heartbeatIntervalMs: 50, segmentBytes: 4 << 20 };
 const readyTimeoutMs = 20_000;
 
-/** Three members whose settings change only when one moves, whatever becomes of their directories. */
+/** A three-member cluster whose settings change only when a member moves. */
 class Trio implements AsyncDisposable {
   readonly engines = new Map<number, EmbeddedEngine>();
   readonly lines: string[] = [];
@@ -57,7 +57,7 @@ class Trio implements AsyncDisposable {
     rmSync(join(this.#base, String(id)), { recursive: true });
   }
 
-  /** Starts these again at new addresses, which the settings of all have from now on. */
+  /** Restarts these nodes at new addresses, which all later starts use. */
   async move(...ids: readonly number[]): Promise<void> {
     await Promise.all(ids.map((id) => this.of(id).close()));
     for (const id of ids) this.#addresses[id - 1] = `127.0.0.1:${await freePort()}`;
@@ -75,7 +75,7 @@ class Trio implements AsyncDisposable {
     return leaderId === 3 ? 2 : 3;
   }
 
-  /** Resolves when all vote again, and the node has everything that was acknowledged. */
+  /** Resolves when all members vote again and the node has every acknowledged write. */
   async isWholeAgain(id: number): Promise<void> {
     const engine = this.of(id);
     await engine.waitReady({ timeoutMs: readyTimeoutMs });
@@ -93,8 +93,8 @@ class Trio implements AsyncDisposable {
   }
 }
 
-describe("a member that lost its directory, replaced by an operator", () => {
-  it("ends as long as nobody replaces it, then joins with the same settings", async () => {
+describe("a member that lost its directory", () => {
+  it("stops until an operator replaces it, then rejoins with the same settings", async () => {
     await using trio = await Trio.start();
     const lost = await trio.follower();
     await trio.lose(lost);
@@ -109,8 +109,8 @@ describe("a member that lost its directory, replaced by an operator", () => {
   });
 });
 
-describe("replacing a member by hand", () => {
-  it("is refused for one that runs, and for one without which no majority would answer", async () => {
+describe("replacing a member manually", () => {
+  it("is rejected if the member is running or quorum would be lost", async () => {
     await using trio = await Trio.start();
     const leader = await trio.leader();
     const [running, away] = [1, 2, 3].filter((id) => id !== leader.identity.nodeId);
@@ -134,7 +134,7 @@ describe("replacing a member by hand", () => {
 });
 
 describe("two of three members that lost their directories", () => {
-  it("wait for a leader, and nothing is answered without the data of the third", async () => {
+  it("wait for a leader and never respond without the third member's data", async () => {
     await using trio = await Trio.start({ replaceAfterMs: 1_000 });
     await trio.lose(1);
     await trio.lose(2);
@@ -155,7 +155,7 @@ describe("two of three members that lost their directories", () => {
 });
 
 describe("a member that lost its directory, with replace_after_ms", () => {
-  it("takes its place by itself, one after the other, until all have lost theirs", async () => {
+  it("replaces itself automatically, even if every member loses its directory in turn", async () => {
     await using trio = await Trio.start({ replaceAfterMs: 1_000 });
     for (const id of [1, 2, 3]) {
       await trio.lose(id);
@@ -164,7 +164,7 @@ describe("a member that lost its directory, with replace_after_ms", () => {
     }
   });
 
-  it("does so too when it had joined a cluster", async () => {
+  it("replaces itself automatically if it originally joined the cluster", async () => {
     const replaceAfterMs = 1_000;
     const at = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
     const base = temporaryDirectory();
@@ -189,7 +189,7 @@ describe("a member that lost its directory, with replace_after_ms", () => {
     expect(await second.client().getString("a")).toBe("b");
   });
 
-  it("comes back with a new directory when it was replaced while it was away", async () => {
+  it("rejoins with a new directory if it was replaced while it was down", async () => {
     await using trio = await Trio.start({ replaceAfterMs: 1_000 });
     const away = await trio.follower();
     const { instanceId } = trio.of(away).identity;
@@ -198,10 +198,12 @@ describe("a member that lost its directory, with replace_after_ms", () => {
     const back = await trio.start(away);
     expect(back.identity.instanceId).not.toBe(instanceId);
     await trio.isWholeAgain(away);
-    expect(trio.lines).toContainEqual(expect.stringContaining("is set aside in"));
+    expect(trio.lines).toContainEqual(
+      expect.stringContaining("moved the contents of the outdated data directory to"),
+    );
   });
 
-  it("does so too when all others have moved meanwhile", async () => {
+  it("rejoins with a new directory even if all other members have moved", async () => {
     await using trio = await Trio.start({ replaceAfterMs: 1_000 });
     const away = await trio.follower();
     const { instanceId } = trio.of(away).identity;

@@ -5,7 +5,7 @@ import { NodeProcesses } from "./node-processes.js";
 
 const readyTimeoutMs = 30_000;
 
-/** Ids of the voters, of a joint configuration those of both halves. */
+/** Returns the voter IDs, including both halves of a joint configuration. */
 async function voters(nodes: NodeProcesses): Promise<number[]> {
   await using admin = connectAdmin(nodes.addresses(), { timeoutMs: 2_000 });
   const { members } = await admin.members();
@@ -17,8 +17,8 @@ async function untilVoters(nodes: NodeProcesses, ids: readonly number[]): Promis
   await expect.poll(found, { timeout: 40_000, interval: 20 }).toEqual(ids);
 }
 
-describe("a node that was wiped (scenario 35)", () => {
-  it("is refused under its old id with the way out, which works", async () => {
+describe("a node that was wiped", () => {
+  it("is rejected under its old ID, and the suggested fix works", async () => {
     await using nodes = await NodeProcesses.of(3);
     await nodes.found([1, 2, 3]);
     await using client = await connect(nodes.addresses([1, 2]), { readyTimeoutMs });
@@ -42,11 +42,11 @@ describe("a node that was wiped (scenario 35)", () => {
   }, 120_000);
 });
 
-describe("a node that joins", () => {
-  it("asks on until the cluster is there", async () => {
+describe("a joining node", () => {
+  it("retries until the cluster is up", async () => {
     await using nodes = await NodeProcesses.of(2);
     const early = nodes.start(2, "--join", nodes.addresses([1]).join(","), "--log-level", "info");
-    await expect.poll(() => early.stderr, { timeout: 20_000 }).toMatch(/joining, asking again/);
+    await expect.poll(() => early.stderr, { timeout: 20_000 }).toMatch(/joining: retrying/);
     await nodes.found([1]);
     await early.ready();
     await untilVoters(nodes, [1]);
@@ -54,7 +54,7 @@ describe("a node that joins", () => {
 });
 
 describe("a node that was removed", () => {
-  it("says so and stops, and does not start again", async () => {
+  it("reports its removal, stops, and refuses to restart", async () => {
     await using nodes = await NodeProcesses.of(2);
     await nodes.found([1]);
     const joining = ["--join", nodes.addresses([1]).join(","), "--join-as", "read-only"];
@@ -68,7 +68,7 @@ describe("a node that was removed", () => {
   });
 
   it.each(["learner", "voter"])(
-    "learns of it as a %s that was away then",
+    "learns of its removal as a %s that was down at the time",
     async (kind) => {
       await using nodes = await NodeProcesses.of(3);
       const isVoter = kind === "voter";
@@ -80,16 +80,17 @@ describe("a node that was removed", () => {
       expect(await nodes.run("member", "remove", "3", ...endpoints)).toMatchObject({ status: 0 });
       const { status, stderr } = await nodes.start(3).ended;
       expect(status).toBe(6);
-      // By another member, or by a snapshot that the leader sends as long as it still knows the node.
-      const told = /^d-engine: .*node 3 was removed .*(as another member says|or before)/m;
-      expect(stderr).toMatch(told);
+      // It learns from another member, or from a snapshot sent while the leader still tracks it.
+      const expected =
+        /^d-engine: .*node 3 was removed .*(as reported by another member|or earlier)/m;
+      expect(stderr).toMatch(expected);
     },
     60_000,
   );
 });
 
-describe("a restart of every node in the middle of a joint change", () => {
-  it("loses no acknowledged write, and the change is finished or undone (scenario 26)", async () => {
+describe("restarting every node during a joint configuration change", () => {
+  it("loses no acknowledged write, and completes or rolls back the change", async () => {
     await using nodes = await NodeProcesses.of(5);
     const all = [1, 2, 3, 4, 5];
     await nodes.found(all);
@@ -98,7 +99,7 @@ describe("a restart of every node in the middle of a joint change", () => {
     const { leaderId } = await admin.members();
     const staying = all.filter((id) => id !== leaderId);
     const [one, two, three] = staying as [number, number, number];
-    // With three of five away neither half decides: the change can begin, and not end.
+    // With three of five nodes down, neither half has a quorum, so the change cannot complete.
     await load.until(20);
     for (const id of [one, two, three]) nodes.signal(id, "SIGSTOP");
     const removal = admin.removeMember([one, two], { timeoutMs: 500 }).catch((error) => error);
@@ -112,7 +113,7 @@ describe("a restart of every node in the middle of a joint change", () => {
     }
     await load.until(load.acknowledged + 20);
 
-    // And back: the second that has caught up makes two voters at once.
+    // Grow back to five: once the second learner catches up, both are promoted together.
     const rest = all.filter((id) => id !== one && id !== two);
     const join = ["--join", nodes.addresses(rest).join(",")];
     for (const id of [one, two]) {
@@ -130,8 +131,8 @@ describe("a restart of every node in the middle of a joint change", () => {
 });
 
 /**
- * Asks for a removal until it is done, by this call or before. One that was under way when all nodes
- * ended is finished by the next leader, or gone for good.
+ * Retries a removal until it has taken effect. A removal in flight during the crash is either
+ * completed by the next leader or discarded.
  */
 async function settled(remove: () => Promise<unknown>): Promise<void> {
   const attempt = async (): Promise<string> => {
@@ -146,7 +147,7 @@ async function settled(remove: () => Promise<unknown>): Promise<void> {
   await expect.poll(attempt, { timeout: 40_000, interval: 100 }).toBe("done");
 }
 
-/** Writes all the time; what was acknowledged must be there in the end. */
+/** Writes continuously and checks at the end that all acknowledged writes are present. */
 class Load {
   acknowledged = 0;
   readonly #client: EngineClient;

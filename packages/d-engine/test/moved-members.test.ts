@@ -17,7 +17,7 @@ async function freeAddresses(): Promise<string[]> {
   return addresses;
 }
 
-/** Three members that lead within a moment, and what their loggers were told. */
+/** Starts a three-member cluster with fast elections and captures its log lines. */
 async function cluster(config: Partial<EngineConfig> = {}) {
   const base = temporaryDirectory();
   const addresses = await freeAddresses();
@@ -40,14 +40,14 @@ async function cluster(config: Partial<EngineConfig> = {}) {
   return { addresses, engines, leaderId, lines, start, startAll, directoryOf };
 }
 
-/** Where a node has it that a member is. */
+/** Returns the address that `engine` has recorded for member `id`. */
 const addressOf = (engine: EmbeddedEngine, id: number) =>
   engine.localNode.status().configuration.members.find((member) => member.id === id)?.address;
 const read = (engine: EmbeddedEngine, key: string) =>
   engine.client().getString(key, { consistency: "eventual" });
 
-describe("members that move", () => {
-  it("takes one back within two election timeouts", async () => {
+describe("a cluster whose members move", () => {
+  it("reconnects a moved member within two election timeouts", async () => {
     const { engines, addresses, leaderId, lines, start } = await cluster();
     const id = ids.find((each) => each !== leaderId)!;
     await engines[id - 1]!.close();
@@ -59,11 +59,11 @@ describe("members that move", () => {
     for (const engine of engines.filter((each) => each !== engines[id - 1]).concat(back)) {
       await expect.poll(() => addressOf(engine, id), { timeout: 5_000 }).toBe(moved);
     }
-    const told = `node ${id} was known at ${addresses[id - 1]}, and is now at ${moved}; the members are told`;
-    expect(lines).toContain(told);
+    const logged = `node ${id} was known at ${addresses[id - 1]}, and is now at ${moved}; notifying the other members`;
+    expect(lines).toContain(logged);
   });
 
-  it("records that a node has moved which is alone", async () => {
+  it("records the new address of a single node", async () => {
     const dataDir = temporaryDirectory();
     const [before, after] = await freeAddresses();
     const first = await engineIn(dataDir, { listen: before });
@@ -71,12 +71,12 @@ describe("members that move", () => {
     const moved = await engineIn(dataDir, { listen: after });
     await expect.poll(() => addressOf(moved, 1)).toBe(after);
     await moved.close();
-    // It cannot be called any more, which says nothing new.
+    // A node that no longer listens keeps its last recorded address.
     const embedded = await engineIn(dataDir);
     expect(addressOf(embedded, 1)).toBe(after);
   });
 
-  it("has a leader again after all of them have moved at once", async () => {
+  it("elects a leader after all members have moved at the same time", async () => {
     const { engines, startAll } = await cluster();
     await Promise.all(engines.map((engine) => engine.close()));
     const addresses = await freeAddresses();
@@ -87,7 +87,7 @@ describe("members that move", () => {
     await expect.poll(known, { timeout: 10_000 }).toEqual(addresses);
   });
 
-  it("does not follow a copied directory to its address", async () => {
+  it("does not adopt the address of a copied directory", async () => {
     const { engines, addresses, leaderId, start, directoryOf, lines } = await cluster();
     const id = ids.find((each) => each !== leaderId)!;
     await engines[id - 1]!.close();
@@ -103,8 +103,8 @@ describe("members that move", () => {
       advertise: elsewhere,
       signal: ending.signal,
     });
-    const told = () => lines.some((line) => line.includes("cannot be relied on"));
-    await expect.poll(told, { timeout: 10_000 }).toBe(true);
+    const logged = () => lines.some((line) => line.includes("cannot be trusted"));
+    await expect.poll(logged, { timeout: 10_000 }).toBe(true);
     await engines[leaderId - 1]!.client().put("after", "3");
     await expect.poll(() => read(back, "after"), { timeout: 10_000 }).toBe("3");
     ending.abort(new Error("enough"));
@@ -112,7 +112,7 @@ describe("members that move", () => {
   });
 
   it.skipIf(!hasOpenssl)(
-    "is followed by a client, each to a host with its own certificate",
+    "stays reachable by a client when members move to hosts with their own certificates",
     async () => {
       const authority = new Authority(temporaryDirectory());
       const certificateOf = (host: string): Partial<EngineConfig> => {
@@ -131,11 +131,11 @@ describe("members that move", () => {
         await expect
           .poll(async () => (await client.listMembers()).map(({ address }) => address))
           .toContain(listen);
-        // Before that the two would know each other only through the first.
+        // Until then, the two moved members know each other only through the first.
         const recorded = `recorded that node ${id} is at ${listen}`;
         await expect.poll(() => lines.includes(recorded), { timeout: 10_000 }).toBe(true);
       }
-      // Nobody is left where the client was told to look.
+      // After this, no node is left at the client's original endpoint.
       await engines[0]!.close();
       await client.put("after", "2", { timeoutMs: 10_000 });
     },

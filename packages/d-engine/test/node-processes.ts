@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "../../server/test/free-port.js";
 
-// What is built is run here, as a user would: build first.
+// This runs the build output, so build first.
 const launcher = join(import.meta.dirname, "../bin/d-engine.js");
 const endWithinMs = 20_000;
 
@@ -14,7 +14,7 @@ export interface Ended {
   readonly stderr: string;
 }
 
-/** One run of the command line, and what it has written. */
+/** A running CLI process and its output. */
 export class CommandProcess {
   readonly child: ChildProcess;
   readonly ended: Promise<Ended>;
@@ -40,12 +40,12 @@ export class CommandProcess {
     });
   }
 
-  /** Resolves when the node says that it serves; rejects when it ends before. */
+  /** Resolves when the node reports that it is ready. Rejects if it exits first. */
   ready(): Promise<this> {
     return this.says(/npx d-engine status/);
   }
 
-  /** Resolves when it has written this; rejects when it ends before. */
+  /** Resolves once stdout matches `what`. Rejects if the process exits first. */
   async says(what: RegExp): Promise<this> {
     while (!what.test(this.stdout)) {
       if (this.child.exitCode !== null || this.child.signalCode !== null) {
@@ -64,7 +64,9 @@ export class CommandProcess {
   }
 }
 
-/** Nodes with an id, an address and a directory each, all of them ended and removed together. */
+/**
+ * A set of node processes, each with an ID, address and directory, that are cleaned up together.
+ */
 export class NodeProcesses implements AsyncDisposable {
   readonly folder = mkdtempSync(join(tmpdir(), "cli-nodes-"));
   readonly #addresses: readonly string[];
@@ -80,7 +82,7 @@ export class NodeProcesses implements AsyncDisposable {
     return new NodeProcesses(addresses);
   }
 
-  /** `host:port` of each of these nodes, or of all. */
+  /** Returns the `host:port` of the given nodes, or of all nodes. */
   addresses(ids = this.#addresses.map((_, at) => at + 1)): string[] {
     return ids.map((id) => this.#addresses[id - 1] ?? "");
   }
@@ -93,20 +95,20 @@ export class NodeProcesses implements AsyncDisposable {
     return join(this.folder, String(id));
   }
 
-  /** Starts a node; whether it gets ready is for the caller to wait for. */
+  /** Starts a node without waiting until it is ready. */
   start(id: number, ...more: readonly string[]): CommandProcess {
     const own = ["--data-dir", this.dataDir(id), "--listen", this.#addresses[id - 1] ?? ""];
     return this.startWith(id, ...own, "--node-id", String(id), ...more);
   }
 
-  /** Starts a node with these arguments alone. */
+  /** Starts a node with exactly these arguments. */
   startWith(id: number, ...args: readonly string[]): CommandProcess {
     const node = new CommandProcess(["start", ...args]);
     this.#running.set(id, node);
     return node;
   }
 
-  /** Ends a running node as an operator does; resolves with how it ended. */
+  /** Stops a node with SIGTERM and resolves to its exit status and output. */
   async stop(id: number): Promise<Ended> {
     const node = this.#running.get(id);
     if (node === undefined) throw new Error(`node ${id} was never started`);
@@ -114,7 +116,7 @@ export class NodeProcesses implements AsyncDisposable {
     return await node.ended;
   }
 
-  /** Starts all of these nodes as the first members of a cluster; resolves when they serve. */
+  /** Starts these nodes as the initial members of a cluster and waits until they are ready. */
   async found(ids: readonly number[]): Promise<void> {
     const first = ["--initial-cluster", this.initialCluster(ids)];
     await Promise.all(ids.map((id) => this.start(id, ...first).ready()));
@@ -124,12 +126,12 @@ export class NodeProcesses implements AsyncDisposable {
     this.#running.get(id)?.child.kill(signal);
   }
 
-  /** Kills these nodes with `kill -9`; resolves when they have ended. */
+  /** Kills these nodes with SIGKILL and waits until they have exited. */
   async crash(ids: readonly number[]): Promise<void> {
     await Promise.all(ids.map((id) => this.#running.get(id)?.kill("SIGKILL")));
   }
 
-  /** Runs one other command to its end. */
+  /** Runs a command to completion. */
   async run(...args: readonly string[]): Promise<Ended> {
     const command = new CommandProcess(args);
     const timer = setTimeout(() => command.child.kill("SIGKILL"), endWithinMs);

@@ -39,7 +39,7 @@ const dashboard = JSON.parse(readFileSync(join(deploy, "grafana", "d-engine.json
 };
 const panels = dashboard.panels.filter(({ type }) => type !== "row");
 
-/** Each alert with its expression on one line, and all of its text. */
+/** Each alert's name, full text, and expression collapsed to one line. */
 const alerts = readFileSync(join(deploy, "prometheus", "alerts.yml"), "utf8")
   .split(/^ +- alert: /m)
   .slice(1)
@@ -51,7 +51,7 @@ const alerts = readFileSync(join(deploy, "prometheus", "alerts.yml"), "utf8")
       "",
   }));
 
-/** What a leader with a peer shows: the labels of each metric, and the values of each label. */
+/** The metrics that a leader with one peer exposes: metric → label → values. */
 const shown = new Map<string, Map<string, Set<string>>>();
 const dataDir = mkdtempSync(join(tmpdir(), "operator-files-"));
 
@@ -63,7 +63,7 @@ beforeAll(async () => {
   });
   await engine.waitReady();
   await engine.admin.addMember({ id: 2, address: "127.0.0.1:9", status: "readOnly" });
-  // What is known of the disk is that of the look before.
+  // Disk metrics lag by one scrape, so scrape until they appear.
   for (let look = 0; !shown.has("d_engine_disk_free_bytes") && look < 100; look += 1) {
     const response = await fetch(`http://${engine.adminAddress}/metrics`);
     note(await response.text());
@@ -81,7 +81,7 @@ function note(text: string): void {
   }
 }
 
-/** What an expression asks for and no node has. */
+/** Lists the metrics, labels and values that an expression uses but no node exposes. */
 function missingIn(expression: string): readonly string[] {
   const uses = metricsIn(expression);
   const labels = new Set(["job", "instance"]);
@@ -97,7 +97,7 @@ function missingIn(expression: string): readonly string[] {
   return uses.length === 0 ? ["any metric"] : [...missing, ...strange];
 }
 
-/** Labels that are left of the result, for a legend or a message. */
+/** Returns the labels that remain in an expression's result, for use in a legend or message. */
 function labelsLeft(expression: string): readonly string[] {
   const by = /\bby\s*\(([^)]*)\)/.exec(expression)?.[1];
   if (by !== undefined) return by.split(",").map((label) => label.trim());
@@ -106,7 +106,7 @@ function labelsLeft(expression: string): readonly string[] {
 }
 
 describe("deploy/prometheus/alerts.yml", () => {
-  it.each(alerts)("$name asks for what a node shows, and names labels that there are", (alert) => {
+  it.each(alerts)("$name uses only metrics and labels that a node exposes", (alert) => {
     expect(missingIn(alert.expr)).toEqual([]);
     const named = [...alert.text.matchAll(/\$labels\.(\w+)/g)].map(([, label]) => label);
     expect(named.length).toBeGreaterThan(0);
@@ -117,7 +117,7 @@ describe("deploy/prometheus/alerts.yml", () => {
 });
 
 describe("deploy/grafana/d-engine.json", () => {
-  it("is a dashboard that Grafana 10 imports, with its data source and nodes to choose", () => {
+  it("is a valid Grafana 10 dashboard with data source and node variables", () => {
     expect(dashboard).toMatchObject({ title: "d-engine", uid: "d-engine", id: null });
     expect(dashboard.schemaVersion).toBeGreaterThanOrEqual(36);
     expect(dashboard.templating.list.map(({ name, type }) => `${name} ${type}`)).toEqual([
@@ -131,7 +131,7 @@ describe("deploy/grafana/d-engine.json", () => {
     expect(new Set(dashboard.panels.map(({ id }) => id)).size).toBe(dashboard.panels.length);
   });
 
-  it("has no panel over another", () => {
+  it("has no overlapping panels", () => {
     const taken = new Set<string>();
     for (const { title, gridPos } of dashboard.panels) {
       expect([title, gridPos.x + gridPos.w <= 24]).toEqual([title, true]);
@@ -144,7 +144,7 @@ describe("deploy/grafana/d-engine.json", () => {
     }
   });
 
-  it.each(panels)("$title: asks for what a node shows, with a unit and words", (panel) => {
+  it.each(panels)("$title: uses only exposed metrics and has a unit and a description", (panel) => {
     const datasource = { type: "prometheus", uid: "${datasource}" };
     expect(panel).toMatchObject({ datasource, description: expect.stringMatching(/^[A-Z].*\.$/) });
     expect(panel.fieldConfig?.defaults.unit).toBeTruthy();

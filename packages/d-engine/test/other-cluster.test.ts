@@ -5,7 +5,7 @@ import { freePort } from "../../server/test/free-port.js";
 import { engineIn, temporaryDirectory } from "./engine-in.js";
 
 describe("an address that leads to another cluster", () => {
-  it("is no way for a client that knows its own, whatever it asks for", async () => {
+  it("is rejected for every call by a client that knows its cluster ID", async () => {
     const base = temporaryDirectory();
     const listen = `127.0.0.1:${await freePort()}`;
     const ours = await engineIn(join(base, "ours"), { listen });
@@ -20,15 +20,15 @@ describe("an address that leads to another cluster", () => {
     await expect(client.getString("rate")).rejects.toThrow(both);
     await expect(client.put("rate", "ours")).rejects.toMatchObject({ outcome: "rejected" });
     await expect(client.delete("rate")).rejects.toThrow(both);
-    const told = { clusterId, timeoutMs: 600 };
-    await using admin = connectAdmin([listen], told);
+    const pinned = { clusterId, timeoutMs: 600 };
+    await using admin = connectAdmin([listen], pinned);
     await expect(admin.removeMember(1)).rejects.toThrow(both);
-    await using auth = connectAuth([listen], told);
+    await using auth = connectAuth([listen], pinned);
     await expect(auth.addUser("root", { password: "a long password" })).rejects.toThrow(both);
-    await expect(connect([listen], { ...told, readyTimeoutMs: 600 })).rejects.toThrow(both);
+    await expect(connect([listen], { ...pinned, readyTimeoutMs: 600 })).rejects.toThrow(both);
     expect(await theirs.client().getString("rate")).toBe("theirs");
 
-    // Who is told nothing believes the first that answers.
+    // A client without a cluster ID trusts the first node that responds.
     await using stranger = await connect([listen]);
     expect(await stranger.getString("rate")).toBe("theirs");
   });

@@ -8,7 +8,9 @@ import { readyEngine, temporaryDirectory } from "./engine-in.js";
 
 const small = { requestBytesMax: 2 * 1024 * 1024, valueBytesMax: 512 * 1024 };
 
-/** Over a connection of its own: one that is kept would count. */
+/**
+ * Fetches metrics over a one-off connection, since a kept-alive one would count toward the limit.
+ */
 async function metricsAt(address: string): Promise<string> {
   const raw = await RawSocket.open(address);
   raw.send(Buffer.from("GET /metrics HTTP/1.1\r\nHost: n\r\nConnection: close\r\n\r\n"));
@@ -16,8 +18,8 @@ async function metricsAt(address: string): Promise<string> {
   return raw.received.toString();
 }
 
-describe("the bounds of a node's ports", () => {
-  it("say of a put that is too large what is allowed, and that nothing was done", async () => {
+describe("a node's port limits", () => {
+  it("reject an oversized put without effect and state the limit", async () => {
     const engine = await readyEngine({ ...small, listen: `127.0.0.1:${await freePort()}` });
     const address = engine.address ?? "";
     for (const session of [true, false]) {
@@ -32,7 +34,7 @@ describe("the bounds of a node's ports", () => {
     }
   });
 
-  it("keep out of the log what no follower could be sent", async () => {
+  it("keep entries that are too large to replicate out of the log", async () => {
     const client = (await readyEngine(small)).client();
     const value = Buffer.alloc(512 * 1024);
     const puts = [0, 1, 2, 3].map((at) => ({ kind: "put" as const, key: `k${at}`, value }));
@@ -52,7 +54,7 @@ describe("the bounds of a node's ports", () => {
       .commit();
   });
 
-  it("hold for the operators' port, and are counted", async () => {
+  it("apply to the admin port and are counted in metrics", async () => {
     const listen = `127.0.0.1:${await freePort()}`;
     const engine = await readyEngine({
       listen,
@@ -69,7 +71,7 @@ describe("the bounds of a node's ports", () => {
     await silent.closed;
     const admin = engine.adminAddress ?? "";
     const operators = [await RawSocket.open(admin), await RawSocket.open(admin)];
-    // A silent connection would run into the handshake timeout here, too.
+    // Send a few bytes, or these connections would hit the handshake timeout too.
     for (const operator of operators) operator.send(Buffer.from("GET"));
     await (await RawSocket.open(admin)).closed;
     operators[0]?.close();
@@ -90,7 +92,7 @@ describe("the bounds of a node's ports", () => {
     operators[1]?.close();
   });
 
-  it.runIf(hasOpenssl)("end a TLS handshake that stops half way", async () => {
+  it.runIf(hasOpenssl)("end a TLS handshake that stalls halfway", async () => {
     const base = temporaryDirectory();
     const authority = new Authority(base);
     const { certFile, keyFile } = authority.issue("node", "IP:127.0.0.1");
@@ -104,20 +106,20 @@ describe("the bounds of a node's ports", () => {
     });
     await using client = await connect([listen], { tls: { ca: authority.ca } });
     await client.put("k", "v");
-    // On a busy machine the client itself may have been too slow at first.
+    // On a busy machine, the client's own first handshake may have timed out.
     const before = handshakesEnded(await metricsAt(engine.adminAddress ?? ""));
     const half = await RawSocket.open(listen);
-    // The head of a ClientHello, which announces 512 bytes that never come.
+    // The start of a ClientHello that announces 512 bytes, which never arrive.
     half.send(Buffer.from("160301020001 0001fc0303".replaceAll(" ", ""), "hex"));
     await half.closed;
-    // The one that came to its end is older, and still the same.
+    // The older connection completed its handshake and must still be open.
     await client.put("k", "w");
     const text = await metricsAt(engine.adminAddress ?? "");
     expect(handshakesEnded(text)).toBe(before + 1);
     expect(text).toMatch(/d_engine_connections\{port="clients".*\} 1\n/);
   });
 
-  it.runIf(hasOpenssl)("do not make the end of a node wait for such a handshake", async () => {
+  it.runIf(hasOpenssl)("do not let a stalled TLS handshake delay shutdown", async () => {
     const base = temporaryDirectory();
     const { certFile, keyFile } = new Authority(base).issue("node", "IP:127.0.0.1");
     const listen = `127.0.0.1:${await freePort()}`;
@@ -130,18 +132,18 @@ describe("the bounds of a node's ports", () => {
     const since = performance.now();
     await engine.close();
     await half.closed;
-    // Of the five seconds that calls under way are given.
+    // Well below the five-second grace period for in-flight calls.
     expect(performance.now() - since).toBeLessThan(3_000);
   });
 
   it.each([
     [{ requestBytesMax: 1024 * 1024 }, "requestBytesMax (1048576) must hold the largest command"],
-    [{ connectionsMax: 10 }, "connectionsPerAddressMax (2048) is more than connectionsMax (10)"],
+    [{ connectionsMax: 10 }, "connectionsPerAddressMax (2048) exceeds connectionsMax (10)"],
     [{ handshakeTimeoutMs: 0 }, "handshakeTimeoutMs must be an integer from 10 to 3600000"],
-  ])("are checked at the start: %o", async (settings, told) => {
+  ])("are validated at startup: %o", async (settings, expected) => {
     await expect(readyEngine(settings)).rejects.toMatchObject({
       code: "INVALID_REQUEST",
-      message: expect.stringContaining(told),
+      message: expect.stringContaining(expected),
     });
   });
 });

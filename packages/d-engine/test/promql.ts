@@ -1,4 +1,4 @@
-/** What an expression of Prometheus says of metrics of a node or its process. */
+/** A reference to a node or process metric in a PromQL expression. */
 export interface MetricUse {
   readonly name: string;
   readonly matchers: readonly LabelMatcher[];
@@ -6,11 +6,11 @@ export interface MetricUse {
 
 export interface LabelMatcher {
   readonly label: string;
-  /** What the label may be, as far as the expression names it; empty for variables. */
+  /** The literal values that the expression matches; empty for template variables. */
   readonly values: readonly string[];
 }
 
-/** Every metric that is named, with what it is selected by. */
+/** Lists every metric in the expression, with its label matchers. */
 export function metricsIn(expression: string): readonly MetricUse[] {
   const pattern = /\b((?:d_engine|nodejs|process)_\w+)(?:\{([^}]*)\})?/g;
   return [...expression.matchAll(pattern)].map(([, name = "", selector = ""]) => ({
@@ -22,7 +22,7 @@ export function metricsIn(expression: string): readonly MetricUse[] {
   }));
 }
 
-/** The labels by which it groups and joins. */
+/** Lists the labels that the expression groups or joins by. */
 export function groupingLabelsIn(expression: string): readonly string[] {
   const lists = expression.matchAll(/\b(?:by|on|ignoring|group_left)\s*\(([^)]*)\)/g);
   return [...lists].flatMap(([, list = ""]) =>

@@ -6,7 +6,7 @@ import { expect, it } from "vitest";
 import { freePort } from "../../server/test/free-port.js";
 import { readyEngine } from "./engine-in.js";
 
-it("pullSnapshot takes the state of a real leader into the store of a node that is to join", async () => {
+it("pullSnapshot downloads a real leader's state into a joining node's storage", async () => {
   const endpoint = `127.0.0.1:${await freePort()}`;
   const engine = await readyEngine({ listen: endpoint });
   await engine.client().put("k", "v");

@@ -22,13 +22,13 @@ async function run(...args: readonly string[]) {
   return { code: await runCli(args, io), ...result() };
 }
 
-/** The arguments of the commands that a text offers, in order. */
+/** Extracts the arguments of each command suggested in `text`, in order. */
 function commandsIn(text: string): string[][] {
   const lines = text.split("\n").filter((line) => line.startsWith("  d-engine "));
   return lines.map((line) => line.trim().split(" ").slice(1));
 }
 
-it("brings a damaged member back by the commands that d-engine repair prints (I4, I7)", async () => {
+it("recovers a damaged member with the commands that d-engine repair prints", async () => {
   const folder = mkdtempSync(join(tmpdir(), "repair-member-"));
   const directories = ["1", "2", "3"].map((name) => join(folder, name));
   await using cluster = await threeEngines(directories);
@@ -44,7 +44,7 @@ it("brings a damaged member back by the commands that d-engine repair prints (I4
   const dataDir = ["--data-dir", directories[2]!];
   const accepted = await run("repair", ...dataDir, "--apply", "--accept-data-loss");
   expect(accepted.code).toBe(1);
-  expect(accepted.err).toMatch(/a member of a cluster that has lost entries has to join it anew/);
+  expect(accepted.err).toMatch(/this member has lost log entries and must join its cluster again/);
   const examined = await run("repair", ...dataDir);
   expect(examined).toMatchObject({ code: 3, err: "" });
   const [remove, reset, start] = commandsIn(examined.out);
@@ -66,7 +66,7 @@ it("brings a damaged member back by the commands that d-engine repair prints (I4
   }
 }, 240_000);
 
-it("brings a removed node back by the commands that d-engine repair prints", async () => {
+it("recovers a removed node with the commands that d-engine repair prints", async () => {
   const folder = mkdtempSync(join(tmpdir(), "repair-removed-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const directories = ["1", "2", "3"].map((name) => join(folder, name));
@@ -118,7 +118,9 @@ it.skipIf(process.platform === "win32")(
 
     const examined = repair();
     expect(examined).toMatchObject({ status: 3, stderr: "" });
-    expect(examined.stdout).toMatch(/blocked {4}log\/0+1\.log: this user cannot read and write it/);
+    expect(examined.stdout).toMatch(
+      /blocked {4}log\/0+1\.log: this user lacks read or write access/,
+    );
     expect(repair("--apply")).toMatchObject({
       status: 1,
       stderr: expect.stringContaining("EACCES"),

@@ -2,7 +2,7 @@ import type { EngineClient } from "@d-engine/client";
 import { EmbeddedEngine } from "../src/index.js";
 import { HostElection } from "../src/shared/host-election.js";
 
-/** A guest of a directory whose host ends, and is followed by another, each time after so many calls. */
+/** A guest whose host is replaced after every `callsMax` calls. */
 export class ReplacedHost implements AsyncDisposable {
   readonly #directory: string;
   readonly #callsMax: number;

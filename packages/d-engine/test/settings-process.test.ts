@@ -7,7 +7,7 @@ import { NodeProcesses } from "./node-processes.js";
 const readyTimeoutMs = 30_000;
 const ids = [1, 2, 3] as const;
 
-/** A file of settings for one of three nodes. */
+/** Writes the configuration file for one of three nodes. */
 function settingsFile(nodes: NodeProcesses, id: number, election: string): string {
   const file = join(nodes.folder, `${id}.toml`);
   const members = ids.map((other) => `{ id = ${other}, address = "${nodes.addresses([other])}" }`);
@@ -30,8 +30,8 @@ function start(nodes: NodeProcesses, id: number, election: string): Promise<unkn
   return nodes.startWith(id, "--config", settingsFile(nodes, id, election)).ready();
 }
 
-describe("files of settings", () => {
-  // Scenario 13, a rolling restart under load, is in tools/faults/chaos/scenarios.
+describe("configuration files", () => {
+  // A rolling restart under load is tested in tools/faults/chaos/scenarios.
   it("may differ between the nodes of a cluster", async () => {
     await using nodes = await NodeProcesses.of(3);
     await Promise.all(ids.map((id) => start(nodes, id, id === 1 ? quick : slow)));
@@ -42,8 +42,8 @@ describe("files of settings", () => {
   }, 180_000);
 });
 
-describe("a bad file of settings", () => {
-  it("ends d-engine start with code 6 and everything that is wrong", async () => {
+describe("an invalid configuration file", () => {
+  it("makes d-engine start list all problems and exit with 6", async () => {
     await using nodes = await NodeProcesses.of(1);
     const file = join(nodes.folder, "n.toml");
     writeFileSync(file, "[cluster]\nnode_id = 0\nnodeid = 1\n");
@@ -51,7 +51,7 @@ describe("a bad file of settings", () => {
     expect({ status, stdout }).toEqual({ status: 6, stdout: "" });
     expect(stderr.split("\n").slice(0, 3)).toEqual([
       "d-engine: bad configuration, 2 problems:",
-      `  cluster.node_id = 0 (${file}:2) must be an integer from 1 to 4294967295, or auto: set at least 1`,
+      `  cluster.node_id = 0 (${file}:2) must be an integer from 1 to 4294967295, or auto: use at least 1`,
       `  cluster.nodeid (${file}:3) is not a setting: did you mean cluster.node_id?`,
     ]);
   });

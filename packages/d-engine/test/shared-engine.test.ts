@@ -31,7 +31,7 @@ afterEach(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
-/** What all processes together have counted, and the counter in the store. */
+/** Returns the number of acknowledged increments across all processes, and the stored counter. */
 async function counted(): Promise<{ readonly acknowledged: number; readonly stored: number }> {
   await using engine = await SharedEngine.start(directory);
   const stored = Number(await engine.client().getString("count"));
@@ -40,7 +40,7 @@ async function counted(): Promise<{ readonly acknowledged: number; readonly stor
 
 describe("processes that share a directory", () => {
   it.each(["SIGKILL", "SIGTERM"] as const)(
-    "lose and repeat no write while one host after the other ends by %s",
+    "neither lose nor repeat a write when successive hosts are stopped by %s",
     async (signal) => {
       const running = new Map(
         [1, 2, 3, 4].map(() => processes.start("count")).map((one) => [one.pid, one]),
@@ -56,7 +56,7 @@ describe("processes that share a directory", () => {
       await expect.poll(() => processes.added).toBeGreaterThan(before + 20);
       for (const child of running.values()) expect(await ended(child, "SIGTERM")).toBe(0);
       const { acknowledged, stored } = await counted();
-      // A process that is killed may not have had the time to tell of its last one.
+      // A killed process may not have had time to report its last increment.
       expect(stored).toBeGreaterThanOrEqual(acknowledged);
       expect(stored - acknowledged).toBeLessThanOrEqual(signal === "SIGKILL" ? 3 : 0);
       expect(processes.errors).toEqual([]);
@@ -67,20 +67,20 @@ describe("processes that share a directory", () => {
     { settings: {}, mebibytes: 16 },
     { settings: { segmentBytes: 4 * 2 ** 20 }, mebibytes: 4 },
     { settings: { requestBytesMax: 32 * 2 ** 20 }, mebibytes: 64 },
-  ])("have log files of $mebibytes MiB with $settings", async ({ settings, mebibytes }) => {
+  ])("use log files of $mebibytes MiB with $settings", async ({ settings, mebibytes }) => {
     await using _engine = await SharedEngine.start(directory, settings);
     const first = readdirSync(join(directory, "log")).find((name) => name.endsWith("1.log"))!;
     expect(statSync(join(directory, "log", first)).size).toBe(mebibytes * 2 ** 20);
   });
 
-  it("go on with a log that has larger files, and hand it back", async () => {
+  it("can alternate with an EmbeddedEngine that uses larger log files", async () => {
     for (const [at, Engine] of [EmbeddedEngine, SharedEngine, EmbeddedEngine].entries()) {
       await using engine = await Engine.start(directory);
       expect(await engine.client().put("key", "value")).toMatchObject({ revision: at + 1 });
     }
   });
 
-  it("are sixteen at once, and one of them hosts", async () => {
+  it("elect exactly one host when sixteen start together", async () => {
     for (let at = 0; at < 16; at++) processes.start("read", "stay");
     await expect.poll(() => processes.having("read").length, { timeout: 50_000 }).toBe(16);
     const hosts = processes.having("started").filter(({ started }) => started === "host");
@@ -88,7 +88,7 @@ describe("processes that share a directory", () => {
     expect(processes.errors).toEqual([]);
   });
 
-  it("are workers of node:cluster, too", async () => {
+  it("can be node:cluster workers", async () => {
     const primary = processes.start("cluster", "count");
     await expect.poll(() => new Set(processes.having("added").map(({ pid }) => pid)).size).toBe(2);
     await ended(primary, "SIGTERM");
@@ -96,7 +96,7 @@ describe("processes that share a directory", () => {
     expect(stored).toBe(acknowledged);
   });
 
-  it("wait for a host that is stopped, and take nothing from it", async () => {
+  it("wait for a suspended host instead of taking over", async () => {
     const first = processes.start("count");
     await expect.poll(() => processes.added).toBeGreaterThan(5);
     const second = processes.start("count");
@@ -107,7 +107,7 @@ describe("processes that share a directory", () => {
     await expect(SharedEngine.start(directory)).rejects.toMatchObject({
       code: "DATA_DIR_LOCKED",
       message: expect.stringMatching(
-        new RegExp(`process ${first.pid} \\(node shared-worker.mjs\\) has .* does not answer`),
+        new RegExp(`process ${first.pid} \\(node shared-worker.mjs\\) has .* is not responding`),
       ),
     });
     first.kill("SIGCONT");
@@ -119,7 +119,7 @@ describe("processes that share a directory", () => {
     expect(stored).toBeLessThanOrEqual(acknowledged + processes.having("unknown").length);
   });
 
-  it("are told when their host is stopped, and when it goes on (S5)", async () => {
+  it("are notified when their host is suspended and when it resumes", async () => {
     const host = processes.start("read", "stay");
     await expect.poll(() => processes.having("read").length).toBe(1);
     const lines: string[] = [];
@@ -130,33 +130,33 @@ describe("processes that share a directory", () => {
     host.kill("SIGSTOP");
     const call = engine.client().get("key", { timeoutMs: 30_000 });
     await expect.poll(() => engine.host).toMatchObject({ pid: host.pid, isSilent: true });
-    const told = `process ${host.pid} (node shared-worker.mjs) has ${directory} open and does not answer`;
-    expect(lines.filter((line) => line.startsWith(told))).toHaveLength(1);
+    const expected = `process ${host.pid} (node shared-worker.mjs) has ${directory} open but is not responding`;
+    expect(lines.filter((line) => line.startsWith(expected))).toHaveLength(1);
     host.kill("SIGCONT");
     expect(await call).toBeUndefined();
     await expect.poll(() => engine.host?.isSilent).toBeUndefined();
-    expect(lines).toContain(`process ${host.pid} answers again`);
+    expect(lines).toContain(`process ${host.pid} is responding again`);
   });
 
-  it.skipIf(user === undefined)("are told that their host is another user's (S7)", async () => {
+  it.skipIf(user === undefined)("get a clear error if the host runs as another user", async () => {
     mkdirSync(directory);
     chmodSync(root, 0o755);
     chownSync(directory, user!.uid, user!.gid);
     expect(await ended(processes.startAs(user!, "read", "end"))).toBe(0);
     const host = processes.start("read", "stay");
     await expect.poll(() => processes.having("read").length).toBe(2);
-    // Version 0.2.0 keeps its sockets for itself when it runs as root.
+    // Version 0.2.0 leaves its sockets owned by root when it runs as root.
     const lock = join(directory, "lock");
     for (const entry of readdirSync(lock, { withFileTypes: true })) {
       if (entry.isSocket()) chownSync(join(lock, entry.name), 0, 0);
     }
     expect(await ended(processes.startAs(user!, "read", "end"))).toBe(1);
-    const told = `process ${host.pid} (node shared-worker.mjs) of another user has ${directory} open`;
-    expect(processes.errors.join("\n")).toContain(told);
+    const expected = `process ${host.pid} (node shared-worker.mjs) has ${directory} open as a different user`;
+    expect(processes.errors.join("\n")).toContain(expected);
   });
 
-  it("pass a leadership on at once when its holder is killed, whether that hosts or not (S11)", async () => {
-    // Its lease is good for a minute, in which this test would fail.
+  it("hand over leadership immediately when its holder is killed, whether host or guest", async () => {
+    // The lease lasts a minute, so waiting for it to expire would time out this test.
     const contenders = [processes.start("lead"), processes.start("lead"), processes.start("lead")];
     for (let leaders = 1; leaders <= 3; leaders++) {
       await expect.poll(() => processes.having("leads").length).toBe(leaders);
@@ -165,7 +165,7 @@ describe("processes that share a directory", () => {
     }
   });
 
-  it("end by themselves when they have nothing more to do (S10)", async () => {
+  it("exit on their own when idle", async () => {
     const host = processes.start("read", "end");
     expect(await ended(host)).toBe(0);
     const other = processes.start("count");
@@ -176,7 +176,7 @@ describe("processes that share a directory", () => {
 });
 
 describe("SharedEngine", () => {
-  it("is the same engine when it is started twice in a process, until both are closed (S13)", async () => {
+  it("shares one engine between two starts in a process until both are closed", async () => {
     const engines = await Promise.all([1, 2].map(() => SharedEngine.start(directory)));
     const [one, other] = engines as [SharedEngine, SharedEngine];
     expect(one.host).toMatchObject({ pid: process.pid, isSelf: true });
@@ -188,14 +188,14 @@ describe("SharedEngine", () => {
     await expect(other.client().get("key")).rejects.toMatchObject({ code: "CLOSED" });
   });
 
-  it("leaves nothing but files when it is closed, so that the directory can be copied", async () => {
+  it("leaves only regular files after closing, so that the directory can be copied", async () => {
     const engine = await SharedEngine.start(directory);
     await engine.client().grantLease(60_000);
     await engine.close();
     expect(readdirSync(join(directory, "lock"))).toEqual(["holder.json"]);
   });
 
-  it("does not wait for a host that was killed, where it may not host itself", async () => {
+  it("does not wait for a killed host if mayHost is false", async () => {
     const host = processes.start("read", "stay");
     await expect.poll(() => processes.having("read").length).toBe(1);
     await ended(host, "SIGKILL");
@@ -203,7 +203,7 @@ describe("SharedEngine", () => {
     await expect(guest).rejects.toMatchObject({ code: "CLUSTER_UNAVAILABLE" });
   });
 
-  it("is refused while another machine has the directory (S12)", async () => {
+  it("rejects a directory that another machine has open", async () => {
     await (await SharedEngine.start(directory)).close();
     let beats = 0;
     const beat = (): void => {
@@ -225,18 +225,18 @@ describe("SharedEngine", () => {
     }
   });
 
-  it("is reached by commands without a port (S9)", async () => {
+  it("serves CLI commands without a TCP port", async () => {
     await using engine = await SharedEngine.start(directory);
     await engine.client().put("key", "value");
     const launcher = join(import.meta.dirname, "../bin/d-engine.js");
     const given = [launcher, "get", "key", "--data-dir", directory];
-    // What a shell has for other commands does not count here.
+    // --data-dir must override endpoints from the environment.
     const env = { ...process.env, D_ENGINE_ENDPOINTS: "127.0.0.1:1" };
     const { stdout } = await promisify(execFile)(process.execPath, given, { env });
     expect(stdout).toBe("value\n");
   });
 
-  it("is opened for a moment by a command that finds nobody there", async () => {
+  it("lets a CLI command open the directory temporarily if no process has it open", async () => {
     await using engine = await SharedEngine.start(directory);
     await engine.client().put("key", "value");
     await engine.close();
@@ -246,7 +246,7 @@ describe("SharedEngine", () => {
     expect(await run("get", "key", "--data-dir", directory)).toMatchObject({ stdout: "value\n" });
     const wrong = join(root, "dta");
     await expect(run("get", "key", "--data-dir", wrong)).rejects.toMatchObject({
-      stderr: expect.stringContaining(`there is no data in ${wrong}`),
+      stderr: expect.stringContaining(`no data found in ${wrong}`),
     });
   });
 });

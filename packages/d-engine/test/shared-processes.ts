@@ -2,12 +2,12 @@ import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { createInterface } from "node:readline";
 import type { SharedConfig } from "../src/shared/shared-engine.js";
 
-/** What a process of a test prints, a JSON object in a line. */
+/** One JSON line printed by a test process. */
 export interface SharedLine {
   readonly pid: number;
   readonly started?: "host" | "guest";
   readonly added?: number;
-  /** A write of unknown outcome. */
+  /** Set for a write whose outcome is unknown. */
   readonly unknown?: number;
   readonly leads?: boolean;
   readonly read?: string | null;
@@ -16,7 +16,7 @@ export interface SharedLine {
 
 const script = `${import.meta.dirname}/shared-worker.mjs`;
 
-/** Processes of one program that share a directory; see `shared-worker.mjs` for what they can do. */
+/** Runs copies of `shared-worker.mjs` that share a directory. */
 export class SharedProcesses implements AsyncDisposable {
   readonly lines: SharedLine[] = [];
   readonly errors: string[] = [];
@@ -47,12 +47,12 @@ export class SharedProcesses implements AsyncDisposable {
     return child;
   }
 
-  /** Lines that have a certain word. */
+  /** Returns the lines that have the field `name`. */
   having(name: keyof SharedLine): readonly SharedLine[] {
     return this.lines.filter((line) => line[name] !== undefined);
   }
 
-  /** How often adding to the counter was acknowledged, in all processes. */
+  /** The number of acknowledged increments across all processes. */
   get added(): number {
     return this.having("added").length;
   }
@@ -64,14 +64,17 @@ export class SharedProcesses implements AsyncDisposable {
 
 const nobody = { uid: 65_534, gid: 65_534 };
 
-/** Another user that can run these processes; `undefined` where this one is not root, or keeps the code to itself. */
+/**
+ * Returns another user to run processes as, or `undefined` if we are not root or that user cannot
+ * read the code.
+ */
 export function anotherUser(): typeof nobody | undefined {
   if (process.getuid?.() !== 0) return undefined;
   const { status } = spawnSync(process.execPath, ["--check", script], nobody);
   return status === 0 ? nobody : undefined;
 }
 
-/** Ends a process with a signal, if it has not ended, and waits for that. Resolves with its exit code. */
+/** Sends `signal`, if given, and resolves to the exit code once the process has exited. */
 export function ended(child: ChildProcess, signal?: NodeJS.Signals): Promise<number | null> {
   if (child.exitCode !== null || child.signalCode !== null) return Promise.resolve(child.exitCode);
   return new Promise((resolve) => {

@@ -9,7 +9,7 @@ import { smallDisk } from "../../server/test/small-disk.js";
 import { formatCheckedJson } from "../../storage/src/directory/checked-json.js";
 import { EmbeddedEngine, SharedEngine } from "../src/index.js";
 import { HostElection } from "../src/shared/host-election.js";
-import { placePorts } from "../src/shared/place-ports.js";
+import { nodeElectionDeps } from "../src/shared/place-ports.js";
 import { ended, SharedProcesses } from "./shared-processes.js";
 
 function newDirectory(): string {
@@ -18,20 +18,20 @@ function newDirectory(): string {
   return join(root, "data");
 }
 
-/** Starts a process that counts nothing itself, so that no acknowledgment dies with it. */
+/** Starts a process that does not increment, so killing it loses no acknowledgment. */
 async function startIdle(processes: SharedProcesses) {
   const child = processes.start("read", "stay");
   await expect.poll(() => processes.having("read").map(({ pid }) => pid)).toContain(child.pid);
   return child;
 }
 
-async function countingGoesOn(processes: SharedProcesses): Promise<void> {
+async function expectProgress(processes: SharedProcesses): Promise<void> {
   const before = processes.added;
   await expect.poll(() => processes.added, { timeout: 40_000 }).toBeGreaterThan(before + 10);
 }
 
 describe("the next host of a shared directory", () => {
-  it("takes over on a full disk, says who it is, and writes again when there is room", async ({
+  it("takes over on a full disk, identifies itself, and resumes writing when space is freed", async ({
     skip,
   }) => {
     const mounted = smallDisk(16 * 1024);
@@ -58,22 +58,22 @@ describe("the next host of a shared directory", () => {
     await expect.poll(() => guest.host?.pid).toBeOneOf(counters.map(({ pid }) => pid));
     expect(await client.getString("kept")).toBe("yes");
     rmSync(ballast);
-    await countingGoesOn(processes);
+    await expectProgress(processes);
     await startIdle(processes);
     for (const counter of counters) expect(await ended(counter, "SIGTERM")).toBe(0);
     expect(Number(await client.getString("count"))).toBe(processes.added);
     expect(processes.errors).toEqual([]);
   });
 
-  it("holds its own calls back while it starts, and sends them when it serves", async () => {
+  it("holds back its own calls during startup and sends them once it is serving", async () => {
     const dataDir = newDirectory();
     const steps: string[] = [];
     await using first = await EmbeddedEngine.start(dataDir);
-    const startEngine: typeof placePorts.startEngine = (...given) => {
+    const startEngine: typeof nodeElectionDeps.startEngine = (...given) => {
       steps.push("start");
-      return placePorts.startEngine(...given);
+      return nodeElectionDeps.startEngine(...given);
     };
-    const place = await HostElection.open({ dataDir }, { ...placePorts, startEngine });
+    const place = await HostElection.open({ dataDir }, { ...nodeElectionDeps, startEngine });
     onTestFinished(() => place.close());
     await place.client().put("key", "value");
     steps.length = 0;
@@ -87,7 +87,7 @@ describe("the next host of a shared directory", () => {
     expect(steps.slice(-3)).toEqual(["expectRetry", "start", "retryNow"]);
   });
 
-  it("may be killed while it replays a long log, and calls wait for the one after it", async () => {
+  it("can be killed while replaying a long log, and calls then wait for its successor", async () => {
     const dataDir = newDirectory();
     const patient = { requestTimeoutMs: 40_000 };
     await using hosts = new SharedProcesses(dataDir, patient);
@@ -103,7 +103,7 @@ describe("the next host of a shared directory", () => {
     const second = hosts.start("read", "dieInReplay", "stay");
     await expect.poll(() => hosts.having("read").length).toBe(2);
     const counter = counters.start("count");
-    await countingGoesOn(counters);
+    await expectProgress(counters);
 
     await ended(first, "SIGKILL");
     const waiting = client.getString(`keys/${writers - 1}/${keysEach - 1}`);
@@ -111,15 +111,15 @@ describe("the next host of a shared directory", () => {
     expect(second.signalCode).toBe("SIGKILL");
     await startIdle(hosts);
     expect(await waiting).toBe("value");
-    await countingGoesOn(counters);
+    await expectProgress(counters);
     expect(await ended(counter, "SIGTERM")).toBe(0);
     expect(Number(await client.getString("count"))).toBe(counters.added);
     expect([...counters.having("unknown"), ...counters.errors, ...hosts.errors]).toEqual([]);
   });
 });
 
-describe("versions that share a directory (S14)", () => {
-  it("leave an older process waiting as a guest, and tell it why", async () => {
+describe("mixed versions that share a directory", () => {
+  it("keep an older process waiting as a guest and log the reason", async () => {
     const dataDir = newDirectory();
     await using processes = new SharedProcesses(dataDir);
     const host = await startIdle(processes);
@@ -127,24 +127,24 @@ describe("versions that share a directory (S14)", () => {
     const readable = readFileSync(path, "utf8");
     const newer = { ...JSON.parse(readable), crc32: undefined, format: 1_000 };
     writeFileSync(path, formatCheckedJson(newer, crc32));
-    const told: unknown[] = [];
-    const error = (_line: string, fields?: object) => void told.push(fields);
+    const logged: unknown[] = [];
+    const error = (_line: string, fields?: object) => void logged.push(fields);
     const logger = { info: () => undefined, warn: () => undefined, error };
     await using older = await SharedEngine.start({ dataDir, logger });
     await older.client().put("key", "value");
 
     await ended(host, "SIGKILL");
-    await expect.poll(() => told[0]).toMatchObject({ error: { code: "VERSION_MISMATCH" } });
+    await expect.poll(() => logged[0]).toMatchObject({ error: { code: "VERSION_MISMATCH" } });
     const read = older.client().get("key", { timeoutMs: 200 });
     await expect(read).rejects.toMatchObject({ outcome: "rejected" });
     writeFileSync(path, readable);
     expect(await older.client().getString("key", { timeoutMs: 30_000 })).toBe("value");
   });
 
-  it("name a host that is too old to have guests", async () => {
+  it("identify a host that is too old to accept guests", async () => {
     const dataDir = newDirectory();
     mkdirSync(join(dataDir, "lock"), { recursive: true });
-    // All that version 0.1.0 shows of itself.
+    // Imitate the lock socket, which is all that version 0.1.0 exposes.
     const old = createServer((socket) => socket.on("error", () => undefined).write("4242\nheld\n"));
     await new Promise<void>((resolve) =>
       old.listen(join(dataDir, "lock", "0".repeat(16)), resolve),
@@ -152,7 +152,9 @@ describe("versions that share a directory (S14)", () => {
     onTestFinished(() => void old.close());
     await expect(SharedEngine.start(dataDir)).rejects.toMatchObject({
       code: "DATA_DIR_LOCKED",
-      message: expect.stringMatching(/^process 4242 .*cannot share it: end it, or upgrade it/),
+      message: expect.stringMatching(
+        /^process 4242 .*cannot share it: stop that process, or upgrade it/,
+      ),
     });
   });
 });

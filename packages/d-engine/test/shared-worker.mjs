@@ -1,5 +1,5 @@
-// One process of a program that shares a directory. It does what its arguments say, one thing after the
-// other, and prints a line for each, as JSON.
+// A test process that shares a directory. It runs the tasks in its arguments in order and reports
+// on each as JSON lines.
 import cluster from "node:cluster";
 import { setTimeout as pause } from "node:timers/promises";
 import { runAsLeader } from "@d-engine/coordination";
@@ -8,7 +8,7 @@ import { isEngineError, SharedEngine } from "d-engine";
 const [directory, ...tasks] = process.argv.slice(2);
 const say = (line) => process.stdout.write(`${JSON.stringify({ pid: process.pid, ...line })}\n`);
 
-/** Adds one to a counter until the process is told to end; prints how often that was acknowledged. */
+/** Increments a counter until SIGTERM and prints a line for each acknowledged increment. */
 async function count(client) {
   let isOver = false;
   process.once("SIGTERM", () => {
@@ -20,7 +20,7 @@ async function count(client) {
       const isDone = await client.compareAndSwap("count", now, String(Number(now ?? 0) + 1));
       if (isDone) say({ added: 1 });
     } catch (error) {
-      // A host that is stopped answers nobody in time, and may itself be stopped in the middle of a write.
+      // Calls time out while the host is suspended, possibly in the middle of a write.
       if (!isEngineError(error)) throw error;
       if (error.outcome === "unknown") say({ unknown: 1 });
     }
@@ -53,11 +53,11 @@ async function run() {
       await new Promise(() => undefined);
     }
     if (task === "stay") await new Promise(() => setInterval(() => undefined, 1_000));
-    if (task === "end") return; // without a word to the engine
+    if (task === "end") return; // without closing the engine
   }
   await engine.close();
   say({ closed: true });
-  cluster.worker?.disconnect(); // which would keep it alive
+  cluster.worker?.disconnect(); // the IPC channel would keep the worker alive
 }
 
 if (tasks[0] === "cluster" && cluster.isPrimary) {

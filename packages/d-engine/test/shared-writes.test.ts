@@ -8,7 +8,10 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { EmbeddedEngine, EngineError, SharedEngine } from "../src/index.js";
 import { scratchFolder, small } from "./engine-processes.js";
 
-/** Puts a proxy before the host's socket that loses the response to the first write of `key`, as a dying host does. */
+/**
+ * Proxies the host's socket and drops the response to the first write of `key`, as a dying host
+ * would.
+ */
 async function loseResponse(dataDir: string, host: EmbeddedEngine, key: string): Promise<void> {
   const [name, real] = [join(dataDir, "lock/node"), join(dataDir, "real")];
   const applied = host.client().watch(key);
@@ -37,7 +40,7 @@ describe.skipIf(process.platform === "win32")("a write through a SharedEngine", 
     { settings: {}, result: true },
     { settings: { exactlyOnce: false }, result: "OUTCOME_UNKNOWN" },
   ])(
-    "whose response is lost ends with $result in a guest with $settings",
+    "results in $result if its response is lost, for a guest with $settings",
     async ({ settings, result }) => {
       const dataDir = scratchFolder();
       await using host = await EmbeddedEngine.start(dataDir, small);
@@ -55,7 +58,7 @@ describe.skipIf(process.platform === "win32")("a write through a SharedEngine", 
     { code: "OUTCOME_UNKNOWN", outcome: "unknown", result: "OUTCOME_UNKNOWN" },
     { code: "STORAGE_IO_ERROR", outcome: "unknown", result: "STORAGE_IO_ERROR" },
   ] as const)(
-    "that the host's own engine ends with $code, $outcome, is applied once",
+    "is applied once if the host's own engine fails it with $code ($outcome)",
     async ({ code, outcome, result }) => {
       const dataDir = scratchFolder();
       await using next = await EmbeddedEngine.start(dataDir, small);
@@ -85,13 +88,13 @@ describe.skipIf(process.platform === "win32")("a write through a SharedEngine", 
   );
 });
 
-describe.skipIf(process.platform === "win32")("the leases that end with a process", () => {
-  it("are those that it created and keeps alive", async () => {
+describe.skipIf(process.platform === "win32")("leases that are tied to a process", () => {
+  it("include only those that it created and keeps alive", async () => {
     const dataDir = scratchFolder();
     await using engine = await SharedEngine.start(dataDir, small);
     const client = engine.client();
     await client.grantLease(60_000, { keepAlive: false });
-    // Another process may have been given the same id by the time this one is found dead.
+    // Another process may be using the same ID by the time this one is found dead.
     await client.grantLease(60_000, { id: 4711 });
     const own = await client.grantLease(60_000);
     const list = readdirSync(join(dataDir, "lock")).find((name) => name.endsWith(".leases"))!;

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { freePort } from "../../server/test/free-port.js";
 import { StandaloneEngine } from "../src/standalone-engine.js";
 
-// Small, as each start fills one with zeros; still large enough for the largest value.
+// Small, because each start zero-fills a segment, but still big enough for the largest value.
 const segmentBytes = 4 * 1024 * 1024;
 
 let dataDir: string;
@@ -19,7 +19,7 @@ beforeEach(async () => {
 afterEach(() => rmSync(dataDir, { recursive: true, force: true }));
 
 describe("StandaloneEngine", () => {
-  it("serves clients over the network and in the process from one store", async () => {
+  it("serves remote and in-process clients from the same store", async () => {
     await using server = await StandaloneEngine.start({ dataDir, segmentBytes, listen });
     await using remote = await connect([server.address]);
     await using local = server.engine.client();
@@ -31,7 +31,7 @@ describe("StandaloneEngine", () => {
     expect(await remote.getLeaderId()).toBe(1);
   });
 
-  it("finds everything acknowledged again, at another address", async () => {
+  it("keeps acknowledged writes after restarting at another address", async () => {
     {
       await using server = await StandaloneEngine.start({ dataDir, segmentBytes, listen });
       await using client = await connect([server.address]);
@@ -46,12 +46,12 @@ describe("StandaloneEngine", () => {
 
   it.each<{ name: string; call: (client: EngineClient) => Promise<unknown> }>([
     { name: "an empty key", call: (client) => client.put("", "v") },
-    { name: "an empty key, read", call: (client) => client.get("") },
+    { name: "a read of an empty key", call: (client) => client.get("") },
     { name: "an oversized key", call: (client) => client.put("k".repeat(4097), "v") },
     { name: "an oversized value", call: (client) => client.put("k", "v".repeat(1024 * 1024 + 1)) },
     { name: "a time to live of 0", call: (client) => client.put("k", "v", { ttlMs: 0 }) },
-    { name: "half a millisecond", call: (client) => client.put("k", "v", { ttlMs: 0.5 }) },
-  ])("refuses $name with INVALID_REQUEST, the same to both clients", async ({ call }) => {
+    { name: "a fractional time to live", call: (client) => client.put("k", "v", { ttlMs: 0.5 }) },
+  ])("rejects $name with INVALID_REQUEST for both clients", async ({ call }) => {
     await using server = await StandaloneEngine.start({ dataDir, segmentBytes, listen });
     await using remote = await connect([server.address]);
     const expected = { code: "INVALID_REQUEST", outcome: "rejected" };
@@ -60,7 +60,7 @@ describe("StandaloneEngine", () => {
     expect(await remote.put("k", "v")).toEqual({ revision: 1 });
   });
 
-  it("deletes what was put with a time to live, whoever put it", async () => {
+  it("expires keys with a TTL from both remote and local clients", async () => {
     await using server = await StandaloneEngine.start({ dataDir, segmentBytes, listen });
     await using remote = await connect([server.address]);
     const local = server.engine.client();
@@ -76,7 +76,7 @@ describe("StandaloneEngine", () => {
     expect(await local.getMulti(["remote", "local"])).toEqual([undefined, undefined]);
   });
 
-  it("takes the largest key and value that are allowed", async () => {
+  it("accepts the largest allowed key and value", async () => {
     await using server = await StandaloneEngine.start({ dataDir, segmentBytes, listen });
     await using client = await connect([server.address]);
     const [key, value] = ["k".repeat(4096), "v".repeat(1024 * 1024)];
@@ -84,7 +84,7 @@ describe("StandaloneEngine", () => {
     expect(await client.getString(key)).toBe(value);
   });
 
-  it("closes once, however often it is asked, and frees port and directory", async () => {
+  it("closes idempotently and releases its port and directory", async () => {
     const server = await StandaloneEngine.start({ dataDir, segmentBytes, listen });
     await Promise.all([server.close(), server.stop()]);
     await server.close();
@@ -93,7 +93,7 @@ describe("StandaloneEngine", () => {
     expect(again.address).toBe(listen);
   });
 
-  it("is told of the directory first when directory and port are both taken", async () => {
+  it("reports the locked directory first if both directory and port are in use", async () => {
     await using first = await StandaloneEngine.start({ dataDir, segmentBytes, listen });
     await expect(StandaloneEngine.start({ dataDir, segmentBytes, listen })).rejects.toMatchObject({
       code: "DATA_DIR_LOCKED",
@@ -101,7 +101,7 @@ describe("StandaloneEngine", () => {
     expect(first.engine.state).toBe("running");
   });
 
-  it("leaves the directory free when the port is busy", async () => {
+  it("releases the directory if the port is in use", async () => {
     const blocker = createServer();
     await new Promise<void>((resolve) => {
       blocker.listen(Number(listen.split(":")[1]), "127.0.0.1", resolve);
@@ -123,7 +123,7 @@ describe("StandaloneEngine", () => {
     });
   });
 
-  it("tells clients the advertised address", async () => {
+  it("reports the advertised address to clients", async () => {
     const advertise = listen.replace("127.0.0.1", "localhost");
     await using server = await StandaloneEngine.start({
       dataDir,

@@ -6,7 +6,7 @@ import { ThreadedEngine } from "../src/thread/threaded-engine.js";
 
 const engines = { SharedEngine, EmbeddedEngine, StandaloneEngine, ThreadedEngine };
 
-it.each(Object.entries(engines))("%s.start says that a directory is missing", async (_, engine) => {
+it.each(Object.entries(engines))("%s.start rejects a missing dataDir", async (_, engine) => {
   const start = engine.start.bind(engine) as (config?: unknown) => Promise<unknown>;
   const configs = [undefined, null, {}, { dataDir: 5 }, ""];
   for (const config of configs) {
@@ -17,7 +17,7 @@ it.each(Object.entries(engines))("%s.start says that a directory is missing", as
   }
 });
 
-it("names the setting that was meant, and shows digits as what they are", async () => {
+it("suggests the intended setting and quotes a numeric string", async () => {
   const config = { dataDir: "never-made", nodeId: "1", electionTimeout: 5 };
   await expect(EmbeddedEngine.start(config as never)).rejects.toThrow(
     'electionTimeout is not a setting, did you mean electionTimeoutMs?; nodeId must be an integer from 1 to 2^32 - 1, got "1"',
@@ -28,12 +28,12 @@ it.each([
   ["SharedEngine", SharedEngine],
   ["EmbeddedEngine", EmbeddedEngine],
   ["ThreadedEngine", ThreadedEngine],
-])("%s.start takes settings behind the directory", async (_, engine) => {
+])("%s.start accepts settings as a second argument", async (_, engine) => {
   const start = engine.start.bind(engine) as (...given: unknown[]) => Promise<unknown>;
   await expect(start("never-made", { electionTimeoutMs: -1 })).rejects.toThrow("electionTimeoutMs");
 });
 
-it("shows the name that was taken for dataDir", async () => {
+it("points out a misspelled dataDir option", async () => {
   await expect(SharedEngine.start({ datadir: "./data" } as never)).rejects.toThrow(
     "got only datadir",
   );

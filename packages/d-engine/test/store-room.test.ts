@@ -6,7 +6,7 @@ import { NodeProcesses } from "./node-processes.js";
 const ids = [1, 2, 3];
 const value = new Uint8Array(20_000);
 
-/** Writes keys until one is refused, and returns how many there are. */
+/** Writes keys until the store is full, and returns their number. */
 async function fill(client: EngineClient): Promise<number> {
   for (let keys = 0; ; keys++) {
     try {
@@ -18,8 +18,8 @@ async function fill(client: EngineClient): Promise<number> {
   }
 }
 
-describe("a cluster whose members have room for different amounts", () => {
-  it("goes by the least, makes room by deletes, and starts again when it is full", async () => {
+describe("a cluster whose members have different memory quotas", () => {
+  it("enforces the smallest quota, frees space on deletes, and restarts when full", async () => {
     await using nodes = await NodeProcesses.of(3);
     const start = (): Promise<unknown> =>
       Promise.all(
@@ -33,10 +33,10 @@ describe("a cluster whose members have room for different amounts", () => {
       await using client = await connect(nodes.addresses());
       const keys = await fill(client);
       expect(keys).toBeLessThan(1_000);
-      // The value that is there already has its room.
+      // Overwriting an existing value needs no extra quota.
       await client.put("key/0", value);
       for (let at = 0; at < keys / 2; at++) await client.delete(`key/${at}`);
-      // What was deleted is in the history until the leader compacts that.
+      // Deleted values stay in the history until the leader compacts it.
       await expect.poll(() => client.put("new", "v").then(() => "taken", String)).toBe("taken");
       await fill(client);
     }
@@ -44,7 +44,7 @@ describe("a cluster whose members have room for different amounts", () => {
     await start();
     await using client = await connect(nodes.addresses(), { readyTimeoutMs: 30_000 });
     expect((await client.get("key/0"))?.length).toBe(value.length);
-    // The leader learns within a moment what room the others have; each key that is new takes some.
+    // The leader needs a moment to learn the others' quotas, so keep adding new keys.
     let more = 0;
     const refused = () =>
       client.put(`more/${more++}`, value).then(

@@ -6,7 +6,7 @@ import { capture } from "./captured-io.js";
 import { filesIn, scratchFolder } from "./engine-processes.js";
 
 describe.skipIf(process.platform === "win32")("a command that hosts a directory", () => {
-  it("leaves history, snapshots and log files as the owner keeps them", async () => {
+  it("leaves the owner's history, snapshots and log files intact", async () => {
     const dataDir = scratchFolder();
     const settings = {
       ...{ segmentBytes: 1024 * 1024, valueBytesMax: 8 * 1024, snapshotsKept: 5 },
@@ -36,7 +36,7 @@ describe.skipIf(process.platform === "win32")("a command that hosts a directory"
     expect(sizes()).toEqual(expect.arrayContaining(before));
   });
 
-  it("makes no snapshot, and so purges nothing, however long the log is", async () => {
+  it("never takes a snapshot or purges the log, however long it is", async () => {
     const dataDir = scratchFolder();
     await (await EmbeddedEngine.start(dataDir, { segmentBytes: 4 * 1024 * 1024 })).close();
     const place = await HostElection.open({ dataDir, isTemporary: true, snapshotEntries: 1 });

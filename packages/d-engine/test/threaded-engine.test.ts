@@ -9,7 +9,7 @@ import { ensureBuilt } from "../../../tools/build/ensure-built.mjs";
 import { freePort } from "../../server/test/free-port.js";
 import { ThreadedEngine } from "../src/index.js";
 
-/** Engines in real threads. What their clients do is in the contract of all clients. */
+/** Tests engines in real threads. The client contract tests cover their clients. */
 
 const root = mkdtempSync(join(tmpdir(), "d-engine-"));
 const start = (name: string, config = {}) =>
@@ -17,12 +17,12 @@ const start = (name: string, config = {}) =>
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-// A thread runs what is built.
+// The worker thread runs the build output.
 beforeAll(() => ensureBuilt());
 afterAll(() => rmSync(root, { recursive: true }));
 
 describe("ThreadedEngine", () => {
-  it("serves, writes its lines here, closes, and finds its data again", async () => {
+  it("serves calls, forwards log lines, closes, and recovers its data", async () => {
     const lines: string[] = [];
     const write = (message: string): number => lines.push(message);
     const logger = { info: write, warn: write, error: write };
@@ -47,7 +47,7 @@ describe("ThreadedEngine", () => {
     expect(await second.client().getString("k")).toBe("3");
   });
 
-  it("reads what this thread has written, in the turn in which it is asked", async () => {
+  it("reads this thread's writes locally, in the same event-loop iteration", async () => {
     await using engine = await start("reads");
     await engine.waitReady({ timeoutMs: 10_000 });
     const client = engine.client();
@@ -63,11 +63,11 @@ describe("ThreadedEngine", () => {
     await client.put("k", "mine");
     (await client.getEventual("k"))?.fill(0);
     expect(await client.getEventual("k")).toEqual(bytes("mine"));
-    // A lone node has no lease to go by.
+    // A single node has no read lease.
     expect(await isAnsweredHere(client.getLease("k"))).toBe(false);
   });
 
-  it("leads on while this thread is busy, and reads by its lease as long as it has one", async () => {
+  it("stays leader while this thread is busy, and serves lease reads while the lease lasts", async () => {
     const electionTimeoutMs = 400;
     const engines = await startThree({ electionTimeoutMs, heartbeatIntervalMs: 50 });
     const { leaderId, term } = await engines[0]!.waitReady({ timeoutMs: 20_000 });
@@ -83,7 +83,7 @@ describe("ThreadedEngine", () => {
     await expect.poll(() => isAnsweredHere(client.getLease("k"))).toBe(true);
     expect(await client.getLease("k")).toEqual(bytes("2"));
     const others = engines.filter((engine) => engine !== leader);
-    // What another thread has acknowledged is seen here, whichever message comes first.
+    // A write acknowledged by another thread must be visible here, whichever message arrives first.
     const writer = others[0]!.client();
     for (let at = 0; at < 300; at += 1) {
       await writer.put("k", String(at));
@@ -104,7 +104,7 @@ describe("ThreadedEngine", () => {
     await leader.close();
   });
 
-  it("tells of a thread that dies, and leaves nobody waiting", async () => {
+  it("reports a dead thread and rejects all pending calls", async () => {
     const made = once(process, "worker");
     const engine = await start("dies");
     const [worker] = (await made) as [Worker];
@@ -114,7 +114,7 @@ describe("ThreadedEngine", () => {
     await watch.ready();
     const next = watch.next();
     void worker.terminate();
-    // Nothing here has heard of it yet.
+    // This thread has not noticed the termination yet.
     const calls = [client.put("k", "1"), client.getMulti(["k"]), next].map(codeOf);
     expect(await Promise.all(calls)).toEqual(["OUTCOME_UNKNOWN", "CLOSED", "CLOSED"]);
     expect(await engine.closed).toBeInstanceOf(Error);
@@ -123,7 +123,7 @@ describe("ThreadedEngine", () => {
     await engine.close();
   });
 
-  it("refuses settings that cannot be copied", async () => {
+  it("rejects settings that cannot be cloned", async () => {
     const dataDir = (() => "data") as unknown as string;
     await expect(ThreadedEngine.start({ dataDir })).rejects.toMatchObject({
       code: "INVALID_REQUEST",
@@ -131,7 +131,7 @@ describe("ThreadedEngine", () => {
   });
 });
 
-/** Three members, each in a thread: what is in this one stands still with it. */
+/** Starts three members in separate threads, so that blocking this thread stalls none of them. */
 async function startThree(config: object): Promise<ThreadedEngine[]> {
   const ports = [await freePort(), await freePort(), await freePort()];
   const initialCluster = ports.map((port, at) => `${at + 1}=127.0.0.1:${port}`).join(",");
@@ -140,7 +140,7 @@ async function startThree(config: object): Promise<ThreadedEngine[]> {
   );
 }
 
-/** The value, if it comes before the event loop turns, as nothing from another thread can. */
+/** Returns the value if it resolves within microtasks, which rules out another thread. */
 async function answeredHere<T>(read: Promise<T>): Promise<T | "elsewhere"> {
   let answer: T | "elsewhere" = "elsewhere";
   read.then(

@@ -5,12 +5,12 @@ import { EmbeddedEngine, type EngineConfig } from "../src/index.js";
 export interface ThreeEngines extends AsyncDisposable {
   readonly engines: readonly EmbeddedEngine[];
   readonly addresses: readonly string[];
-  /** Resolves once one of them leads and can serve. */
+  /** Resolves to the leader once it is ready. */
   leader(): Promise<EmbeddedEngine>;
   follower(): Promise<EmbeddedEngine>;
 }
 
-/** Starts them over directories that the caller names, and removes. */
+/** Starts three engines in the given directories, which the caller must remove. */
 export async function threeEngines(
   directories: readonly string[],
   config: Partial<EngineConfig> = {},

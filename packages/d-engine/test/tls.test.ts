@@ -10,8 +10,8 @@ import { engineIn, temporaryDirectory } from "./engine-in.js";
 const clusterSecret = "a secret of the cluster";
 const times = { electionTimeoutMs: 300, heartbeatIntervalMs: 50 };
 
-describe.skipIf(!hasOpenssl)("a cluster that speaks TLS", () => {
-  it("grows, forwards, watches and is administered with certificates on both sides", async () => {
+describe.skipIf(!hasOpenssl)("a cluster with TLS", () => {
+  it("supports joins, forwarding, watches and admin calls with mutual TLS", async () => {
     const base = temporaryDirectory();
     const authority = new Authority(base);
     const own = (id: number) => authority.issue(`node-${id}`, "IP:127.0.0.1");
@@ -31,7 +31,7 @@ describe.skipIf(!hasOpenssl)("a cluster that speaks TLS", () => {
     const initialCluster = `1=${at[0]},2=${at[1]}`;
     const founders = await Promise.all([1, 2].map((id) => start(id, { initialCluster })));
     await founders[0]!.waitReady();
-    // Joins, pulls, and forwards as a follower does.
+    // The third node joins, pulls a snapshot and forwards writes, all over TLS.
     const third = await start(3, { join: at.slice(0, 2) });
     await third.waitReady();
     await third.client().put("from", "the third");
@@ -52,22 +52,26 @@ describe.skipIf(!hasOpenssl)("a cluster that speaks TLS", () => {
     expect((await admin.members()).members).toHaveLength(3);
 
     const wrong = new Authority(base, "other-ca");
-    // With TLS 1.3 the node judges a certificate when the client is connected already.
-    for (const { name, given, told } of [
-      { name: "plaintext", given: false, told: "found no leader" },
-      { name: "no certificate", given: { ca: authority.ca }, told: "found no leader" },
-      { name: "another authority", given: { ...tls, ca: wrong.ca }, told: "(--ca)" },
-      { name: "another host", given: { ...tls, serverName: "elsewhere" }, told: "(--server-name)" },
+    // With TLS 1.3, the node checks the client's certificate after the client has connected.
+    for (const { name, given, expected } of [
+      { name: "plaintext", given: false, expected: "found no ready leader" },
+      { name: "no certificate", given: { ca: authority.ca }, expected: "found no ready leader" },
+      { name: "another CA", given: { ...tls, ca: wrong.ca }, expected: "(--ca)" },
+      {
+        name: "another host",
+        given: { ...tls, serverName: "elsewhere" },
+        expected: "(--server-name)",
+      },
       {
         name: "a stranger's certificate",
         given: strangerOf(wrong, authority),
-        told: "found no leader",
+        expected: "found no ready leader",
       },
     ]) {
       const refused = connectClient([at[0]!], { tls: given, readyTimeoutMs: 600 });
       await expect(refused, name).rejects.toMatchObject({
         code: "CLUSTER_UNAVAILABLE",
-        message: expect.stringContaining(told),
+        message: expect.stringContaining(expected),
       });
     }
   });
@@ -82,8 +86,8 @@ function strangerOf(wrong: Authority, right: Authority) {
   return { ca: right.ca, cert, key };
 }
 
-describe("the secret of a cluster", () => {
-  it("keeps whoever does not know it from speaking as a peer, and from joining", async () => {
+describe("the cluster secret", () => {
+  it("prevents a node that lacks it from acting as a peer or joining", async () => {
     const base = temporaryDirectory();
     const listen = `127.0.0.1:${await freePort()}`;
     const lines: string[] = [];
@@ -91,7 +95,7 @@ describe("the secret of a cluster", () => {
     const logger = { debug: say, info: say, warn: say, error: say };
     const engine = await engineIn(join(base, "1"), { ...times, listen, clusterSecret, logger });
     await engine.waitReady();
-    // All that a member says of itself, but no proof.
+    // Send all of a member's identity headers, but no proof of the secret.
     const metadata = new Metadata();
     metadata.set("x-d-engine-cluster-id", engine.identity.clusterId);
     metadata.set("x-d-engine-node-id", "2");
@@ -104,7 +108,7 @@ describe("the secret of a cluster", () => {
         "/d_engine.server.election.RaftElectionService/RequestVote",
         (bytes: Buffer) => bytes,
         (bytes: Buffer) => bytes,
-        Buffer.from("08ffffff0f1002", "hex"), // a far later term of node 2
+        Buffer.from("08ffffff0f1002", "hex"), // a much higher term from node 2
         metadata,
         (error) => resolve(error),
       );

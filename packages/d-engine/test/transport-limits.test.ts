@@ -69,7 +69,7 @@ describe.each(TRANSPORTS)("limits on $name", (transport) => {
     await expect.poll(() => caller.raw.socket.destroyed, { timeout: 4_000 }).toBe(true);
   });
 
-  it("refuses headers beyond headerBytesMax", async () => {
+  it("rejects headers beyond headerBytesMax", async () => {
     const node = await start({ headerBytesMax: 4 * KiB });
     const caller = await node.open();
     caller.send(transport.put("k", small), { padding: "x".repeat(5 * KiB) });
@@ -78,7 +78,7 @@ describe.each(TRANSPORTS)("limits on $name", (transport) => {
     expect(await node.isStored("k")).toBe(false);
   });
 
-  it("refuses a request beyond requestBytesMax", async () => {
+  it("rejects a request beyond requestBytesMax", async () => {
     const node = await start({ requestBytesMax: 128 * KiB, valueBytesMax: 16 * KiB });
     const caller = await node.open();
     caller.send(transport.put("k", Buffer.alloc(128 * KiB)));
@@ -101,7 +101,7 @@ describe.each(TRANSPORTS)("limits on $name", (transport) => {
     if (isMultiplexed) {
       for (const key of keys) caller.begin(transport.put(key, small));
       await caller.raw.closed;
-      expect(caller.text).toContain("more than 4 calls at a time");
+      expect(caller.text).toContain("more than 4 concurrent streams");
       return;
     }
     for (const key of keys) caller.send(transport.put(key, small));
@@ -109,7 +109,7 @@ describe.each(TRANSPORTS)("limits on $name", (transport) => {
     expect(await node.store.getMulti(keys)).not.toContain(undefined);
   });
 
-  it("bounds unread responses, and drops them after slowReaderMs", async () => {
+  it("limits unread responses and drops them after slowReaderMs", async () => {
     const node = await start({ unsentBytesMax: 16 * MiB, slowReaderMs: 300 });
     await node.store.put("large", Buffer.alloc(MiB, 1));
     const caller = await node.open();
@@ -127,7 +127,7 @@ describe.each(TRANSPORTS)("limits on $name", (transport) => {
 
   // The console has smaller limits of its own: 512 KiB for a request, and it shortens values.
   describe.skipIf(transport === OPERATORS_PORT)("for large messages", () => {
-    it("refuses a response beyond answerBytesMax", async () => {
+    it("rejects a response beyond answerBytesMax", async () => {
       const node = await start({ answerBytesMax: 16 * KiB });
       await node.store.put("large", Buffer.alloc(32 * KiB, 1));
       const caller = await node.open();
@@ -135,7 +135,7 @@ describe.each(TRANSPORTS)("limits on $name", (transport) => {
       await expect.poll(() => caller.text).toContain("16384");
     });
 
-    it("bounds the memory of unfinished requests over all connections", async () => {
+    it("limits the memory of unfinished requests across all connections", async () => {
       const node = await start({});
       // Within one window of HTTP/2, and about the same size when compressed or in base64.
       const request = transport.put("k", randomBytes(1.4 * MiB));

@@ -21,7 +21,7 @@ export interface Request {
   readonly body: Buffer;
 }
 
-/** One of the ways into a node, at the level of bytes. */
+/** A byte-level description of one protocol that a node accepts. */
 export interface Transport {
   readonly name: string;
   readonly version: "HTTP/1.1" | "HTTP/2";
@@ -129,7 +129,7 @@ export const LOCAL_SOCKET: Transport = {
 };
 
 export const OPERATORS_PORT: Transport = {
-  name: "the operators' port",
+  name: "the admin port",
   version: "HTTP/1.1",
   address: (engine) => engine.adminAddress ?? "",
   ...json("/api/put", "/api/key"),

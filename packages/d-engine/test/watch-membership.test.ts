@@ -3,7 +3,7 @@ import { nodeId } from "@d-engine/core";
 import { expect, it } from "vitest";
 import { readyEngine } from "./engine-in.js";
 
-it("watchMembership of an embedded and of a connected client tell the same", async () => {
+it("watchMembership yields the same values for embedded and remote clients", async () => {
   const engine = await readyEngine({ listen: "127.0.0.1:0" });
   await using client = await connect([engine.address ?? ""]);
   const local = engine.client();
@@ -31,7 +31,7 @@ it("watchMembership of an embedded and of a connected client tell the same", asy
   ]);
 });
 
-it("a stream of members ends with its client, and by its signal", async () => {
+it("watchMembership ends when its client closes or its signal aborts", async () => {
   const engine = await readyEngine({ listen: "127.0.0.1:0" });
   for (const client of [engine.client(), await connect([engine.address ?? ""])]) {
     const abort = new AbortController();

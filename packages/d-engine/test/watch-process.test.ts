@@ -8,22 +8,19 @@ import { CommandProcess, NodeProcesses } from "./node-processes.js";
 const launcher = join(import.meta.dirname, "../bin/d-engine.js");
 
 describe("d-engine watch", () => {
-  it.each(["SIGINT", "SIGTERM"] as const)(
-    "goes on until %s, and ends with code 0",
-    async (signal) => {
-      await using nodes = await NodeProcesses.of(1);
-      await nodes.found([1]);
-      const endpoints = nodes.addresses().join(",");
-      const watch = new CommandProcess(["watch", "w", "--progress", "--endpoints", endpoints]);
-      await watch.says(/^progress\t0\n/);
-      await using client = await connect(nodes.addresses());
-      await client.put("w", "1");
-      await watch.says(/put\t1\tw\t1\n/);
-      expect(await watch.kill(signal)).toMatchObject({ status: 0, stderr: "" });
-    },
-  );
+  it.each(["SIGINT", "SIGTERM"] as const)("runs until %s and exits with 0", async (signal) => {
+    await using nodes = await NodeProcesses.of(1);
+    await nodes.found([1]);
+    const endpoints = nodes.addresses().join(",");
+    const watch = new CommandProcess(["watch", "w", "--progress", "--endpoints", endpoints]);
+    await watch.says(/^progress\t0\n/);
+    await using client = await connect(nodes.addresses());
+    await client.put("w", "1");
+    await watch.says(/put\t1\tw\t1\n/);
+    expect(await watch.kill(signal)).toMatchObject({ status: 0, stderr: "" });
+  });
 
-  it("ends when nobody reads it any more", async () => {
+  it("exits when its output pipe is closed", async () => {
     await using nodes = await NodeProcesses.of(1);
     await nodes.found([1]);
     await using client = await connect(nodes.addresses());
@@ -37,12 +34,12 @@ describe("d-engine watch", () => {
       });
     }
     await once(piped.stdout, "data");
-    // Every change is one that it wants to tell to nobody.
+    // The watch notices the closed pipe only when it tries to print a change.
     while (piped.exitCode === null) await client.put("w", "2");
     expect([piped.exitCode, written]).toEqual([0, "put\t1\tw\t1\n"]);
   });
 
-  it("goes on without gap or repeat when its node is killed and comes back", async () => {
+  it("resumes without gaps or duplicates after its node is killed and restarted", async () => {
     await using nodes = await NodeProcesses.of(1);
     await nodes.found([1]);
     const endpoints = nodes.addresses().join(",");
@@ -70,7 +67,7 @@ describe("d-engine watch", () => {
 });
 
 describe("d-engine lease keep-alive", () => {
-  it("keeps a lease over its time until it is stopped; then it ends", async () => {
+  it("keeps a lease alive past its TTL until stopped, then lets it expire", async () => {
     await using nodes = await NodeProcesses.of(1);
     await nodes.found([1]);
     const endpoints = ["--endpoints", nodes.addresses().join(",")];
@@ -81,7 +78,7 @@ describe("d-engine lease keep-alive", () => {
     const keeper = new CommandProcess(["lease", "keep-alive", "7", ...endpoints]);
     await keeper.says(/kept lease 7 alive for 2000 ms\n/);
     await client.close();
-    // Each comes a third of its time after the one before.
+    // Renewals are a third of the TTL apart.
     await keeper.says(/(?:kept lease 7 alive for 2000 ms\n){6}/);
     expect(watch.stdout).toBe("put\t1\tk\tv\n");
     expect(await keeper.kill("SIGTERM")).toMatchObject({ status: 0, stderr: "" });

@@ -12,7 +12,7 @@ interface Frame {
   readonly nodes: readonly { readonly id: number; readonly ok: boolean; readonly role?: string }[];
 }
 
-it("status --watch survives the leader, and shows nothing of a node that is gone", async () => {
+it("status --watch outlives the leader and shows no stale data for a dead node", async () => {
   const folder = mkdtempSync(join(tmpdir(), "watch-status-"));
   const cluster = await threeEngines([1, 2, 3].map((id) => join(folder, String(id))));
   const stop = new AbortController();
@@ -38,7 +38,7 @@ it("status --watch survives the leader, and shows nothing of a node that is gone
       }
       return frame;
     };
-    // Nobody logs in, and only the node is named that will be gone.
+    // Use no credentials, and list only the node that is about to stop.
     const args = ["status", "--watch", "--json", "--interval", "100ms", "--endpoints", address];
     const watching = runCli(args, { ...capture().io, out, ended: stop.signal });
     const whole = await shows(() => frame.nodes.filter(({ ok }) => ok).length === 3);

@@ -1,2 +1,2 @@
-/** `@d-engine/adapters/express-rate-limit`, under the name of the package that most programs install. */
+/** Re-exports `@d-engine/adapters/express-rate-limit` from the main package. */
 export * from "@d-engine/adapters/express-rate-limit";

@@ -1,2 +1,2 @@
-/** `@d-engine/adapters/express-session`, under the name of the package that most programs install. */
+/** Re-exports `@d-engine/adapters/express-session` from the main package. */
 export * from "@d-engine/adapters/express-session";

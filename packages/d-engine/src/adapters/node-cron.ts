@@ -1,2 +1,2 @@
-/** `@d-engine/adapters/node-cron`, under the name of the package that most programs install. */
+/** Re-exports `@d-engine/adapters/node-cron` from the main package. */
 export * from "@d-engine/adapters/node-cron";

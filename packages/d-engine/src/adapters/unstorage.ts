@@ -1,2 +1,2 @@
-/** `@d-engine/adapters/unstorage`, under the name of the package that most programs install. */
+/** Re-exports `@d-engine/adapters/unstorage` from the main package. */
 export * from "@d-engine/adapters/unstorage";

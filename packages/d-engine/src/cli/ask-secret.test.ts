@@ -2,7 +2,7 @@ import { EventEmitter } from "node:events";
 import { describe, expect, it } from "vitest";
 import { askSecret, type Terminal } from "./ask-secret.js";
 
-/** Notes what is done to it, in order. */
+/** Records terminal operations in order. */
 class FakeTerminal {
   readonly done: string[] = [];
   readonly keyboard = new EventEmitter();
@@ -20,7 +20,7 @@ class FakeTerminal {
 }
 
 describe("askSecret", () => {
-  it("shows nothing from before its prompt until the line is there", async () => {
+  it("turns off echo from before the prompt until the line is complete", async () => {
     const terminal = new FakeTerminal();
     const answer = askSecret("password: ", terminal);
     for (const text of ["sx", "\u007f", "ecret", "\r"]) terminal.type(text);
@@ -28,7 +28,7 @@ describe("askSecret", () => {
     expect(terminal.done).toEqual(["raw true", "password: ", "raw false", "\n"]);
   });
 
-  it("can be given up, and leaves the terminal as it was", async () => {
+  it("rejects on Ctrl-C and restores the terminal", async () => {
     const terminal = new FakeTerminal();
     const answer = askSecret("password: ", terminal);
     terminal.type("sec\u0003");

@@ -1,11 +1,11 @@
 import { EngineError } from "@d-engine/core";
 
-/** Whether there is somebody at a terminal who can be asked. */
+/** Whether stdin and stderr are terminals, so that the user can be prompted. */
 export function canAsk(): boolean {
   return process.stdin.isTTY === true && process.stderr.isTTY === true;
 }
 
-/** As much of a process as is asked through. */
+/** The parts of `process` that a prompt needs. */
 export interface Terminal {
   readonly stdin: Pick<
     NodeJS.ReadStream,
@@ -15,13 +15,13 @@ export interface Terminal {
 }
 
 /**
- * Asks for one line on the terminal without showing what is typed.
+ * Prompts for one line on the terminal without echoing it.
  *
- * @throws EngineError `INVALID_REQUEST` when it is given up
+ * @throws EngineError `INVALID_REQUEST` if the user presses Ctrl-C
  */
 export async function askSecret(prompt: string, terminal: Terminal = process): Promise<string> {
   const { stdin, stderr } = terminal;
-  // Before the prompt: what is typed as soon as that is seen must not be shown either.
+  // Turn off echo before showing the prompt, or the first keystrokes could be visible.
   stdin.setRawMode(true);
   stdin.setEncoding("utf8");
   stdin.resume();
@@ -38,7 +38,7 @@ export async function askSecret(prompt: string, terminal: Terminal = process): P
           }
           if (char === "\u0003") {
             stdin.off("data", onData);
-            reject(new EngineError("INVALID_REQUEST", "no password was given"));
+            reject(new EngineError("INVALID_REQUEST", "no password was entered"));
             return;
           }
           if (char === "\u007f" || char === "\b") typed = typed.slice(0, -1);

@@ -2,35 +2,34 @@ import type { LogStream } from "./log-sink.js";
 
 /** The streams that commands read and write. */
 export interface CliIo {
-  /** Writes the result. */
+  /** Writes command output to stdout. */
   out(text: string | Uint8Array): void;
-  /** Writes for people: errors and notes, one line each. */
+  /** Writes one line of human-readable error or note to stderr. */
   err(line: string): void;
-  /** Where `err` writes, for a log that must not wait for its reader. */
+  /** The stream that `err` writes to, for logging that must not block on a slow reader. */
   readonly log: LogStream;
-  /** Ends the process after this time, whether or not somebody has read all it wrote. */
-  leaveWithin(timeoutMs: number): void;
-  /** Resolves when the reader has taken enough of the result for more to be written. */
+  /** Exits the process after `timeoutMs`, even if some output is still unread. */
+  exitWithin(timeoutMs: number): void;
+  /** Resolves when stdout has drained enough to accept more output. */
   flushed(): Promise<void>;
-  /** Aborts when nobody reads the result any more. */
+  /** Aborts when the reader closes stdout. */
   readonly ended: AbortSignal;
-  /** The size of the terminal that shows the result, at this moment; `undefined` without one. */
+  /** The current terminal size, or `undefined` if stdout is not a terminal. */
   readonly terminal: TerminalSize | undefined;
-  /** The variables of the process. */
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** Everything on standard input, up to `bytesMax`. */
+  /** Reads all of standard input, stopping once it exceeds `bytesMax`. */
   readStdin(bytesMax: number): Promise<Uint8Array>;
 }
 
-/** In characters. */
+/** Terminal size in characters. */
 export interface TerminalSize {
   readonly columns: number;
   readonly rows: number;
 }
 
-/** The streams of this process. */
+/** Returns the standard streams of this process. */
 export function processIo(): CliIo {
-  // A reader that stops early, such as `head`, ends the output and not the program.
+  // A reader that exits early, such as `head`, must not crash the program.
   const ended = new AbortController();
   process.stdout.on("error", (error) => {
     endQuietly(error);
@@ -41,7 +40,7 @@ export function processIo(): CliIo {
     out: (text) => void process.stdout.write(text),
     err: (line) => void process.stderr.write(`${line}\n`),
     log: process.stderr,
-    leaveWithin: (timeoutMs) => void setTimeout(() => process.exit(), timeoutMs).unref(),
+    exitWithin: (timeoutMs) => void setTimeout(() => process.exit(), timeoutMs).unref(),
     flushed: () => flushed(ended.signal),
     ended: ended.signal,
     get terminal() {
@@ -67,11 +66,11 @@ async function flushed(ended: AbortSignal): Promise<void> {
 }
 
 function endQuietly(error: NodeJS.ErrnoException): void {
-  // Nobody reads, or the terminal was closed.
+  // EPIPE means that the reader is gone, EIO that the terminal was closed.
   if (error.code !== "EPIPE" && error.code !== "EIO") throw error;
 }
 
-/** One chunk more than the bound is read at most, so that the caller sees that it is exceeded. */
+/** Reads at most one chunk past the limit, so the caller can detect oversized input. */
 async function readStdin(bytesMax: number): Promise<Uint8Array> {
   const chunks: Buffer[] = [];
   let bytes = 0;

@@ -5,14 +5,13 @@ import type { LogLevel } from "./log-levels.js";
 import { type LogGap, LogSink } from "./log-sink.js";
 
 /**
- * Where a node started from the command line writes. Without a level only what people must know,
- * as plain lines; with one, everything from that level on as JSON lines for log collectors. Both
- * on stderr, and neither waits for whoever reads it.
+ * Creates the logger for `d-engine start`. Without a level, it prints only warnings, as plain text.
+ * With a level, it prints JSON lines for log collectors. Both go to stderr and never block.
  */
 export function cliLogger(level: LogLevel | undefined, io: CliIo): Logger {
   const sink = new LogSink(io.log, {
-    // At a level at which it is seen.
-    onGapEnd: (gap) => (level === "error" ? lines.error : lines.warn)(toldGap(gap)),
+    // Report dropped lines at a level that is not filtered out.
+    onGapEnd: (gap) => (level === "error" ? lines.error : lines.warn)(gapMessage(gap)),
   });
   const lines = level === undefined ? notes(sink) : records(level, sink);
   return {
@@ -27,13 +26,13 @@ function notes(sink: LogSink): Logger {
   return {
     info: () => undefined,
     warn: (message) => sink.write(`d-engine: note: ${message}\n`),
-    // What ends the node is told once, by the command itself.
+    // The command reports a fatal error itself; do not print it twice.
     error: () => undefined,
   };
 }
 
 function records(level: LogLevel, sink: LogSink): Logger {
-  // Otherwise an error is logged as an empty object.
+  // Without this serializer, pino logs an error as an empty object.
   const serializers = { error: stdSerializers.err };
   const log = pino({ level, name: "d-engine", serializers }, sink);
   return {
@@ -43,7 +42,7 @@ function records(level: LogLevel, sink: LogSink): Logger {
   };
 }
 
-function toldGap({ lines, durationMs }: LogGap): string {
+function gapMessage({ lines, durationMs }: LogGap): string {
   const seconds = (durationMs / 1_000).toFixed(1);
-  return `${lines} log lines were dropped here because nobody read the log for ${seconds} s`;
+  return `dropped ${lines} log lines because the log was not read for ${seconds} s`;
 }

@@ -6,7 +6,7 @@ import { type Command, Option } from "commander";
 import { askSecret, canAsk } from "./ask-secret.js";
 import { accessToken } from "./held/token-variables.js";
 
-/** Who a command is from, without what is secret: that stands in files and variables. */
+/** Credential flags. Secrets come from files or environment variables, never from arguments. */
 export interface CredentialCommandOptions {
   readonly user?: string;
   readonly passwordFile?: string;
@@ -16,24 +16,27 @@ export interface CredentialCommandOptions {
 export function addCredentialOptions(command: Command): Command {
   return command
     .addOption(
-      new Option("-u, --user <name>", "user name, if the cluster requires one").env(
+      new Option("-u, --user <name>", "user name, if the cluster requires authentication").env(
         "D_ENGINE_USER",
       ),
     )
     .addOption(
       new Option(
         "--password-file <path>",
-        "file with the user's password (or D_ENGINE_PASSWORD; prompted for at a terminal)",
+        "file containing the password (default: D_ENGINE_PASSWORD, or an interactive prompt)",
       ).env("D_ENGINE_PASSWORD_FILE"),
     )
     .addOption(
-      new Option("--token-file <path>", "file with a token, instead of a user (or D_ENGINE_TOKEN)")
+      new Option(
+        "--token-file <path>",
+        "file containing an access token, used instead of --user (default: D_ENGINE_TOKEN)",
+      )
         .env("D_ENGINE_TOKEN_FILE")
         .conflicts(["user", "passwordFile"]),
     );
 }
 
-/** @throws EngineError `INVALID_REQUEST` for a file that cannot be read, and a user without password */
+/** @throws EngineError `INVALID_REQUEST` if a file is unreadable or the user has no password */
 export async function readCredentials(
   options: CredentialCommandOptions,
 ): Promise<CredentialOptions> {
@@ -47,29 +50,29 @@ export async function readCredentials(
 }
 
 /**
- * The first line of a file.
+ * Reads a secret from the first line of a file.
  *
- * @throws EngineError `INVALID_REQUEST` for one that cannot be read or has nothing in its first line
+ * @throws EngineError `INVALID_REQUEST` if the file is unreadable or its first line is empty
  */
 export async function readSecret(path: string): Promise<string> {
   let bytes: Uint8Array;
   try {
     bytes = await readFile(path);
   } catch (cause) {
-    const { code = "it cannot be read" } = cause as { code?: string };
+    const { code = "unknown error" } = cause as { code?: string };
     throw new EngineError("INVALID_REQUEST", `cannot read ${path}: ${code}`, { cause });
   }
   const secret = secretOf(bytes, path);
   if (secret !== "") return secret;
-  throw new EngineError("INVALID_REQUEST", `${path} has nothing in its first line`);
+  throw new EngineError("INVALID_REQUEST", `the first line of ${path} is empty`);
 }
 
-/** The first line of what was read from `source`. */
+/** Returns the first line of `bytes`. `source` names their origin in error messages. */
 export function secretOf(bytes: Uint8Array, source: string): string {
   try {
     return userSecret(bytes);
   } catch (cause) {
-    // What is wrong with a secret is told without a part of it.
+    // This message never quotes any part of the secret.
     const { message } = cause as Error;
     throw new EngineError("INVALID_REQUEST", `cannot read ${source}: ${message}`, { cause });
   }
@@ -79,9 +82,9 @@ async function passwordOf(user: string, file: string | undefined): Promise<strin
   if (file !== undefined) return await readSecret(file);
   const { D_ENGINE_PASSWORD: password } = process.env;
   if (password !== undefined && password !== "") return password;
-  if (canAsk()) return await askSecret(`password of ${user}: `);
+  if (canAsk()) return await askSecret(`password for ${user}: `);
   throw new EngineError(
     "INVALID_REQUEST",
-    `user ${user} needs a password: give --password-file, or set D_ENGINE_PASSWORD`,
+    `user ${user} needs a password: pass --password-file or set D_ENGINE_PASSWORD`,
   );
 }

@@ -1,10 +1,7 @@
-/**
- * What the parser says is wrong, with the way out for a key or value that it took for an option: everything
- * behind `--` is one.
- */
+/** Adds a hint about `--` to an "unknown option" error, as the argument may be a key or value. */
 export function withDashHint(message: string): string {
   return message.replace(
     /unknown option '(.+?)'/,
-    "$&; put -- in front of keys and values that begin with a dash, as in: put -- KEY $1",
+    "$&; put -- before keys and values that start with a dash, as in: put -- KEY $1",
   );
 }

@@ -1,19 +1,19 @@
-/** How a command ends; scripts may rely on these. */
+/** The CLI's exit codes. Scripts may rely on them. */
 export const EXIT = Object.freeze({
   ok: 0,
-  /** Nothing happened, or not what was asked; stderr has one line that says why. */
+  /** The command failed; one line on stderr explains why. */
   failed: 1,
-  /** The command line itself is wrong. */
+  /** The command-line arguments are invalid. */
   usage: 2,
-  /** What was asked for is not so: no such key or lease, no match, or data that is damaged. */
+  /** A negative result: key or lease not found, comparison failed, or data damaged. */
   negative: 3,
-  /** A write was sent and its answer is missing: it may or may not take effect. */
+  /** A write was sent but got no response, so it may or may not take effect. */
   unknown: 4,
-  /** A lock or lead was lost while the command ran that needs it; the command was stopped. */
+  /** The lock or leadership was lost, and the command running under it was stopped. */
   lost: 5,
-  /** `start` alone: the node would end like this again, until somebody has done what stderr says. */
+  /** `start` only: a restart will fail the same way until the problem on stderr is fixed. */
   final: 6,
 });
 
-/** One of the above, or that of a command that was run under a lock. */
+/** A value of `EXIT`, or the exit code of a command that ran under a lock. */
 export type ExitCode = number;

@@ -1,8 +1,8 @@
 import type { ExitCode } from "./exit-codes.js";
 
 /**
- * Runs the work of a command, reports its failure, and keeps its exit code. `effect` says whether
- * the work may change what is stored, and so whether its outcome can be unknown; `serves` is a node.
+ * Runs a command, reports any failure and records the exit code. `effect` says whether the command
+ * writes, in which case its outcome can be unknown; `serves` means that it runs a node.
  */
 export type Finish = (
   effect: "reads" | "writes" | "serves",

@@ -2,7 +2,7 @@ import type { KeySelection } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
 import { type Command, Option } from "commander";
 
-/** Which keys a command means: the one that it names, or all of a prefix or range. */
+/** Options that widen a command's key argument to a prefix or range. */
 export interface KeyOptions {
   readonly prefix?: boolean;
   readonly rangeEnd?: string;
@@ -15,15 +15,15 @@ export function addKeyOptions(command: Command): Command {
         "rangeEnd",
       ),
     )
-    .option("--range-end <key>", "all keys from KEY up to, but not including, this one");
+    .option("--range-end <key>", "all keys from KEY up to, but not including, this key");
 }
 
-/** Whether more than one key may be meant. */
+/** Whether the options select a prefix or range rather than a single key. */
 export function isRange({ prefix, rangeEnd }: KeyOptions): boolean {
   return prefix === true || rangeEnd !== undefined;
 }
 
-/** @throws EngineError `INVALID_REQUEST` for a range that cannot hold a key */
+/** @throws EngineError `INVALID_REQUEST` if the range is empty */
 export function selectionOf(key: string, { prefix, rangeEnd }: KeyOptions): KeySelection {
   if (prefix) return { prefix: key };
   if (rangeEnd === undefined) return key;
@@ -32,6 +32,6 @@ export function selectionOf(key: string, { prefix, rangeEnd }: KeyOptions): KeyS
   }
   throw new EngineError(
     "INVALID_REQUEST",
-    `--range-end ${JSON.stringify(rangeEnd)} must lie above ${JSON.stringify(key)}`,
+    `--range-end ${JSON.stringify(rangeEnd)} must be greater than ${JSON.stringify(key)}`,
   );
 }

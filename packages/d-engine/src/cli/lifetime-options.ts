@@ -1,7 +1,7 @@
 import { type Command, Option } from "commander";
 import { readDurationMs, readLeaseId } from "./numbers.js";
 
-/** How long a key is to live; for ever without any of these. */
+/** Flags that control a key's lifetime. Without any of them, the key never expires. */
 export interface LifetimeOptions {
   readonly lease?: number;
   readonly ttl?: number;
@@ -11,7 +11,10 @@ export interface LifetimeOptions {
 export function addLifetimeOptions(command: Command): Command {
   return command
     .addOption(
-      new Option("--lease <id>", "delete the key when this lease ends")
+      new Option(
+        "--lease <id>",
+        "attach the key to this lease, which deletes it when the lease ends",
+      )
         .argParser(readLeaseId)
         .conflicts("ttl"),
     )
@@ -23,12 +26,12 @@ export function addLifetimeOptions(command: Command): Command {
     .addOption(
       new Option(
         "--keep-lease",
-        "only change the value: the key keeps its lease or time to live",
+        "update only the value and keep the key's current lease or TTL",
       ).conflicts(["lease", "ttl"]),
     );
 }
 
-/** As puts take them. */
+/** Converts the lifetime flags to `put` options. */
 export function lifetimeOf(options: LifetimeOptions): {
   lease?: number;
   ttlMs?: number;

@@ -4,7 +4,7 @@ import { capture } from "../../test/captured-io.js";
 import { cliLogger } from "./cli-logger.js";
 import { type LogGap, LogSink } from "./log-sink.js";
 
-/** A reader that takes a line when it is told to. */
+/** A stream that consumes lines only on request. */
 class SlowReader extends Writable {
   readonly taken: string[] = [];
   #waiting: (() => void) | undefined;
@@ -29,7 +29,7 @@ class SlowReader extends Writable {
 }
 
 describe("LogSink", () => {
-  it("keeps lines up to its bound, drops and counts the others, and tells of one gap", async () => {
+  it("buffers lines up to the limit, then drops the rest and reports a single gap", async () => {
     const reader = new SlowReader();
     const gaps: LogGap[] = [];
     const sink = new LogSink(reader, { bytesMax: 30, onGapEnd: (gap) => gaps.push(gap) });
@@ -46,9 +46,9 @@ describe("LogSink", () => {
   });
 });
 
-describe("the log of a node", () => {
+describe("cliLogger", () => {
   it.each([undefined, "info", "error"] as const)(
-    "says where lines are missing (level %s)",
+    "reports dropped lines (level %s)",
     async (level) => {
       const reader = new SlowReader();
       const logger = cliLogger(level, { ...capture().io, log: reader });
@@ -57,13 +57,13 @@ describe("the log of a node", () => {
       expect(logger.linesDropped).toBe(4);
       await reader.takeAll();
       expect(reader.taken.at(-1)).toMatch(
-        /4 log lines were dropped here because nobody read the log for \d/,
+        /dropped 4 log lines because the log was not read for \d/,
       );
       expect(reader.taken).toHaveLength(17);
     },
   );
 
-  it("says what an error is, and where it came from", async () => {
+  it("logs an error's type, message and stack", async () => {
     const reader = new SlowReader();
     const logger = cliLogger("error", { ...capture().io, log: reader });
     logger.error("answering failed", { error: new TypeError("no headers") });

@@ -1,32 +1,31 @@
 import type { Writable } from "node:stream";
 
-/** As much of a stream as a log needs. */
+/** The parts of a writable stream that `LogSink` needs. */
 export type LogStream = Pick<Writable, "write" | "writableLength" | "once">;
 
-/** Lines that were lost one after the other. */
+/** A run of consecutive dropped lines. */
 export interface LogGap {
   readonly lines: number;
   readonly durationMs: number;
 }
 
 export interface LogSinkOptions {
-  /** So many bytes wait for the reader at most. @defaultValue 1 MiB */
+  /** Maximum bytes to buffer for the reader. @defaultValue 1 MiB */
   readonly bytesMax?: number;
-  /** Told when the reader has taken all that was left; what is written now follows that. */
+  /** Called after lines were dropped, once the reader has drained the buffer. */
   readonly onGapEnd?: (gap: LogGap) => void;
 }
 
 /**
- * Hands lines to a reader that may be slow, or stopped. They wait in memory up to a bound and are
- * dropped and counted beyond it: a node must not hang because nobody reads its log. Once a line
- * was dropped, all are until the reader has caught up, so that there is one gap and not many.
+ * Writes log lines without blocking on a slow or stalled reader. Lines are buffered up to a limit,
+ * then dropped and counted until the reader catches up, which gives one gap instead of many.
  *
- * This rests on Node writing to pipes and sockets without blocking (not on Windows). Files and
- * terminals it writes at once: what is logged is there when the process crashes, and a disk that
- * hangs under a log file hangs the node.
+ * This relies on Node.js writing to pipes and sockets asynchronously (except on Windows). Files and
+ * terminals are written synchronously, so their lines survive a crash, but a stalled disk under the
+ * log file stalls the node.
  */
 export class LogSink {
-  /** Lines lost since the start. */
+  /** Total number of dropped lines. */
   dropped = 0;
   readonly #stream: LogStream;
   readonly #bytesMax: number;
@@ -39,7 +38,7 @@ export class LogSink {
     this.#onGapEnd = onGapEnd;
   }
 
-  /** Writes one line, which ends with a line feed. */
+  /** Writes one line, which must end with a newline. */
   write(line: string): void {
     if (this.#gap === undefined) {
       if (this.#stream.writableLength < this.#bytesMax) {

@@ -2,11 +2,11 @@
 import { processIo } from "./cli-io.js";
 import { runCli } from "./run-cli.js";
 
-/** As Node.js itself ends a module that waits for something which nothing can bring about any more. */
+/** The exit code that Node.js uses for an unsettled top-level await. */
 const UNSETTLED = 13;
 
-// The code is left to the end of the process, so that nothing written is cut off. No `await` outside
-// of functions: this file is made into a CommonJS module, too.
+// Set `exitCode` instead of calling `exit`, so that output is not truncated. Avoid top-level await,
+// because this file is also built as CommonJS.
 process.exitCode = UNSETTLED;
 void runCli(process.argv.slice(2), processIo()).then((code) => {
   process.exitCode = code;

@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { readOwnId } from "./node-ids.js";
 
-/** Which member a new directory is for, and of which cluster. */
+/** Adds the flags that identify the member and cluster of a new data directory. */
 export function addMemberOptions(command: Command): Command {
   return command
     .addOption(
@@ -21,7 +21,7 @@ export function addMemberOptions(command: Command): Command {
     );
 }
 
-/** The id that somebody has asked for. */
+/** Returns the node ID if it was set explicitly, otherwise `undefined`. */
 export function givenNodeId<Id>(
   command: Command,
   { nodeId }: { readonly nodeId?: Id },

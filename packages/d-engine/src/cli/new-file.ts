@@ -5,12 +5,11 @@ import { promisify } from "node:util";
 import { EngineError, type EngineErrorCode } from "@d-engine/core";
 
 /**
- * Writes a file of everything that `pieces` yields. It has its name only when all of it is on the
- * disk and `check`, which is given the path to read it at, has resolved. For its owner alone: it
- * holds what is in the store.
+ * Writes `pieces` to a new file. The file gets its final name only after it is synced and `check`
+ * has accepted the temporary copy. Only the owner can read it, since it holds the store's data.
  *
- * @throws EngineError `INVALID_REQUEST` for a name that is taken or cannot be one, `DISK_FULL`,
- *   `STORAGE_PERMISSION_DENIED`, `STORAGE_IO_ERROR`; nothing of the file is left then
+ * @throws EngineError `INVALID_REQUEST` if the file exists or the path is invalid, `DISK_FULL`,
+ *   `STORAGE_PERMISSION_DENIED` or `STORAGE_IO_ERROR`. No partial file is left behind.
  */
 export async function writeNewFile<Checked>(
   file: string,
@@ -35,9 +34,9 @@ export async function writeNewFile<Checked>(
 }
 
 /**
- * Writes a file that is there only while `use` reads it, next to `place`.
+ * Writes `pieces` to a temporary file next to `place` and deletes it after `use` settles.
  *
- * @throws EngineError as `writeNewFile`, and whatever `use` throws
+ * @throws EngineError the errors of `writeNewFile`, and any error from `use`
  */
 export async function withTemporaryFile<Result>(
   place: string,
@@ -60,7 +59,7 @@ async function writePieces(path: string, pieces: AsyncIterable<Uint8Array>): Pro
   let target: FileHandle | undefined;
   try {
     for await (const piece of pieces) {
-      // Not before there is something: a refusal should leave no file.
+      // Open on the first chunk, so that a rejected request leaves no file.
       target ??= await open(path, newFile, ownerOnly);
       await target.writeFile(piece);
     }
@@ -73,10 +72,13 @@ async function writePieces(path: string, pieces: AsyncIterable<Uint8Array>): Pro
 async function refuseExisting(file: string): Promise<void> {
   const there = await stat(file).catch(() => undefined);
   if (there === undefined) return;
-  throw new EngineError("INVALID_REQUEST", `${file} exists; name another file, or remove it`);
+  throw new EngineError(
+    "INVALID_REQUEST",
+    `${file} already exists; remove it or choose another name`,
+  );
 }
 
-/** What a process that was killed had written of the same file. */
+/** Deletes partial copies of `file` that killed processes left behind. */
 async function removeAbandoned(file: string): Promise<void> {
   const directory = dirname(file);
   const names = await readdir(directory).catch((): string[] => []);
@@ -100,7 +102,7 @@ function isRunning(pid: number): boolean {
   }
 }
 
-/** So that the name outlives a loss of power. Windows cannot, and need not. */
+/** Makes the rename survive a power loss. Windows neither supports nor needs this. */
 async function syncDirectory(directory: string): Promise<void> {
   if (process.platform === "win32") return;
   const handle = await open(directory, "r");
@@ -117,7 +119,7 @@ function isSystemError(error: unknown): error is NodeJS.ErrnoException {
 
 function cannotWrite(file: string, cause: NodeJS.ErrnoException): EngineError {
   const { code, todo } = meaningOf(cause.code);
-  const message = `cannot write ${file}: ${cause.code}; nothing of it was left, ${todo}`;
+  const message = `cannot write ${file}: ${cause.code}; no partial file was left; ${todo}`;
   return new EngineError(code, message, { cause, outcome: "rejected" });
 }
 
@@ -128,15 +130,18 @@ function meaningOf(errno: string | undefined): {
   switch (errno) {
     case "ENOSPC":
     case "EDQUOT":
-      return { code: "DISK_FULL", todo: "make room or name a file on another disk" };
+      return { code: "DISK_FULL", todo: "free up space or choose another disk" };
     case "EACCES":
     case "EPERM":
     case "EROFS":
-      return { code: "STORAGE_PERMISSION_DENIED", todo: "name a file where this user may write" };
+      return {
+        code: "STORAGE_PERMISSION_DENIED",
+        todo: "choose a location that this user can write to",
+      };
     case "ENOENT":
     case "ENOTDIR":
     case "ENAMETOOLONG":
-      return { code: "INVALID_REQUEST", todo: "name a file in a directory that exists" };
+      return { code: "INVALID_REQUEST", todo: "choose an existing directory" };
     case "ERR_ACCESS_DENIED":
       return {
         code: "STORAGE_PERMISSION_DENIED",
@@ -146,16 +151,16 @@ function meaningOf(errno: string | undefined): {
     case "ENFILE":
       return { code: "STORAGE_IO_ERROR", todo: "close some files or raise ulimit -n" };
     case "EIO":
-      return { code: "STORAGE_IO_ERROR", todo: "name a file on another disk" };
+      return { code: "STORAGE_IO_ERROR", todo: "choose another disk" };
     default:
-      return { code: "STORAGE_IO_ERROR", todo: "name another file" };
+      return { code: "STORAGE_IO_ERROR", todo: "choose another file" };
   }
 }
 
 const newFile = constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL;
 const ownerOnly = 0o600;
 
-/** By its descriptor: the handles that Yarn puts in place of those of Node cannot sync. */
+/** Syncs by descriptor, because Yarn's replacement for `FileHandle` has no `sync`. */
 async function sync({ fd }: FileHandle): Promise<void> {
   await promisify(fsync)(fd);
 }

@@ -7,7 +7,7 @@ export interface NewPasswordOptions {
   readonly newPasswordFile?: string;
 }
 
-/** From a file, from somebody at the terminal, or the first line of the standard input. */
+/** Reads a new password from a file, an interactive prompt, or the first line of stdin. */
 export async function readNewPassword(
   user: string,
   { newPasswordFile }: NewPasswordOptions,
@@ -16,17 +16,17 @@ export async function readNewPassword(
   if (newPasswordFile !== undefined) return await readSecret(newPasswordFile);
   if (!canAsk()) {
     const input = await io.readStdin(inputBytesMax);
-    const line = secretOf(input, "the standard input");
+    const line = secretOf(input, "standard input");
     if (line !== "") return line;
     throw new EngineError(
       "INVALID_REQUEST",
-      "no password was given: write it to the standard input, or give --new-password-file",
+      "no password provided: write it to standard input or pass --new-password-file",
     );
   }
-  const password = await askSecret(`new password of ${user}: `);
-  const again = await askSecret("the same again: ");
+  const password = await askSecret(`new password for ${user}: `);
+  const again = await askSecret("repeat the password: ");
   if (password === again && password !== "") return password;
-  throw new EngineError("INVALID_REQUEST", "the passwords differ or are empty");
+  throw new EngineError("INVALID_REQUEST", "the passwords do not match or are empty");
 }
 
 const inputBytesMax = 4_096;

@@ -12,8 +12,8 @@ export interface PrintRangeOptions extends ReadCommandOptions, KeyOptions, Range
 }
 
 /**
- * Prints what a range read finds, all of one revision: page by page, or as one object with `json`.
- * Nothing found is an answer like any other.
+ * Prints a range as of one revision, page by page or as a single JSON object. An empty range is not
+ * an error.
  */
 export async function printRange(
   client: Pick<KvOperations, "range" | "pages">,
@@ -43,7 +43,7 @@ export async function printRange(
   return EXIT.ok;
 }
 
-/** An answer may hold less than the limit, which each page has anew. */
+/** Applies `limit` across all pages. The server applies it to each page separately. */
 async function* limited(
   pages: AsyncIterable<KeyRange>,
   limit = Number.POSITIVE_INFINITY,

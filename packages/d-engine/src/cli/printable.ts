@@ -1,27 +1,26 @@
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-// What a terminal obeys instead of showing, and the marks that turn the direction of text around.
+// Control characters that a terminal would interpret, and bidirectional overrides.
 const unsafe = /(?![\n\t])[\p{Control}\p{Bidi_Control}]/u;
 
-/** The text that the bytes are, or `undefined` when they are not UTF-8. */
+/** Decodes UTF-8, or returns `undefined` if the bytes are not valid UTF-8. */
 export function textOf(bytes: Uint8Array): string | undefined {
   try {
     return decoder.decode(bytes);
   } catch {
-    // Not text: a fact about the value, not a failure.
+    // Binary values are expected, so this is not an error.
     return undefined;
   }
 }
 
-/** The text that the bytes are, when a terminal can show it as it is. */
+/** Decodes the bytes if they are text that is safe to print on a terminal. */
 export function plainTextOf(bytes: Uint8Array): string | undefined {
   const text = textOf(bytes);
   return text === undefined || unsafe.test(text) ? undefined : text;
 }
 
 /**
- * Any bytes as one line that a terminal can show and that stands for these bytes alone: text as it
- * is, but a backslash as `\\`, and line ends, tabs, control characters and bytes that are not
- * UTF-8 as `\n`, `\t` and `\x` with two digits.
+ * Renders bytes as one unambiguous, terminal-safe line. Backslashes, newlines and tabs become `\\`,
+ * `\n` and `\t`; other control characters and invalid UTF-8 become `\xNN`.
  */
 export function escaped(bytes: Uint8Array): string {
   const text = plainTextOf(bytes);
@@ -38,7 +37,7 @@ function escapedByte(byte: number): string {
   return `\\x${byte.toString(16).padStart(2, "0")}`;
 }
 
-/** A member of a JSON answer: `name` when the bytes are text, otherwise `nameBase64`. */
+/** Returns a JSON field called `name` for UTF-8 text, or `nameBase64` for other bytes. */
 export function jsonBytes(name: string, bytes: Uint8Array): Readonly<Record<string, string>> {
   const text = textOf(bytes);
   if (text !== undefined) return { [name]: text };

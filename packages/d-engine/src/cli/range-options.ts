@@ -2,7 +2,7 @@ import type { RangeShape } from "@d-engine/client/internal";
 import { type Command, Option } from "commander";
 import { readCount } from "./numbers.js";
 
-/** How much of the selected keys is read, and in which order. */
+/** Flags that control the size, order and content of a range read. */
 export interface RangeShapeOptions {
   readonly limit?: number;
   readonly order?: "ascending" | "descending";
@@ -20,7 +20,7 @@ export function addRangeShapeOptions(command: Command): Command {
     .addOption(new Option("--count-only", "print only the number of keys").conflicts("limit"));
 }
 
-/** What was given, for calls that leave out the rest. */
+/** Converts the flags to range options, omitting those that are not set. */
 export function rangeShapeOf(options: RangeShapeOptions): RangeShape {
   const { limit, order, keysOnly = false, countOnly = false } = options;
   return {

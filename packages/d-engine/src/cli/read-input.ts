@@ -3,17 +3,17 @@ import { userText } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import type { CliIo } from "./cli-io.js";
 
-/** Far above what a node takes; only keeps a stray pipe from filling the memory. */
+/** Far above any node's limit; it only stops a stray pipe from exhausting memory. */
 const inputBytesMax = 64 * 1024 * 1024;
 
-/** @throws EngineError `INVALID_REQUEST` for more than anybody could mean */
+/** @throws EngineError `INVALID_REQUEST` if the input exceeds `inputBytesMax` */
 export async function readStdin(io: CliIo): Promise<Uint8Array> {
   const bytes = await io.readStdin(inputBytesMax);
   if (bytes.length <= inputBytesMax) return bytes;
-  throw new EngineError("INVALID_REQUEST", `standard input has more than ${inputBytesMax} bytes`);
+  throw new EngineError("INVALID_REQUEST", `standard input exceeds ${inputBytesMax} bytes`);
 }
 
-/** @throws EngineError `INVALID_REQUEST` for a file that cannot be read */
+/** @throws EngineError `INVALID_REQUEST` if the file cannot be read */
 export async function readInputFile(file: string): Promise<Uint8Array> {
   try {
     return await readFile(file);
@@ -24,9 +24,9 @@ export async function readInputFile(file: string): Promise<Uint8Array> {
 }
 
 /**
- * The text of a file, or with `-` of standard input; `what` it is stands in messages.
+ * Reads text from a file, or from stdin for `-`. `what` names the input in error messages.
  *
- * @throws EngineError `INVALID_REQUEST` for what cannot be read, or is no text
+ * @throws EngineError `INVALID_REQUEST` if the input is unreadable or not text
  */
 export async function readInputText(file: string, what: string, io: CliIo): Promise<string> {
   const bytes = file === "-" ? await readStdin(io) : await readInputFile(file);
@@ -35,6 +35,8 @@ export async function readInputText(file: string, what: string, io: CliIo): Prom
   } catch (cause) {
     const where = file === "-" ? "" : ` ${file}`;
     const { message } = cause as Error;
-    throw new EngineError("INVALID_REQUEST", `${what}${where} is no text: ${message}`, { cause });
+    throw new EngineError("INVALID_REQUEST", `${what}${where} is not valid text: ${message}`, {
+      cause,
+    });
   }
 }

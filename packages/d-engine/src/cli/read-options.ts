@@ -9,12 +9,12 @@ export function addConsistencyOption(command: Command): Command {
   return command.addOption(
     new Option(
       "-c, --consistency <level>",
-      "how up to date the result must be (default: set by the server)",
+      "read consistency (default: the server's setting)",
     ).choices(["linearizable", "lease", "eventual"]),
   );
 }
 
-/** For calls that leave the level out when the user did. */
+/** Returns the `consistency` option, or an empty object if the flag is not set. */
 export function consistencyOption({ consistency }: ReadCommandOptions): ReadCommandOptions {
   return consistency === undefined ? {} : { consistency };
 }

@@ -1,12 +1,12 @@
 import type { KeyRange, KeyRecord } from "@d-engine/client";
 import { escaped, jsonBytes } from "./printable.js";
 
-/** One line that stands for one key and its value alone. */
+/** Formats a key and its value as one unambiguous line. */
 export function recordLine({ key, value }: KeyRecord, keysOnly: boolean): string {
   return keysOnly ? `${escaped(key)}\n` : `${escaped(key)}\t${escaped(value)}\n`;
 }
 
-/** All that the store knows of a key. */
+/** Converts a record, with all its metadata, to JSON output. */
 export function jsonRecord(record: KeyRecord, keysOnly = false): object {
   const { key, value, createRevision, modRevision, version, lease } = record;
   return {

@@ -26,11 +26,11 @@ export interface RemoteOptions extends CredentialCommandOptions, TlsCommandOptio
   readonly dataDir?: string;
 }
 
-/** A consistent set of them for each command, with the same words in each help text. */
+/** Adds the connection flags that all client commands share. */
 export function addRemoteOptions(command: Command): Command {
   return addTlsOptions(addCredentialOptions(command))
     .addOption(
-      new Option("-e, --endpoints <list>", "nodes to connect to, HOST:PORT separated by commas")
+      new Option("-e, --endpoints <list>", "comma-separated HOST:PORT addresses of the nodes")
         .argParser(readEndpoints)
         .default(["127.0.0.1:9081"], "127.0.0.1:9081")
         .env("D_ENGINE_ENDPOINTS"),
@@ -47,7 +47,7 @@ export function addRemoteOptions(command: Command): Command {
         .default(5_000),
     )
     .addOption(
-      new Option("--cluster-id <id>", "refuse to talk to nodes of any other cluster").env(
+      new Option("--cluster-id <id>", "connect only to nodes of the cluster with this id").env(
         "D_ENGINE_CLUSTER_ID",
       ),
     )
@@ -55,7 +55,7 @@ export function addRemoteOptions(command: Command): Command {
 }
 
 /**
- * Connects, runs `use`, and closes the client whatever the outcome. `signal` aborts the connecting. With
+ * Connects, runs `use`, and always closes the client. `signal` aborts the connection attempt. With
  * `--data-dir`, `lost` aborts and the client closes if the directory is deleted or moved.
  */
 export function withClient<Result>(
@@ -71,7 +71,7 @@ export function withClient<Result>(
   );
 }
 
-/** The same for what operators do, which may also work without a leader. */
+/** Like `withClient`, for admin operations, some of which work without a leader. */
 export function withAdmin<Result>(
   options: RemoteOptions,
   use: (admin: ClusterAdmin) => Promise<Result>,
@@ -79,7 +79,7 @@ export function withAdmin<Result>(
   return withConnection(options, connectAdmin, use);
 }
 
-/** The same for users and roles. */
+/** Like `withClient`, for managing users and roles. */
 export function withAuth<Result>(
   options: RemoteOptions,
   use: (auth: AuthAdmin) => Promise<Result>,
@@ -105,7 +105,7 @@ async function withConnection<Connection extends AsyncDisposable, Result>(
   return await withDirectory(dataDir, (endpoint, lost) => run([endpoint], lost));
 }
 
-/** For how long, who asks, and over what. */
+/** Builds the timeout, credential and TLS options for a connection. */
 async function connectOptions(options: RemoteOptions): Promise<ConnectOptions> {
   return {
     timeoutMs: options.timeout,
@@ -115,7 +115,7 @@ async function connectOptions(options: RemoteOptions): Promise<ConnectOptions> {
   };
 }
 
-/** Reads a list of `HOST:PORT`, for an option. */
+/** Parses a comma-separated list of `HOST:PORT` addresses. */
 export function readEndpoints(text: string): readonly string[] {
   try {
     return parseEndpoints(text.split(",").filter((part) => part.trim() !== ""));
@@ -127,5 +127,5 @@ export function readEndpoints(text: string): readonly string[] {
 function readMilliseconds(text: string): number {
   const value = Number(text);
   if (/^\d+$/.test(text) && value >= 1 && Number.isSafeInteger(value)) return value;
-  throw new InvalidArgumentError("It must be a whole number of milliseconds, 1 or more.");
+  throw new InvalidArgumentError("It must be a positive integer (milliseconds).");
 }

@@ -1,6 +1,6 @@
 import type { RepairReport } from "@d-engine/server";
 
-/** What was found, for people: one fact a line. */
+/** Formats a repair report for humans, one finding per line. */
 export function reportLines(report: RepairReport): readonly string[] {
   const { damages, snapshots, readable, state, lost, commitIndex, hasFinished } = report;
   const { obstacles = [] } = report;
@@ -45,8 +45,8 @@ export function reportLines(report: RepairReport): readonly string[] {
   return lines;
 }
 
-/** The ways out, with what each costs and its commands. */
-export function waysOut(report: RepairReport, dataDir: string): readonly string[] {
+/** Lists the recovery options, each with its cost and commands. */
+export function recoveryOptions(report: RepairReport, dataDir: string): readonly string[] {
   const blocked = report.obstacles?.some(({ code }) => code !== "NODE_REMOVED");
   if (blocked !== true) return remedyLines(report, dataDir);
   return [
@@ -105,7 +105,9 @@ function remedyLines(report: RepairReport, dataDir: string): readonly string[] {
   }
 }
 
-/** Its log is shorter than what it acknowledged: as a voter it could elect a leader without that. */
+/**
+ * Explains how to rejoin. A voter that lost acknowledged entries could elect a leader without them.
+ */
 function rejoin(report: RepairReport, directory: string, repair: string): readonly string[] {
   const { nodeId, members } = report;
   const others = members.filter(({ id }) => id !== nodeId).map(({ address }) => address);
@@ -141,7 +143,7 @@ function isRemoved({ obstacles }: RepairReport): boolean {
   return obstacles?.some(({ code }) => code === "NODE_REMOVED") === true;
 }
 
-/** Removing this node and adding it again takes a majority of the voters. */
+/** Removing and re-adding this node requires a majority of the voters. */
 function hasQuorumWithout({ nodeId, members }: RepairReport): boolean {
   const voters = members.filter(({ status }) => status === "active");
   return voters.filter(({ id }) => id !== nodeId).length > voters.length / 2;
@@ -157,7 +159,7 @@ function shortened<T>(items: readonly T[]): readonly T[] {
   return items.slice(0, shownMax);
 }
 
-/** So that it can be copied into a shell. */
+/** Quotes `text` so that it can be pasted into a shell. */
 function shellWord(text: string): string {
   return /^[\w./:@%+=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

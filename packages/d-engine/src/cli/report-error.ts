@@ -8,7 +8,7 @@ export interface ReportOptions {
   readonly effect: "reads" | "writes" | "serves";
 }
 
-/** With these a node ends at its next start, too; supervisors are told by the exit code. */
+/** Errors that a restart cannot fix. A dedicated exit code lets supervisors stop retrying. */
 const finalCodes: ReadonlySet<EngineErrorCode> = new Set([
   "INVALID_REQUEST",
   "DATA_CORRUPTION",
@@ -21,8 +21,8 @@ const finalCodes: ReadonlySet<EngineErrorCode> = new Set([
 ] as const);
 
 /**
- * Says in one line on stderr why a command failed, as JSON where it was asked for. An error that
- * is none of the engine's own is a bug, or the system's, and keeps its stack.
+ * Prints a command's error as one line on stderr, in JSON if requested. Anything other than an
+ * `EngineError` is a bug or a system error and is printed with its stack.
  */
 export function reportError(error: unknown, io: CliIo, { json, effect }: ReportOptions): ExitCode {
   if (!isEngineError(error)) {
@@ -35,12 +35,15 @@ export function reportError(error: unknown, io: CliIo, { json, effect }: ReportO
   const outcome = effect === "writes" ? error.outcome : "rejected";
   const unknown = outcome === "unknown";
   if (json) io.err(JSON.stringify({ error: { code, message, outcome } }));
-  else if (unknown) io.err(`d-engine: unknown outcome, read before you repeat it: ${message}`);
+  else if (unknown)
+    io.err(
+      `d-engine: outcome unknown; check whether the write took effect before retrying: ${message}`,
+    );
   else io.err(`d-engine: ${message}`);
   return unknown ? EXIT.unknown : failed;
 }
 
-/** Settings that stand on the command line alone are wrong arguments; others may stand in a file. */
+/** Reports a `ConfigError`. It counts as a usage error only if every problem comes from a flag. */
 function reportConfig(
   { code, message, problems }: ConfigError,
   io: CliIo,

@@ -4,7 +4,7 @@ import { EXIT } from "./exit-codes.js";
 import type { Finish } from "./finish.js";
 import { type RemoteOptions, withAuth } from "./remote-options.js";
 
-/** Makes a change of users or roles, and says that it is `done`. */
+/** Returns a helper that applies a user or role change and prints the `done` message. */
 export function authChanges(io: CliIo, finish: Finish) {
   return (
     options: RemoteOptions,

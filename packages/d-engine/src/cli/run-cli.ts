@@ -31,9 +31,9 @@ const EXIT_CODES = `
 Exit codes:
   0  success
   1  the command failed and had no effect; stderr says why
-  2  wrong arguments
+  2  invalid arguments
   3  the key or lease does not exist, a comparison did not match, or data is damaged
-  4  a write was sent, but no answer arrived; it may have taken effect
+  4  a write was sent, but no response arrived; it may have taken effect
   5  a lock was lost while its command ran (otherwise, lock and elect return the command's exit code)
   6  start only: restarting the node will not help until you fix its settings or data, or let it
      rejoin its cluster; stderr says which
@@ -44,10 +44,7 @@ Examples:
   d-engine get greeting
   d-engine <command> --help`;
 
-/**
- * Runs one command line (without the interpreter and script of `process.argv`) and resolves with
- * its exit code. Never rejects.
- */
+/** Runs the CLI with `process.argv.slice(2)` and resolves to the exit code. Never rejects. */
 export async function runCli(args: readonly string[], io: CliIo): Promise<ExitCode> {
   let exitCode: ExitCode = EXIT.ok;
   const finish: Finish = async (effect, { json }, work) => {
@@ -65,12 +62,12 @@ export async function runCli(args: readonly string[], io: CliIo): Promise<ExitCo
   } catch (error) {
     if (!(error instanceof CommanderError))
       return reportError(error, io, { json: false, effect: "reads" });
-    // Help and version end the parser in the same way, with code 0.
+    // Commander also throws for --help and --version, with exit code 0.
     return error.exitCode === 0 ? EXIT.ok : EXIT.usage;
   }
 }
 
-/** All commands; `finish` is handed the work of the one that was given. */
+/** Builds the command tree. The selected command runs through `finish`. */
 export function buildProgram(io: CliIo, finish: Finish): Command {
   const program = new Command("d-engine")
     .description(
@@ -84,7 +81,7 @@ export function buildProgram(io: CliIo, finish: Finish): Command {
       writeOut: (text) => io.out(text),
       writeErr: (text) => io.err(text.trimEnd()),
     });
-  // Subcommands take over output and exit from the program as it is when they are added.
+  // Subcommands copy the output and exit settings when they are added, so add them last.
   addStartCommand(program, io, finish);
   addConfigCommand(program, io, finish);
   addPutCommand(program, io, finish);

@@ -1,21 +1,21 @@
 import { configurationPage } from "../config/configuration-page.js";
 import { defaultsJson, defaultsToml } from "../config/describe-settings.js";
-import { configFile, placeCommandConfig } from "../config/load-config.js";
+import { configFile, resolveCommandConfig } from "../config/load-config.js";
 import { effectiveSettings, printedJson, printedToml } from "../config/print-config.js";
-import type { PlacedValues } from "../config/resolve-config.js";
+import type { SourcedValues } from "../config/resolve-config.js";
 import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
 
 export interface ConfigOptions {
   readonly config?: string;
   readonly json: boolean;
-  /** Settings by their names, as texts. */
+  /** Unparsed flag values by setting name. */
   readonly [setting: string]: unknown;
 }
 
-/** Says that the settings are fine; what is wrong with them is thrown. */
+/** Validates the settings and prints a confirmation. Throws `ConfigError` if they are invalid. */
 export function checkConfig(options: ConfigOptions, io: CliIo): ExitCode {
-  const values = place(options, io);
+  const values = resolveValues(options, io);
   const file = configFile({ file: options.config, environment: io.environment });
   if (options.json)
     io.out(`${JSON.stringify({ ok: true, file: file ?? null, settings: values.size })}\n`);
@@ -23,9 +23,9 @@ export function checkConfig(options: ConfigOptions, io: CliIo): ExitCode {
   return EXIT.ok;
 }
 
-/** Prints what a node would run with. */
+/** Prints the effective configuration. */
 export function printConfig(options: ConfigOptions, io: CliIo): ExitCode {
-  const settings = effectiveSettings(place(options, io));
+  const settings = effectiveSettings(resolveValues(options, io));
   io.out(
     options.json
       ? `${JSON.stringify(printedJson(settings), undefined, 2)}\n`
@@ -34,7 +34,7 @@ export function printConfig(options: ConfigOptions, io: CliIo): ExitCode {
   return EXIT.ok;
 }
 
-/** Prints every setting with its default and meaning. */
+/** Prints every setting with its default and description. */
 export function printDefaults(
   { json, markdown }: { readonly json: boolean; readonly markdown: boolean },
   io: CliIo,
@@ -44,7 +44,7 @@ export function printDefaults(
   return EXIT.ok;
 }
 
-function place(options: ConfigOptions, io: CliIo): PlacedValues {
+function resolveValues(options: ConfigOptions, io: CliIo): SourcedValues {
   const { config, ...flags } = options;
-  return placeCommandConfig({ config, environment: io.environment, flags });
+  return resolveCommandConfig({ config, environment: io.environment, flags });
 }

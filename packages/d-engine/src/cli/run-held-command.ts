@@ -17,9 +17,9 @@ export interface HeldCommandOptions extends RemoteOptions {
 }
 
 /**
- * Runs a command while a lock is held, or an election led, which ends only with everything that the
- * command started. Resolves to its exit code, 128 and more when a signal ended it, or to `EXIT.lost`
- * when it was stopped as what it needs was lost.
+ * Runs a command under a lock or leadership, which is held until all of the command's processes
+ * exit. Resolves to its exit code, 128 + N if signal N killed it, or `EXIT.lost` if it was stopped
+ * because the lock or leadership was lost.
  */
 export async function runHeldCommand(
   kind: "lock" | "elect",

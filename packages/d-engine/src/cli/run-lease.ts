@@ -15,9 +15,9 @@ export interface TimeToLiveCommandOptions extends RemoteOptions {
   readonly keys: boolean;
 }
 
-/** A lease is renewed after this share of its time, as clients do. */
+/** Renew after this fraction of the TTL, as the client library does. */
 const renewShare = 1 / 3;
-/** A renewal that failed is repeated after this one. */
+/** Retry a failed renewal after this fraction of the remaining time. */
 const repeatShare = 1 / 20;
 
 export async function grantLease(
@@ -71,7 +71,7 @@ export async function listLeases(options: RemoteOptions, io: CliIo): Promise<Exi
   return EXIT.ok;
 }
 
-/** Renews a lease, and says so, until it is stopped; the lease then lives for its time. */
+/** Renews a lease and prints each renewal until stopped. The lease then runs out normally. */
 export async function keepLeaseAlive(
   id: number,
   options: RemoteOptions & { readonly once: boolean },
@@ -108,10 +108,10 @@ async function renew(client: RemoteClient, id: number, signal?: AbortSignal): Pr
   const bounds = signal === undefined ? {} : { signal };
   const { detail } = await client.execute({ kind: "leaseKeepAlive", id }, bounds);
   if (detail?.kind === "lease") return { ttlMs: detail.ttlMs, sentMs };
-  throw new EngineError("INVALID_RESPONSE", `lease ${id} was renewed, but not for how long`);
+  throw new EngineError("INVALID_RESPONSE", `the renewal response for lease ${id} has no TTL`);
 }
 
-/** To renew twice does no harm, so whatever fails is repeated while the lease may still be there. */
+/** Renewal is idempotent, so retry any failure until the lease would have expired. */
 async function renewInTime(
   client: RemoteClient,
   id: number,
@@ -130,7 +130,7 @@ async function renewInTime(
   }
 }
 
-/** A lease that is not there is an answer, as a key that is not. */
+/** Treats a missing lease as a negative result rather than an error, like a missing key. */
 async function orNotFound(
   id: number,
   options: RemoteOptions,
@@ -147,6 +147,6 @@ async function orNotFound(
 
 function notFound(id: number, { json }: RemoteOptions, io: CliIo): ExitCode {
   if (json) io.out(`${JSON.stringify({ id, found: false })}\n`);
-  else io.err(`d-engine: no lease ${id}: never granted, revoked or expired`);
+  else io.err(`d-engine: lease ${id} not found: it expired, was revoked or never existed`);
   return EXIT.negative;
 }

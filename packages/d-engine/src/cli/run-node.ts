@@ -6,7 +6,7 @@ import {
   engineConfigOf,
   type LoadedConfig,
   logLevelOf,
-  placeCommandConfig,
+  resolveCommandConfig,
 } from "../config/load-config.js";
 import { StandaloneEngine } from "../standalone-engine.js";
 import type { CliIo } from "./cli-io.js";
@@ -16,19 +16,19 @@ import { humanReport, jsonReport, type StartReport } from "./start-report.js";
 import { onStopSignal } from "./stop-signals.js";
 
 export interface RunNodeOptions {
-  /** Path of a file of settings. */
+  /** Path to the configuration file. */
   readonly config?: string;
   readonly json: boolean;
-  /** Settings by their names, as texts. */
+  /** Unparsed flag values by setting name. */
   readonly [setting: string]: unknown;
 }
 
 /**
- * Runs a node until a signal asks it to stop. Resolves to the exit code of a clean end; rejects
- * with what kept the node from starting, or ended it.
+ * Runs a node until SIGINT or SIGTERM. Resolves to the exit code after a clean shutdown, and
+ * rejects if the node fails to start or stops with an error.
  */
 export async function runNode(options: RunNodeOptions, io: CliIo): Promise<ExitCode> {
-  const settings = placeCommandConfig({
+  const settings = resolveCommandConfig({
     config: options.config,
     environment: io.environment,
     flags: options,
@@ -44,17 +44,17 @@ export async function runNode(options: RunNodeOptions, io: CliIo): Promise<ExitC
   try {
     await serve(config, cliLogger(logLevelOf(settings), io), report, stop.signal);
   } catch (error) {
-    // Asked to stop before it was ready: a clean end like any other.
+    // A stop request during startup is still a clean shutdown.
     if (!(error instanceof StopRequested)) throw error;
   } finally {
     unlisten();
-    io.leaveWithin(unreadMsMax);
+    io.exitWithin(flushTimeoutMs);
   }
   report.closed();
   return EXIT.ok;
 }
 
-/** Resolves when the node has closed as asked; rejects with what else ended it. */
+/** Resolves after a requested shutdown; rejects with the error that otherwise stopped the node. */
 async function serve(
   config: LoadedConfig,
   logger: Logger,
@@ -67,7 +67,7 @@ async function serve(
     logger,
     onProgress: report.progress,
   });
-  // Not earlier: while data is loaded, V8 lets the heap grow faster by itself.
+  // Tune only after recovery: V8's defaults grow the heap faster while data is loading.
   tuneRuntime();
   const { address, dataDir, engine } = server;
   const { nodeId, bootstrap } = engine.identity;
@@ -82,29 +82,29 @@ async function serve(
   if (error !== undefined) throw error;
 }
 
-/** What commands need to believe this node's certificate. */
+/** Returns the flags that other commands need to trust this node's certificate. */
 function tlsFlags({ tlsCert, tlsCa }: LoadedConfig): string {
   if (tlsCert === undefined) return "";
   return tlsCa === undefined ? " --tls" : ` --ca ${tlsCa}`;
 }
 
-/** However long it takes: the others may be started tomorrow. */
+/** Waits without a deadline, since the other members may start much later. */
 async function waitForLeader(server: StandaloneEngine, signal: AbortSignal): Promise<LeaderInfo> {
   for (;;) {
     try {
       return await server.engine.waitReady({ signal });
     } catch (error) {
       if (isEngineError(error, "CLUSTER_UNAVAILABLE")) continue;
-      // What has ended the node says more than that it ended, and decides on the exit code.
+      // Throw the root cause: it is more informative and determines the exit code.
       throw isEngineError(error, "CLOSED") ? (error.cause ?? error) : error;
     }
   }
 }
 
-/** What a node that has ended still says waits so long for a reader that has stopped. */
-const unreadMsMax = 5_000;
+/** How long a stopped node waits for a stalled reader to consume its remaining output. */
+const flushTimeoutMs = 5_000;
 
-/** The reason with which a start is aborted that is asked to stop. */
+/** The abort reason for a stop signal that arrives during startup. */
 class StopRequested extends Error {
   override readonly name = "StopRequested";
 }

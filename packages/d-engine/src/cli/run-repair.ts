@@ -4,7 +4,7 @@ import { DataRepair, type RepairReport, verifyBackup } from "@d-engine/server";
 import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
 import { writeNewFile } from "./new-file.js";
-import { reportLines, waysOut } from "./repair-lines.js";
+import { recoveryOptions, reportLines } from "./repair-lines.js";
 
 export interface RepairCommandOptions {
   readonly dataDir: string;
@@ -15,15 +15,15 @@ export interface RepairCommandOptions {
   readonly json: boolean;
 }
 
-/** What was done beyond looking. */
+/** The actions that a repair command took. */
 interface Done {
   readonly salvaged: string | undefined;
-  /** Where everything is that was taken away. */
+  /** The folder that holds the files that were moved aside. */
   readonly keptIn: string | undefined;
 }
 
-/** What root wrote, the node could not read: files are for their owner alone. */
-async function refuseOther({ dataDir, apply, reset }: RepairCommandOptions): Promise<void> {
+/** Only the directory's owner may repair it: the node could not read files that root creates. */
+async function requireOwner({ dataDir, apply, reset }: RepairCommandOptions): Promise<void> {
   if (!apply && !reset) return;
   const owner = await stat(dataDir).then(
     ({ uid }) => uid,
@@ -31,13 +31,13 @@ async function refuseOther({ dataDir, apply, reset }: RepairCommandOptions): Pro
   );
   const user = process.getuid?.();
   if (owner === undefined || user === undefined || owner === user) return;
-  const message = `${dataDir} belongs to user ${owner}, not ${user}: repair it as the user of the node`;
+  const message = `${dataDir} is owned by user ${owner}, not ${user}: run the repair as the node's user`;
   throw new EngineError("STORAGE_PERMISSION_DENIED", message);
 }
 
-/** Examines a data directory, and does with it what was asked for. */
+/** Inspects a data directory and performs the requested salvage, repair or reset. */
 export async function repairData(options: RepairCommandOptions, io: CliIo): Promise<ExitCode> {
-  await refuseOther(options);
+  await requireOwner(options);
   await using repair = await DataRepair.open(options.dataDir);
   const { report } = repair;
   if (!options.json) io.out(lines(reportLines(report)));
@@ -55,7 +55,7 @@ function wouldStart({ remedy, obstacles }: RepairReport): boolean {
 async function act(repair: DataRepair, options: RepairCommandOptions): Promise<Done> {
   const { salvage, apply, reset } = options;
   if (salvage !== undefined) await writeNewFile(salvage, repair.salvage(), verifyBackup);
-  // Who repeats a repair that had come to its end is told that all is well.
+  // Repeating a completed repair is a successful no-op.
   const isDue = !wouldStart(repair.report);
   const repaired =
     isDue && apply
@@ -73,7 +73,7 @@ function outcome(
 ): readonly string[] {
   const saved = salvaged === undefined ? [] : [`ok, ${salvaged} is a backup of what can be read`];
   if (wouldStart(report)) return [...saved, "ok, nothing is damaged"];
-  if (keptIn === undefined) return [...saved, ...waysOut(report, dataDir)];
+  if (keptIn === undefined) return [...saved, ...recoveryOptions(report, dataDir)];
   const done = reset ? "everything was set aside" : "repaired";
   return [...saved, `ok, ${done}; what was taken away is in ${dataDir}/${keptIn}`];
 }

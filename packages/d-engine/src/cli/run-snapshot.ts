@@ -25,7 +25,7 @@ export interface RestoreCommandOptions {
   readonly json: boolean;
 }
 
-/** Saves what is in the cluster; `writeNewFile` says what is there when it fails. */
+/** Saves a backup of the cluster. See `writeNewFile` for the guarantees on failure. */
 export async function saveBackup(
   file: string,
   options: SaveCommandOptions,

@@ -10,7 +10,7 @@ import { inLine, type ScriptPart } from "./txn/script.js";
 
 export type TxnCommandOptions = RemoteOptions;
 
-/** Carries out the transaction of a script, and prints what each of its steps did. */
+/** Runs a transaction script and prints the result of each step. */
 export async function runTxn(
   file: string,
   options: TxnCommandOptions,

@@ -24,7 +24,7 @@ export interface WatchCommandOptions extends RemoteOptions, KeyOptions {
 
 const progressIntervalMs = 1_000;
 
-/** Prints changes until there were `count`, or until it is stopped. */
+/** Prints changes until `count` is reached or the command is stopped. */
 export async function runWatch(
   key: string,
   options: WatchCommandOptions,
@@ -43,7 +43,7 @@ export async function runWatch(
           lost?.throwIfAborted();
         } catch (error) {
           if (signal.aborted || !isEngineError(error)) throw error;
-          throw withWayOut(error, watch);
+          throw withResumeHint(error, watch);
         } finally {
           progress.end();
         }
@@ -79,8 +79,8 @@ async function printEvents(
     }
     left -= events.length;
     if (left <= 0) return;
-    progress.told();
-    // A reader that is slow holds up this watch, which the node ends or feeds from its history.
+    progress.markPrinted();
+    // Apply backpressure. The node cancels a lagging watch or serves it from its history.
     await io.flushed();
   }
 }
@@ -106,18 +106,18 @@ function jsonEvent(event: WatchEvent): object {
   };
 }
 
-/** Says up to where nothing was missed, where that was asked for. */
+/** Implements `--progress`: prints the revision that the watch has reached. */
 class Progress {
   readonly #watch: Watch;
   readonly #wanted: boolean;
-  readonly #say: (revision: number) => void;
-  #toldRevision = 0;
+  readonly #print: (revision: number) => void;
+  #printedRevision = 0;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(watch: Watch, { progress, json }: WatchCommandOptions, io: CliIo) {
     this.#watch = watch;
     this.#wanted = progress;
-    this.#say = (revision) =>
+    this.#print = (revision) =>
       io.out(
         json ? `${JSON.stringify({ kind: "progress", revision })}\n` : `progress\t${revision}\n`,
       );
@@ -125,33 +125,33 @@ class Progress {
 
   async begin(): Promise<void> {
     if (!this.#wanted) return;
-    this.#toldRevision = await this.#watch.ready();
-    this.#say(this.#toldRevision);
-    this.#timer = setInterval(() => this.#look(), progressIntervalMs);
+    this.#printedRevision = await this.#watch.ready();
+    this.#print(this.#printedRevision);
+    this.#timer = setInterval(() => this.#printIfAdvanced(), progressIntervalMs);
   }
 
-  /** The changes up to the watch's revision were printed. */
-  told(): void {
-    this.#toldRevision = this.#watch.revision;
+  /** Records that all changes up to the watch's revision have been printed. */
+  markPrinted(): void {
+    this.#printedRevision = this.#watch.revision;
   }
 
   end(): void {
     clearInterval(this.#timer);
   }
 
-  #look(): void {
+  #printIfAdvanced(): void {
     const { revision } = this.#watch;
-    if (revision <= this.#toldRevision) return;
-    this.#toldRevision = revision;
-    this.#say(revision);
+    if (revision <= this.#printedRevision) return;
+    this.#printedRevision = revision;
+    this.#print(revision);
   }
 }
 
-/** The same error, which says with which revision another watch goes on. */
-function withWayOut(error: EngineError, { revision }: Watch): EngineError {
+/** Adds a hint to the error about which `--rev` resumes the watch. */
+function withResumeHint(error: EngineError, { revision }: Watch): EngineError {
   const { code, message, oldestRevision } = error;
   const next = oldestRevision ?? (revision > 0 ? revision + 1 : undefined);
   if (next === undefined) return error;
-  const lost = oldestRevision === undefined ? "" : ", what was before is lost";
-  return new EngineError(code, `${message}; --rev ${next} goes on${lost}`, { cause: error });
+  const lost = oldestRevision === undefined ? "" : " (earlier changes were compacted)";
+  return new EngineError(code, `${message}; resume with --rev ${next}${lost}`, { cause: error });
 }

@@ -1,7 +1,7 @@
 import { type Command, Option } from "commander";
 import { type ConfigName, flagOf, tableRows } from "../config/setting-table.js";
 
-/** The flags that `--help` shows, with their defaults; all settings have one. */
+/** The flags that `--help` lists, with their defaults. All other settings have hidden flags. */
 const SHOWN: { readonly [K in ConfigName]?: string } = {
   dataDir: "./data",
   listen: "",
@@ -61,13 +61,13 @@ const PLACEHOLDERS: { readonly [K in ConfigName]?: string } = {
 };
 
 /**
- * Gives a command `--config` and a flag for every setting. Values stay texts: they are read, and
- * what is wrong with them told, together with the file and the environment.
+ * Adds `--config` and one flag per setting. Values stay strings so that they can be parsed and
+ * validated together with the file and the environment.
  */
 export function addSettingFlags(command: Command): Command {
   command.option(
     "-c, --config <file>",
-    "TOML file with settings; environment variables and flags override it (default: $CONFIG_PATH)",
+    "TOML configuration file; environment variables and flags override it (default: $CONFIG_PATH)",
   );
   for (const { name, description } of tableRows()) {
     const short = SHORT[name] === undefined ? "" : `${SHORT[name]}, `;

@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { capture } from "../../test/captured-io.js";
 import { humanReport } from "./start-report.js";
 
-it("humanReport shows commands that reach the node, with what its TLS needs", () => {
+it("humanReport suggests commands with the node's endpoint and TLS flags", () => {
   const ready = { address: "0.0.0.0:9082", dataDir: "/data", nodeId: 1, leaderId: 1, term: 3 };
   const { io, result } = capture();
   humanReport(io, " --ca ca.pem").ready(ready);

@@ -2,7 +2,7 @@ import type { RecoveryProgress } from "@d-engine/core";
 import type { CliIo } from "./cli-io.js";
 
 export interface ReadyFacts {
-  /** `host:port` as bound. */
+  /** The bound `host:port`. */
   readonly address: string;
   readonly dataDir: string;
   readonly nodeId: number;
@@ -10,10 +10,10 @@ export interface ReadyFacts {
   readonly term: number;
 }
 
-/** What `start` tells of the life of a node. */
+/** Receives the node lifecycle events that `start` prints. */
 export interface StartReport {
   starting(dataDir: string): void;
-  /** A member of a cluster can be reached, and waits for a leader. */
+  /** Called when a cluster member is listening but still waiting for a leader. */
   listening(facts: { readonly address: string; readonly nodeId: number }): void;
   progress(progress: RecoveryProgress): void;
   ready(facts: ReadyFacts): void;
@@ -21,12 +21,12 @@ export interface StartReport {
   closed(): void;
 }
 
-/** The listener that the other commands ask when they are not told which. */
+/** The endpoint that other commands use by default. */
 const defaultAddress = "127.0.0.1:9081";
-/** A shorter start needs no progress, a longer one a sign of life this often. */
+/** Minimum interval between progress lines. A shorter startup prints none. */
 const progressEveryMs = 1_000;
 
-/** `tls` are the options by which other commands believe the node, each behind a space. */
+/** `tls` holds the flags that other commands need to trust the node, each after a space. */
 export function humanReport(io: CliIo, tls = ""): StartReport {
   const say = (line: string): void => io.out(`${line}\n`);
   return {
@@ -56,7 +56,7 @@ export function humanReport(io: CliIo, tls = ""): StartReport {
   };
 }
 
-/** One JSON object a line. */
+/** Reports events as JSON lines. */
 export function jsonReport(io: CliIo): StartReport {
   const say = (event: string, facts: object = {}): void => {
     io.out(`${JSON.stringify({ event, ...facts })}\n`);
@@ -82,7 +82,7 @@ function throttled(
   };
 }
 
-/** A wildcard can be listened on but not asked. */
+/** Replaces a wildcard address, which clients cannot dial, with loopback. */
 function dialable(address: string): string {
   return address.replace(/^(?:0\.0\.0\.0|\[::\]):/, "127.0.0.1:");
 }

@@ -1,18 +1,17 @@
-/** Signals that ask a process to end, with the number that its exit code is then made of. */
+/** Stop signals and their numbers, from which the exit code is derived. */
 const SIGNALS = { SIGINT: 2, SIGTERM: 15 } as const;
 
 type StopSignal = keyof typeof SIGNALS;
 
 /**
- * One Ctrl-C can arrive twice: from the terminal, and passed on by npm, which was sent it too.
- * Nobody presses it twice, and means it, within this time.
+ * One Ctrl-C can arrive twice, from the terminal and forwarded by npm. Signals within this interval
+ * count as one.
  */
 export const samePressMs = 500;
 
 /**
- * Calls back at the first SIGINT or SIGTERM. A second one ends the process at once, with the code
- * that shells expect, for people who do not want to wait: what was acknowledged is on the disk.
- * The returned function ends the listening.
+ * Calls `callback` on the first SIGINT or SIGTERM. A second signal exits immediately with code 128
+ * + N, which is safe because acknowledged writes are on disk. Returns an unsubscribe function.
  */
 export function onStopSignal(callback: (signal: StopSignal) => void): () => void {
   let firstMs: number | undefined;

@@ -4,7 +4,7 @@ import { userPem } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import { type Command, Option } from "commander";
 
-/** Whether and how a command encrypts, as files of PEM. */
+/** TLS flags of a command. Certificates and keys are paths to PEM files. */
 export interface TlsCommandOptions {
   readonly tls?: boolean;
   readonly ca?: string;
@@ -15,18 +15,18 @@ export interface TlsCommandOptions {
 
 export function addTlsOptions(command: Command): Command {
   return command
+    .addOption(new Option("--tls", "use TLS with the default CAs of Node.js").env("D_ENGINE_TLS"))
     .addOption(
-      new Option("--tls", "use TLS and trust the CAs that Node.js trusts").env("D_ENGINE_TLS"),
-    )
-    .addOption(
-      new Option("--ca <file>", "CA certificate to trust (turns TLS on)").env("D_ENGINE_CA"),
+      new Option("--ca <file>", "CA certificate to trust (enables TLS)").env("D_ENGINE_CA"),
     )
     .addOption(
       new Option("--cert <file>", "client certificate, if the nodes require one").env(
         "D_ENGINE_CERT",
       ),
     )
-    .addOption(new Option("--key <file>", "key of the client certificate").env("D_ENGINE_KEY"))
+    .addOption(
+      new Option("--key <file>", "private key for the client certificate").env("D_ENGINE_KEY"),
+    )
     .addOption(
       new Option("--server-name <name>", "host name expected in the nodes' certificates").env(
         "D_ENGINE_SERVER_NAME",
@@ -34,7 +34,7 @@ export function addTlsOptions(command: Command): Command {
     );
 }
 
-/** @throws EngineError `INVALID_REQUEST` for a file that cannot be read */
+/** @throws EngineError `INVALID_REQUEST` if a file cannot be read */
 export async function readTls(options: TlsCommandOptions): Promise<Pick<ConnectOptions, "tls">> {
   const { tls, serverName } = options;
   const files = { ca: options.ca, cert: options.cert, key: options.key };
@@ -54,7 +54,7 @@ async function readPem(name: string, path: string): Promise<Buffer> {
   try {
     return Buffer.from(userPem(await readFile(path)));
   } catch (cause) {
-    const { code = "it cannot be read" } = cause as NodeJS.ErrnoException;
+    const { code = "unknown error" } = cause as NodeJS.ErrnoException;
     throw new EngineError("INVALID_REQUEST", `cannot read --${name} ${path}: ${code}`, { cause });
   }
 }

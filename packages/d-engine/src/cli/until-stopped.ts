@@ -3,8 +3,8 @@ import { EXIT, type ExitCode } from "./exit-codes.js";
 import { onStopSignal } from "./stop-signals.js";
 
 /**
- * Runs what ends when somebody stops it: by SIGINT or SIGTERM, or by reading its output no longer.
- * That is its ordinary end, with code 0.
+ * Runs `work` until SIGINT, SIGTERM or a closed stdout, all of which count as success (exit code
+ * 0).
  */
 export async function untilStopped(
   io: CliIo,

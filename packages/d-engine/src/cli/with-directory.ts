@@ -11,26 +11,26 @@ import {
 import { HostElection } from "../shared/host-election.js";
 
 /**
- * Runs `use` with the endpoint of the engine that has a data directory open. If there is none, this process
- * hosts a temporary one, which yields as soon as an engine starts. `lost` aborts if the directory is
- * deleted or moved meanwhile.
+ * Runs `use` with the endpoint of the engine that has the data directory open. If there is none,
+ * this process hosts a temporary engine, which yields as soon as another one starts. `lost` aborts
+ * if the directory is deleted or moved.
  */
 export async function withDirectory<Result>(
   dataDir: string,
   use: (endpoint: string, lost: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
-  // Keeps the endpoint valid for a client that outlives the place.
+  // Keeps the endpoint valid for a client that outlives the `HostElection`.
   const directory = await openStoreDirectory(dataDir);
   const lost = new AbortController();
-  let place: HostElection | undefined;
+  let election: HostElection | undefined;
   try {
-    place = await HostElection.open({ dataDir, isTemporary: true });
-    void place.closed.then((error) => error && lost.abort(error));
+    election = await HostElection.open({ dataDir, isTemporary: true });
+    void election.closed.then((error) => error && lost.abort(error));
     return await use(directory.link.endpoint, lost.signal);
   } catch (error) {
-    throw place === undefined ? error : explained(error, place, dataDir);
+    throw election === undefined ? error : withRootCause(error, election, dataDir);
   } finally {
-    await place?.close();
+    await election?.close();
     directory.close();
   }
 }
@@ -44,23 +44,23 @@ export async function openStoreDirectory(dataDir: string): Promise<GuestDirector
   const directory = found && (await openGuestDirectory(resolve(dataDir)));
   if (directory) return directory;
   const advice = `start an engine on it first: d-engine start --data-dir ${dataDir}`;
-  throw new EngineError("INVALID_REQUEST", `there is no data in ${dataDir}; ${advice}`);
+  throw new EngineError("INVALID_REQUEST", `no data found in ${dataDir}; ${advice}`);
 }
 
-/** Replaces a timeout by its cause, where the directory shows one. */
-function explained(error: unknown, place: HostElection, dataDir: string): unknown {
+/** Replaces a timeout with its underlying cause, if the directory's state reveals one. */
+function withRootCause(error: unknown, election: HostElection, dataDir: string): unknown {
   if (!isEngineError(error)) return error;
   const { code, outcome } = error;
-  if (place.isLost() || place.failure !== undefined) {
-    const failure = place.failure ?? error;
-    // A lost lock and an unknown outcome have exit codes of their own.
+  if (election.isLost() || election.failure !== undefined) {
+    const failure = election.failure ?? error;
+    // A lost lock and an unknown outcome have their own exit codes.
     const keepsCode = code === "LOCK_LOST" || outcome === "unknown";
     return keepsCode ? new EngineError(code, failure.message, { cause: error, outcome }) : failure;
   }
   const hasNoLeader = code === "CLUSTER_UNAVAILABLE" || code === "CONNECTION_TIMEOUT";
-  if (!hasNoLeader || place.engine === undefined || place.engine.isLeader) return error;
+  if (!hasNoLeader || election.engine === undefined || election.engine.isLeader) return error;
   const message =
-    `${dataDir} belongs to a member of a cluster, and its node is not running: start the node, or ` +
-    "reach the other members with --endpoints";
+    `${dataDir} belongs to a cluster member whose node is not running: start the node, or ` +
+    "connect to the other members with --endpoints";
   return new EngineError(code, message, { cause: error, outcome });
 }

@@ -10,8 +10,8 @@ const initialCluster = "node-{1..3}.example:9081";
 
 afterEach(() => vi.restoreAllMocks());
 
-describe("a pattern of first members", () => {
-  it("is all that a node is told: the rest follows from the name of its machine", () => {
+describe("an initial_cluster pattern", () => {
+  it("derives the node ID and addresses from the host name", () => {
     vi.spyOn(thisHost, "name").mockReturnValue("node-2");
     const environment = { D_ENGINE__CLUSTER__INITIAL_CLUSTER: initialCluster };
     const own = "node-2.example:9081";
@@ -24,7 +24,7 @@ describe("a pattern of first members", () => {
     });
   });
 
-  it("leaves what is set as it is", () => {
+  it("does not override explicit settings", () => {
     const given = { initialCluster, nodeId: 3, listen: "127.0.0.1:1", advertise: "b:2" };
     expect(resolvePort(given)).toEqual({
       nodeId: 3,
@@ -35,25 +35,30 @@ describe("a pattern of first members", () => {
     });
   });
 
-  it.each(["127.0.0.1:908{1..3}", "localhost:908{1..3}"])("opens no other port for %s", (text) => {
-    const own = text.replace("{1..3}", "2");
-    expect(resolvePort({ initialCluster: text, nodeId: 2 })).toMatchObject({ listen: own });
-  });
+  it.each(["127.0.0.1:908{1..3}", "localhost:908{1..3}"])(
+    "listens only on the loopback address for %s",
+    (text) => {
+      const own = text.replace("{1..3}", "2");
+      expect(resolvePort({ initialCluster: text, nodeId: 2 })).toMatchObject({ listen: own });
+    },
+  );
 
-  it("is continued by a node that was added to the cluster later", () => {
+  it("extends to nodes that are added to the cluster later", () => {
     expect(resolvePort({ initialCluster, nodeId: 12 }).address).toBe("node-12.example:9081");
     const pods = "pod-{00..02}:9081";
     expect(resolvePort({ initialCluster: pods, nodeId: 4 }).address).toBe("pod-03:9081");
   });
 
-  it("is checked and printed on any machine, and printed as it is", () => {
+  it("can be checked on any machine and is printed unexpanded", () => {
     vi.spyOn(thisHost, "name").mockReturnValue("laptop");
     const text = `cluster.initial_cluster = "${initialCluster}"`;
     const printed = printedToml(effectiveSettings(resolveConfig([readToml(text, "n.toml")])));
     expect(printed).toContain('node_id = "auto"  # default with a pattern\n');
     expect(printed).toContain(`initial_cluster = "${initialCluster}"  # n.toml:1\n`);
     const bad = text.replace("{1..3}", "{1..2}-{1..2}");
-    expect(() => resolveConfig([readToml(bad, "n.toml")])).toThrow("must have one range in braces");
+    expect(() => resolveConfig([readToml(bad, "n.toml")])).toThrow(
+      "must contain exactly one range in braces",
+    );
   });
 });
 
@@ -63,17 +68,17 @@ describe("node_id = auto", () => {
     D_ENGINE__CLUSTER__INITIAL_CLUSTER: "1=a:9081,2=b:9081",
   };
 
-  it("becomes a number, and the node listens as with any list", () => {
+  it("resolves to the ID and address of the member that matches the host name", () => {
     vi.spyOn(thisHost, "name").mockReturnValue("b");
     const config = loadConfig({ environment });
     expect(config.nodeId).toBe(2);
     expect(resolvePort(config)).toMatchObject({ listen: "b:9081", address: "b:9081" });
   });
 
-  it("is refused on a machine that is no member, and where nothing is listed", () => {
+  it("fails on a non-member host, without initial_cluster, or when misspelled", () => {
     vi.spyOn(thisHost, "name").mockReturnValue("c");
     expect(() => loadConfig({ environment })).toThrow(
-      "initial_cluster (1=a:9081,2=b:9081) has no member with the name",
+      "initial_cluster (1=a:9081,2=b:9081) has no member matching the name",
     );
     const alone = { D_ENGINE__CLUSTER__NODE_ID: "auto" };
     expect(() => loadConfig({ environment: alone })).toThrow("initial_cluster, which is not set");

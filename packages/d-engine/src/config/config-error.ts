@@ -1,26 +1,26 @@
 import { EngineError } from "@d-engine/core";
 
-/** Where a value came from. */
+/** The kind of source that a configuration value came from. */
 export type ConfigOrigin = "default" | "file" | "environment" | "commandLine" | "option";
 
-/** One thing that is wrong with a configuration. */
+/** One problem found in a configuration. */
 export interface ConfigProblem {
-  /** The setting as its source calls it, or several that do not fit together. */
+  /** The setting's name as written in its source, or the names of several conflicting settings. */
   readonly key: string;
-  /** What was given, as text; `undefined` when no single value is to blame. Never a secret. */
+  /** The offending value as text, or `undefined` if no single value is at fault. Never a secret. */
   readonly value: string | undefined;
   readonly origin: ConfigOrigin;
-  /** `node.toml:12`, `environment variable D_ENGINE__…`, `--node-id`, `option nodeId`. */
+  /** Where the value was set, such as `node.toml:12`, `environment`, `command line` or `option`. */
   readonly source: string;
-  /** What must hold, with its bounds. */
+  /** The requirement that the value violates, including any limits. */
   readonly problem: string;
-  /** What to do. */
+  /** How to fix the problem. */
   readonly fix: string;
 }
 
-/** An `EngineError` with code `INVALID_REQUEST` that has every problem of a configuration. */
+/** An `EngineError` with code `INVALID_REQUEST` that lists all problems in a configuration. */
 export class ConfigError extends EngineError {
-  /** At most the first hundred; the message says how many more there are. */
+  /** The first 100 problems. The message says how many more there are. */
   readonly problems: readonly ConfigProblem[];
 
   constructor(problems: readonly ConfigProblem[], moreProblems = 0) {
@@ -42,7 +42,7 @@ function problemText({ key, value, source, problem, fix }: ConfigProblem): strin
   return oneLine(`${what} (${source}) ${problem}: ${fix}`);
 }
 
-/** Names of files and variables may hold anything; one line of text is what people get to see. */
+/** Replaces control characters, which file and variable names may contain, to keep one line. */
 export function oneLine(text: string): string {
   return text.replace(/[\p{Control}\p{Bidi_Control}]/gu, "?");
 }

@@ -9,19 +9,19 @@ import { CONFIG_DEFAULTS, SETTINGS } from "./schema.js";
 import { readToml } from "./toml-file.js";
 
 describe("docs/configuration.md", () => {
-  it("is what the schema says (npm run config-page)", () => {
+  it("matches the schema (regenerate with npm run config-page)", () => {
     const page = join(import.meta.dirname, "../../../../docs/configuration.md");
     expect(readFileSync(page, "utf8")).toBe(configurationPage());
   });
 
-  it("shows a file that is right", () => {
+  it("contains a valid example file", () => {
     const [, toml = ""] = /```toml\n(.*?)```/s.exec(configurationPage()) ?? [];
     expect(resolveConfig([readToml(toml, "page")]).size).toBe(2);
   });
 });
 
-describe("the list of defaults", () => {
-  it("is a file that changes nothing, and with every line uncommented neither", () => {
+describe("the printed defaults", () => {
+  it("form a valid file that changes nothing, even with every line uncommented", () => {
     expect(parse(defaultsToml())).toBeDefined();
     expect(resolveConfig([readToml(defaultsToml(), "defaults")]).size).toBe(0);
     const uncommented = defaultsToml().replace(/^# (\w+ = .+)$/gm, "$1");
@@ -30,7 +30,7 @@ describe("the list of defaults", () => {
     for (const [name, { value }] of values) expect(value).toEqual(CONFIG_DEFAULTS[name]);
   });
 
-  it("tells programs the same", () => {
+  it("are also available as JSON", () => {
     expect(defaultsJson()).toHaveLength(SETTINGS.length);
     expect(JSON.parse(JSON.stringify(defaultsJson()))).toContainEqual({
       name: "electionTimeoutMs",
@@ -39,7 +39,7 @@ describe("the list of defaults", () => {
       variable: "D_ENGINE__RAFT__ELECTION__ELECTION_TIMEOUT_MS",
       default: 1000,
       mustBe: "a number from 10 to 600000",
-      description: expect.stringContaining("silence"),
+      description: expect.stringContaining("without hearing from the leader"),
       upstream: ["raft.election.election_timeout_min"],
       secret: false,
     });

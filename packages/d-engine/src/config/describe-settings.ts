@@ -3,7 +3,7 @@ import { configDemandOf } from "./read-value.js";
 import { type ConfigSetting, SETTINGS } from "./schema.js";
 import { tomlLine } from "./toml-text.js";
 
-/** A file with every setting and its default in comments: what is changed is uncommented. */
+/** Returns a configuration file with every setting commented out at its default. */
 export function defaultsToml(): string {
   return bySection(
     SETTINGS.map((setting) => ({ setting })),
@@ -18,7 +18,7 @@ export function defaultsToml(): string {
   );
 }
 
-/** Everything that is known of each setting, for programs. */
+/** Describes every setting in machine-readable form. */
 export function defaultsJson(): object[] {
   return SETTINGS.map((setting) => ({
     name: setting.name,

@@ -1,17 +1,17 @@
 import { findKey } from "./find-key.js";
 import type { Given } from "./given.js";
 
-/** Variables of a process, as `process.env`. */
+/** Environment variables, such as `process.env`. */
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 const OWN_PREFIX = "D_ENGINE__";
-/** That of d-engine for Rust. */
+/** The prefix that d-engine for Rust uses. */
 const UPSTREAM_PREFIX = "RAFT__";
 
 /**
- * The settings among the variables: `D_ENGINE__RAFT__ELECTION__ELECTION_TIMEOUT_MS` is the key
- * `raft.election.election_timeout_ms` of a file. With the prefix of d-engine for Rust `RAFT__` a
- * leading section `raft` may be left out. A variable that is empty counts as absent.
+ * Extracts settings from the environment: `D_ENGINE__RAFT__ELECTION__ELECTION_TIMEOUT_MS` maps to
+ * `raft.election.election_timeout_ms`. After the `RAFT__` prefix of d-engine for Rust, the leading
+ * `raft` section is optional. Empty variables are ignored.
  */
 export function readEnvironment(environment: Environment): Given[] {
   return Object.entries(environment).flatMap(([name, raw]) => {

@@ -3,11 +3,11 @@ import { type ConfigSetting, SETTINGS, settingNamed } from "./schema.js";
 import { snakeCase } from "./setting-table.js";
 import { UPSTREAM_KEYS, UPSTREAM_REFUSED, type UpstreamKey } from "./upstream-keys.js";
 
-/** What a key of a file or of the environment stands for. */
+/** The result of looking up a key from a file or the environment. */
 export type KeyMeaning =
   | { readonly kind: "setting"; readonly setting: ConfigSetting; readonly upstream?: UpstreamKey }
   | { readonly kind: "section" }
-  /** Known from d-engine for Rust, and without a counterpart. */
+  /** A key of d-engine for Rust that has no equivalent here. */
   | { readonly kind: "refused"; readonly instead: string }
   | { readonly kind: "unknown" };
 
@@ -20,7 +20,7 @@ const sections = new Set(
   }),
 );
 
-/** Finds out what `raft.election.election_timeout_ms` and the like stand for. */
+/** Looks up a dotted key such as `raft.election.election_timeout_ms`. */
 export function findKey(path: string): KeyMeaning {
   const setting = byPath.get(path);
   if (setting !== undefined) return { kind: "setting", setting };
@@ -34,7 +34,7 @@ export function findKey(path: string): KeyMeaning {
   return { kind: sections.has(path) ? "section" : "unknown" };
 }
 
-/** The setting that an unknown key was most likely meant to be: its path. */
+/** Returns the path of the setting that an unknown key most likely meant. */
 export function suggestPath(path: string): string | undefined {
   const key = snakeCase(path.slice(path.lastIndexOf(".") + 1));
   const misplaced = SETTINGS.find(

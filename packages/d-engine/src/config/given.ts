@@ -1,17 +1,17 @@
 import type { ConfigOrigin } from "./config-error.js";
 import type { KeyMeaning } from "./find-key.js";
 
-/** One value as a source gave it. */
+/** One raw value from a configuration source. */
 export interface Given {
-  /** The setting as the source calls it. */
+  /** The setting's name as written in the source. */
   readonly key: string;
-  /** As a file would call it, by which a name is suggested for an unknown one. */
+  /** The dotted path, used to suggest a correction for an unknown key. */
   readonly path: string;
   readonly raw: unknown;
-  /** Whether the source knows nothing but text. */
+  /** Whether the source can express only strings. */
   readonly text: boolean;
   readonly origin: ConfigOrigin;
-  /** For people: where it was given. */
+  /** A human-readable location of the value. */
   readonly source: string;
   readonly meaning: KeyMeaning;
 }

@@ -15,11 +15,11 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
 describe("loadConfig", () => {
-  it("looks at nothing that it is not given", () => {
+  it("reads only the sources that are passed in", () => {
     expect(loadConfig()).toEqual({ dataDir: "./data" });
   });
 
-  it("has what was set, the later source over the earlier", () => {
+  it("returns the explicit settings, with later sources overriding earlier ones", () => {
     const environment = { D_ENGINE__CLUSTER__NODE_ID: "8", CONFIG_PATH: file, HOME: "/" };
     expect(loadConfig({ file })).toEqual({
       dataDir: "./data",
@@ -33,14 +33,14 @@ describe("loadConfig", () => {
     });
   });
 
-  it("prefers the file that it is given to CONFIG_PATH", () => {
+  it("prefers the file option to CONFIG_PATH", () => {
     const environment = { CONFIG_PATH: "/nowhere" };
     expect(loadConfig({ file, environment }).nodeId).toBe(7);
     expect(() => loadConfig({ environment })).toThrow("(/nowhere) cannot be read");
     expect(loadConfig({ environment: { CONFIG_PATH: "" } })).toEqual({ dataDir: "./data" });
   });
 
-  it("gives an engine what it starts with", async () => {
+  it("returns a configuration that starts an engine", async () => {
     const config = loadConfig({ file, overrides: { dataDir: join(folder, "data"), nodeId: 1 } });
     await using engine = await EmbeddedEngine.start(config);
     await engine.waitReady({ timeoutMs: 10_000 });

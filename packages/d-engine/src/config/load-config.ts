@@ -4,7 +4,7 @@ import type { LogLevel } from "../cli/log-levels.js";
 import type { EngineConfig } from "../embedded-engine.js";
 import { type Environment, readEnvironment } from "./environment.js";
 import { readFlags, readOptions } from "./named-values.js";
-import { type PlacedValues, resolveConfig } from "./resolve-config.js";
+import { resolveConfig, type SourcedValues } from "./resolve-config.js";
 import { CONFIG_DEFAULTS } from "./schema.js";
 import type { ConfigValues } from "./setting-table.js";
 import { readTomlFile } from "./toml-file.js";
@@ -28,22 +28,22 @@ const checkLoadConfig = declareOptions<LoadConfigOptions>("loadConfig", {
   overrides: isAnything,
 });
 
-/** Settings of a program that outweigh those of file and environment. */
+/** Settings passed in code, which override the file and the environment. */
 export type ConfigOverrides = { readonly [K in keyof ConfigValues]?: ConfigValues[K] | undefined };
 
-/** Settings that were given, for `EmbeddedEngine.start` and `StandaloneEngine.start`. */
+/** The loaded settings, ready for `EmbeddedEngine.start` or `StandaloneEngine.start`. */
 export interface LoadedConfig
   extends Omit<EngineConfig, "nodeId" | "logger" | "onProgress" | "signal"> {
-  /** A number even if the settings say `auto`. */
+  /** This node's ID. A setting of `auto` is already resolved to a number. */
   readonly nodeId?: number | undefined;
 }
 
 /**
- * Reads settings from a file, from the environment and from `overrides`, each of which overrides
- * the one before. Settings that nobody sets are not in the result and keep their defaults.
+ * Reads settings from a file, the environment and `overrides`; later sources win. Settings that are
+ * not set anywhere are omitted from the result and keep their defaults.
  *
- * @throws EngineError `INVALID_REQUEST` if the file cannot be read, or with a list of all
- *   `problems`: each setting that is wrong, where it is, and what to do
+ * @throws EngineError `INVALID_REQUEST` if the file is unreadable or any setting is invalid. Its
+ *   `problems` list each invalid setting with its location and a fix.
  * @example
  * const config = loadConfig({ file: "node.toml", environment: process.env });
  * await using engine = await EmbeddedEngine.start({ ...config, logger });
@@ -51,37 +51,40 @@ export interface LoadedConfig
 export function loadConfig(options?: LoadConfigOptions): LoadedConfig {
   checkLoadConfig(options);
   const { overrides = {}, ...sources } = options ?? {};
-  return engineConfigOf(placeConfig(sources, readOptions(overrides)));
+  return engineConfigOf(resolveSources(sources, readOptions(overrides)));
 }
 
-/** The sources of a node that is started from the command line. */
+/** The configuration sources of `d-engine start`. */
 export interface CommandSources {
-  /** What `--config` names. */
+  /** The path passed to `--config`. */
   readonly config?: string | undefined;
   readonly environment: Environment;
-  /** The options of the command; those that are no settings are left alone. */
+  /** The command's options. Those that are not settings are ignored. */
   readonly flags: Readonly<Record<string, unknown>>;
 }
 
-/** As `loadConfig`, for the command line, whose values are text; with where each comes from. */
-export function placeCommandConfig(sources: CommandSources): PlacedValues {
+/** Like `loadConfig`, but parses string flags and keeps the source of each value. */
+export function resolveCommandConfig(sources: CommandSources): SourcedValues {
   const { config: file, environment, flags } = sources;
-  return placeConfig({ file, environment }, readFlags(flags));
+  return resolveSources({ file, environment }, readFlags(flags));
 }
 
-/** The file that the sources name, if any. */
+/** Returns the path of the configuration file, if any. */
 export function configFile({ file, environment = {} }: LoadConfigOptions): string | undefined {
   return file ?? (environment.CONFIG_PATH || undefined);
 }
 
-function placeConfig(sources: LoadConfigOptions, last: ReturnType<typeof readFlags>): PlacedValues {
+function resolveSources(
+  sources: LoadConfigOptions,
+  last: ReturnType<typeof readFlags>,
+): SourcedValues {
   const file = configFile(sources);
   const fromFile = file === undefined ? [] : readTomlFile(file);
   return resolveConfig([fromFile, readEnvironment(sources.environment ?? {}), last]);
 }
 
-/** What an engine is started with. */
-export function engineConfigOf(values: PlacedValues): LoadedConfig {
+/** Converts resolved values to engine start options. */
+export function engineConfigOf(values: SourcedValues): LoadedConfig {
   const given = Object.fromEntries([...values].map(([name, { value }]) => [name, value]));
   const { logLevel: _, ...config } = {
     dataDir: CONFIG_DEFAULTS.dataDir,
@@ -93,7 +96,7 @@ export function engineConfigOf(values: PlacedValues): LoadedConfig {
   return nodeId === undefined ? others : { ...others, nodeId: ownNodeId(config) };
 }
 
-/** From which level on a node of the command line writes log lines. */
-export function logLevelOf(values: PlacedValues): LogLevel | undefined {
+/** Returns the log level for `d-engine start`, if one is set. */
+export function logLevelOf(values: SourcedValues): LogLevel | undefined {
   return values.get("logLevel")?.value as LogLevel | undefined;
 }

@@ -2,7 +2,7 @@ import type { ConfigOrigin } from "./config-error.js";
 import type { Given } from "./given.js";
 import { settingNamed } from "./schema.js";
 
-/** The flags of a command line; members that are no settings are its other options. */
+/** Extracts settings from command-line flags, ignoring all other options. */
 export function readFlags(options: Readonly<Record<string, unknown>>): Given[] {
   return Object.entries(options).flatMap(([name, raw]) => {
     const setting = settingNamed(name);
@@ -10,7 +10,7 @@ export function readFlags(options: Readonly<Record<string, unknown>>): Given[] {
   });
 }
 
-/** The options of a program; one that is no setting is reported. */
+/** Extracts settings from options passed in code. Unknown options are reported as problems. */
 export function readOptions(options: Readonly<Record<string, unknown>>): Given[] {
   return Object.entries(options).flatMap(([name, raw]) => named(name, raw, "option", name));
 }

@@ -1,20 +1,20 @@
 import { resolveSettings } from "@d-engine/server";
 import { oneLine } from "./config-error.js";
-import { mergedValues, type PlacedValues } from "./resolve-config.js";
+import { mergedValues, type SourcedValues } from "./resolve-config.js";
 import { type ConfigSetting, SETTINGS } from "./schema.js";
 import { tomlLine } from "./toml-text.js";
 
-/** A setting with what is in force for it. */
+/** A setting and its effective value. */
 export interface EffectiveSetting {
   readonly setting: ConfigSetting;
-  /** `undefined` when it has none; for a secret, whether there is one is all that is told. */
+  /** `undefined` if the setting has no value. Secrets are masked. */
   readonly value: unknown;
-  /** Where it comes from, for people. */
+  /** A human-readable location of the value. */
   readonly source: string;
 }
 
-/** What a node runs with, setting by setting, in the order of the schema. */
-export function effectiveSettings(values: PlacedValues): EffectiveSetting[] {
+/** Lists the effective value of every setting, in schema order. */
+export function effectiveSettings(values: SourcedValues): EffectiveSetting[] {
   const merged = mergedValues(values);
   const { electionTimeoutMs, clockDriftMax } = merged;
   const { leaseDurationMs } = resolveSettings({
@@ -40,7 +40,9 @@ export function effectiveSettings(values: PlacedValues): EffectiveSetting[] {
   });
 }
 
-/** A file of settings that has the same effect, but for secrets, with where each value comes from. */
+/**
+ * Formats the settings as an equivalent TOML file, with each value's source and without secrets.
+ */
 export function printedToml(settings: readonly EffectiveSetting[]): string {
   return bySection(settings, ({ setting, value, source }) => {
     if (value === undefined) return [`# ${setting.key} is not set`];
@@ -53,14 +55,14 @@ export function printedToml(settings: readonly EffectiveSetting[]): string {
   });
 }
 
-/** The same for programs, by key. */
+/** Formats the settings as a JSON object keyed by path. */
 export function printedJson(settings: readonly EffectiveSetting[]): object {
   return Object.fromEntries(
     settings.map(({ setting, value, source }) => [setting.path, { value: value ?? null, source }]),
   );
 }
 
-/** Lines under the headings of their sections. */
+/** Groups lines under TOML section headings. */
 export function bySection<T extends { readonly setting: ConfigSetting }>(
   settings: readonly T[],
   linesOf: (one: T) => readonly string[],

@@ -8,13 +8,13 @@ import {
 import type { Reading } from "./read-value.js";
 
 const fix =
-  'as in "node-{1..3}:9081", in one text: 1=10.0.0.1:9081,2=10.0.0.2:9081, or as ' +
-  '[{ id = 1, address = "10.0.0.1:9081" }]';
+  'use a pattern like "node-{1..3}:9081", a string like 1=10.0.0.1:9081,2=10.0.0.2:9081, ' +
+  'or a list like [{ id = 1, address = "10.0.0.1:9081" }]';
 
 /**
- * Reads the first members of a cluster: as text, as a record of id → address, or as d-engine for
- * Rust writes them, a list of tables with id, address, role and status. A pattern stays one, as the id of
- * the node and where it listens have other defaults with it.
+ * Parses the initial members from a string, a record of ID → address, or the Rust format (a list of
+ * tables with id, address, role and status). A pattern is kept unexpanded, because it changes the
+ * defaults for the node ID and listen address.
  */
 export function readMembers(raw: unknown): Reading {
   try {
@@ -28,9 +28,9 @@ export function readMembers(raw: unknown): Reading {
 
 function membersOf(raw: unknown): InitialCluster {
   const pairs = pairsOf(raw);
-  if (pairs.length === 0) throw new Error("it names no member");
+  if (pairs.length === 0) throw new Error("the list is empty");
   if (pairs.length > INITIAL_MEMBERS_MAX) {
-    throw new Error(`it names more than ${INITIAL_MEMBERS_MAX} members`);
+    throw new Error(`the list has more than ${INITIAL_MEMBERS_MAX} members`);
   }
   const cluster: Record<number, string> = {};
   const addresses = new Set<string>();
@@ -42,7 +42,7 @@ function membersOf(raw: unknown): InitialCluster {
     const { text } = parseHostPort(address);
     if (addresses.has(text)) throw new Error(`two members have the address ${text}`);
     addresses.add(text);
-    // As it was written: the id of the cluster is made from these bytes.
+    // Keep the original spelling, because the cluster ID is derived from these bytes.
     cluster[id] = address;
   }
   return cluster;
@@ -52,7 +52,7 @@ function pairsOf(raw: unknown): [id: number, address: string][] {
   if (typeof raw === "string") return numbered(parseInitialCluster(raw));
   if (Array.isArray(raw)) return raw.map(memberOf);
   if (typeof raw === "object" && raw !== null) return numbered(raw as InitialCluster);
-  throw new Error("it is neither a list nor a text");
+  throw new Error("the value is neither a list nor a string");
 }
 
 function numbered(cluster: InitialCluster): [id: number, address: string][] {
@@ -70,10 +70,10 @@ function memberOf(raw: unknown, at: number): [id: number, address: string] {
   const { id, address, role, status = activeStatus, ...rest } = raw as Record<string, unknown>;
   const [unknown] = Object.keys(rest);
   if (unknown !== undefined) throw new Error(`member ${at + 1} has an unknown key "${unknown}"`);
-  if (typeof id !== "number") throw new Error(`member ${at + 1} needs an id, a number`);
+  if (typeof id !== "number") throw new Error(`member ${at + 1} needs a numeric id`);
   if (!voterRoles.has(role) || status !== activeStatus) {
     throw new Error(
-      `node ${id} is no voter by its role or status; leave it out, start it with cluster.join`,
+      `node ${id} is not a voter according to its role or status; remove it from the list and start it with cluster.join`,
     );
   }
   return [id, address as string];

@@ -13,7 +13,7 @@ import {
 import { readMembers } from "./read-members.js";
 import type { ConfigRule } from "./schema.js";
 
-/** A value that was read, or what is wrong with it. */
+/** A parsed value, or the reason why it is invalid. */
 export type Reading =
   | { readonly value: unknown }
   | { readonly problem: string; readonly fix: string };
@@ -21,9 +21,8 @@ export type Reading =
 const textKinds: ReadonlySet<string> = new Set(["path", "text", "zone"]);
 
 /**
- * Reads a value as it was given. `text` says that its source knows nothing but text, as the
- * environment and command lines do; a file and a program have numbers and truth values. `words` are
- * other names of values, as of d-engine for Rust.
+ * Parses and validates a raw value. `text` is true for sources that have only strings (environment
+ * and flags). `words` maps alternative value names, such as those of d-engine for Rust.
  */
 export function readValue(
   rule: ConfigRule,
@@ -33,7 +32,8 @@ export function readValue(
 ): Reading {
   if (words !== undefined) return readWord(raw, words);
   const odd = text && textKinds.has(rule.kind) ? oddText(raw) : undefined;
-  if (odd !== undefined && !(rule.kind === "path" && keepsData(raw as string, odd))) return odd;
+  if (odd !== undefined && !(rule.kind === "path" && allowExistingData(raw as string, odd)))
+    return odd;
   switch (rule.kind) {
     case "path":
       return readPath(raw);
@@ -49,13 +49,13 @@ export function readValue(
       return readNodeId(raw, text);
     case "zone":
       if (isZone(raw)) return { value: raw };
-      return { problem: `must be ${ZONE_DEMAND}`, fix: 'as in "eu-west-1a"' };
+      return { problem: `must be ${ZONE_DEMAND}`, fix: 'for example "eu-west-1a"' };
     default:
       return readSingle(rule, raw, text);
   }
 }
 
-/** What a rule demands, to go behind "must be". */
+/** Describes the values that a rule allows, as a phrase to follow "must be". */
 export function configDemandOf(rule: ConfigRule): string {
   switch (rule.kind) {
     case "path":
@@ -77,24 +77,24 @@ export function configDemandOf(rule: ConfigRule): string {
   }
 }
 
-/** What env files and lists of variables leave in a text, where a shell would take it away. */
+/** Detects quotes and comments that a shell would strip but env files leave in the value. */
 function oddText(raw: unknown): (Reading & { readonly problem: string }) | undefined {
   if (typeof raw !== "string") return undefined;
   if (/^(["']).*\1$/s.test(raw)) {
-    const problem = "begins and ends with a quote, which env files keep as a part of the value";
-    return { problem, fix: "write it without quotes" };
+    const problem = "begins and ends with a quote, which env files treat as part of the value";
+    return { problem, fix: "remove the quotes" };
   }
   if (!/\s#(?:\s|$)/.test(raw)) return undefined;
-  const problem = "has a comment behind it, which env files keep as a part of the value";
-  return { problem, fix: "put the comment into a line of its own" };
+  const problem = "has a trailing comment, which env files treat as part of the value";
+  return { problem, fix: "move the comment to its own line" };
 }
 
-/** A node that was started so before must find its data again. */
-function keepsData(path: string, { problem }: { readonly problem: string }): boolean {
+/** Accepts a malformed path with a warning if a node has already stored data there. */
+function allowExistingData(path: string, { problem }: { readonly problem: string }): boolean {
   if (!existsSync(join(path, "identity.json"))) return false;
   process.emitWarning(
-    `the data directory ${resolve(path)} ${problem}. It is used, as it holds data: to move it, stop the ` +
-      "node, rename the directory, and correct the setting",
+    `the data directory ${resolve(path)} ${problem}. Using it anyway because it contains ` +
+      "data. To move it, stop the node, rename the directory and correct the setting",
     { code: "D_ENGINE_DATA_DIR" },
   );
   return true;
@@ -104,7 +104,7 @@ function readWord(raw: unknown, words: Readonly<Record<string, string>>): Readin
   if (typeof raw === "string" && Object.hasOwn(words, raw)) return { value: words[raw] };
   const names = Object.keys(words);
   const near = typeof raw === "string" ? nearest(raw, names) : undefined;
-  const fix = near === undefined ? "set one of these" : `did you mean ${near}?`;
+  const fix = near === undefined ? "use one of these values" : `did you mean ${near}?`;
   return { problem: `must be one of ${names.join(", ")}`, fix };
 }
 
@@ -129,14 +129,14 @@ function fromText(rule: SettingRule, raw: string): unknown {
   }
 }
 
-/** Integers that a number cannot hold come as bigint: out of every bound, and told so. */
+/** TOML parses huge integers as bigint. Convert them so that they are reported as out of range. */
 function fromTyped(rule: SettingRule, raw: unknown): unknown {
   if (typeof raw === "bigint") return Number(raw);
   if (rule.kind !== "choice" || typeof raw !== "string") return raw;
   return rule.choices.find((choice) => typeof choice === "string" && plain(choice) === plain(raw));
 }
 
-/** `read-only`, `read_only` and `readOnly` are the same word in three tongues. */
+/** Normalizes a word so that `read-only`, `read_only` and `readOnly` compare equal. */
 function plain(word: string): string {
   return word.toLowerCase().replace(/[-_]/g, "");
 }
@@ -144,39 +144,39 @@ function plain(word: string): string {
 function fixOf(rule: SettingRule, raw: unknown, value: unknown): string {
   switch (rule.kind) {
     case "text":
-      return "write it in quotes";
+      return "put it in quotes";
     case "choice": {
       if (typeof raw === "string" && rule.choices.some((choice) => String(choice) === raw)) {
-        return "write it without quotes";
+        return "remove the quotes";
       }
       const near = typeof raw === "string" && nearest(raw, rule.choices.map(String));
-      return near ? `did you mean ${near}?` : "set one of these";
+      return near ? `did you mean ${near}?` : "use one of these values";
     }
     default: {
       const { kind, min, max, step = 1 } = rule;
       if (typeof raw === "string" && typeof value !== "number" && numeral.test(raw)) {
-        return "write it without quotes";
+        return "remove the quotes";
       }
-      if (typeof value !== "number" || Number.isNaN(value)) return "set a number";
-      if (value < min) return `set at least ${min}`;
-      if (value > max) return `set at most ${max}`;
-      return kind === "integer" ? `set ${Math.ceil(value / step) * step}` : "set a number";
+      if (typeof value !== "number" || Number.isNaN(value)) return "use a number";
+      if (value < min) return `use at least ${min}`;
+      if (value > max) return `use at most ${max}`;
+      return kind === "integer" ? `use ${Math.ceil(value / step) * step}` : "use a number";
     }
   }
 }
 
 function readPath(raw: unknown): Reading {
   if (typeof raw === "string" && raw !== "" && !raw.includes("\0")) return { value: raw };
-  return { problem: "must be a path", fix: "name a directory" };
+  return { problem: "must be a path", fix: "specify a directory" };
 }
 
 function readAddress(raw: unknown, portMin: 0 | 1): Reading {
   try {
     return { value: parseHostPort(raw as string, { portMin }).text };
   } catch {
-    // The text of that error names the value again; what is wanted is said here.
+    // The parser's message would repeat the value, so state only the requirement.
     const ports = `a port from ${portMin} to 65535`;
-    return { problem: `must be host:port with ${ports}`, fix: "as in 127.0.0.1:9081" };
+    return { problem: `must be host:port with ${ports}`, fix: "for example 127.0.0.1:9081" };
   }
 }
 
@@ -191,12 +191,12 @@ function readIds(raw: unknown): Reading {
   const list = typeof raw === "string" ? raw.split(",") : Array.isArray(raw) ? raw : undefined;
   const ids = list?.map((id) => (/^\s*\d+\s*$/.test(String(id)) ? Number(id) : 0));
   if (ids?.every((id) => id >= 1 && id <= 2 ** 32 - 1)) return { value: ids };
-  return { problem: "must be a list of node ids", fix: "as in [2, 3], or in one text: 2,3" };
+  return { problem: "must be a list of node ids", fix: "for example [2, 3] or the string 2,3" };
 }
 
 function readAddresses(raw: unknown): Reading {
   const list = typeof raw === "string" ? raw.split(",") : raw;
-  const fix = 'as in ["10.0.0.1:9081", "10.0.0.2:9081"], or these in one text with commas';
+  const fix = 'for example ["10.0.0.1:9081", "10.0.0.2:9081"] or a comma-separated string';
   if (!Array.isArray(list) || !list.every((one) => typeof one === "string")) {
     return { problem: "must be a list of host:port", fix };
   }

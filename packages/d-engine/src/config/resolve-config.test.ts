@@ -6,16 +6,16 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { ConfigError, type ConfigProblem } from "./config-error.js";
 import { readEnvironment } from "./environment.js";
 import { readFlags, readOptions } from "./named-values.js";
-import { type PlacedValues, resolveConfig } from "./resolve-config.js";
+import { resolveConfig, type SourcedValues } from "./resolve-config.js";
 import { CONFIG_DEFAULTS, SETTINGS } from "./schema.js";
 import { readToml } from "./toml-file.js";
 import { UPSTREAM_REFUSED } from "./upstream-keys.js";
 
-function fromToml(text: string): PlacedValues {
+function fromToml(text: string): SourcedValues {
   return resolveConfig([readToml(text, "n.toml")]);
 }
 
-function valuesOf(placed: PlacedValues): object {
+function valuesOf(placed: SourcedValues): object {
   return Object.fromEntries([...placed].map(([name, { value }]) => [name, value]));
 }
 
@@ -29,23 +29,23 @@ function problemsOf(work: () => unknown): readonly ConfigProblem[] {
   return [];
 }
 
-describe("free text from the environment", () => {
+describe("string values from the environment", () => {
   const given = (DATA_DIR: string) =>
     resolveConfig([readEnvironment({ D_ENGINE__SERVER__DATA_DIR: DATA_DIR })]);
 
   it.each([
     { text: '"/var/lib/x"', says: "begins and ends with a quote" },
     { text: "'/var/lib/x'", says: "begins and ends with a quote" },
-    { text: "/var/lib/x  # the volume", says: "has a comment behind it" },
-  ])("is refused with what an env file left in it: $text", ({ text, says }) => {
+    { text: "/var/lib/x  # the volume", says: "has a trailing comment" },
+  ])("rejects quotes and comments left by an env file: $text", ({ text, says }) => {
     expect(problemsOf(() => given(text))).toMatchObject([{ problem: expect.stringMatching(says) }]);
   });
 
-  it("is taken as it stands otherwise", () => {
+  it("accepts other quote and # characters unchanged", () => {
     expect(valuesOf(given("/var/lib/o'neil#1"))).toEqual({ dataDir: "/var/lib/o'neil#1" });
   });
 
-  it("still finds data that is in a directory with such a name", () => {
+  it("still uses a malformed directory name that already contains data", () => {
     const base = mkdtempSync(join(tmpdir(), "d-engine-config-"));
     onTestFinished(() => rmSync(base, { recursive: true }));
     const odd = `"${base}/data"`;
@@ -57,14 +57,12 @@ describe("free text from the environment", () => {
     const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
     onTestFinished(() => warn.mockRestore());
     expect(valuesOf(given(odd))).toEqual({ dataDir: odd });
-    expect(String(warn.mock.calls[0]?.[0])).toMatch(
-      /rename the directory, and correct the setting/,
-    );
+    expect(String(warn.mock.calls[0]?.[0])).toMatch(/rename the directory and correct the setting/);
   });
 });
 
 describe("the schema", () => {
-  it("has every setting of an engine once, with a default and what it must be", () => {
+  it("lists every engine setting once, with a default and a rule", () => {
     const names = SETTINGS.map(({ name }) => name);
     expect([...names].sort()).toEqual(
       Object.keys(CONFIG_DEFAULTS)
@@ -81,7 +79,7 @@ describe("the schema", () => {
     }
   });
 
-  it("names keys, flags and variables by one rule", () => {
+  it("derives keys, flags and variable names consistently", () => {
     expect(SETTINGS.find(({ name }) => name === "electionTimeoutMs")).toMatchObject({
       path: "raft.election.election_timeout_ms",
       flag: "--election-timeout-ms",
@@ -108,11 +106,11 @@ describe("sources", () => {
       value: 5000,
       source: "option",
     },
-  ])("grow in weight: $name", ({ sources, value, source }) => {
+  ])("gives $name precedence over earlier sources", ({ sources, value, source }) => {
     expect(resolveConfig(sources).get("electionTimeoutMs")).toMatchObject({ value, source });
   });
 
-  it("are checked also where they are outweighed", () => {
+  it("validates values even if they are overridden", () => {
     const bad = readToml(`${key} = 1`, "n.toml");
     expect(problemsOf(() => resolveConfig([bad, options]))).toMatchObject([{ source: "n.toml:1" }]);
   });
@@ -122,21 +120,21 @@ describe("sources", () => {
     ["RAFT__CLUSTER__NODE_ID", "nodeId"],
     ["RAFT__RAFT__ELECTION__ELECTION_TIMEOUT_MIN", "electionTimeoutMs"],
     ["RAFT__ELECTION__ELECTION_TIMEOUT_MIN", "electionTimeoutMs"],
-  ])("know the variable %s", (variable, name) => {
+  ])("recognizes the variable %s", (variable, name) => {
     expect(valuesOf(resolveConfig([readEnvironment({ [variable]: "1234" })]))).toEqual({
       [name]: 1234,
     });
   });
 
-  it("take an empty variable, and one of others, for absent", () => {
+  it("ignores empty and unrelated variables", () => {
     const others = { RAFT__CLUSTER__NODE_ID: "", RAFT: "x", D_ENGINE_ENDPOINTS: "a:1" };
     expect(readEnvironment(others)).toEqual([]);
   });
 
-  it("may not set the same twice, by two names", () => {
+  it("rejects a setting that is set under two names", () => {
     const text = "[cluster]\ndb_root_dir = 'a'\n[server]\ndata_dir = 'a'";
     expect(problemsOf(() => fromToml(text))).toMatchObject([
-      { key: "server.data_dir", problem: "sets what cluster.db_root_dir (n.toml:2) sets already" },
+      { key: "server.data_dir", problem: "is already set by cluster.db_root_dir (n.toml:2)" },
     ]);
   });
 });
@@ -165,7 +163,7 @@ describe("values", () => {
       is: { initialCluster: { 1: "a:1" } },
     },
     { text: "raft.membership.auto_promote = false", is: { autoPromote: false } },
-  ])("are read: $text", ({ text, is }) => {
+  ])("parses $text", ({ text, is }) => {
     const listen = text.includes("join =") ? "\ncluster.listen_address = 'c:1'" : "";
     const whole = text.includes("listen_address") ? text : text + listen;
     expect(valuesOf(fromToml(whole))).toMatchObject(is);
@@ -174,20 +172,20 @@ describe("values", () => {
   it.each([
     { text: "election.election_timeout_ms = 5", problem: "from 10 to 600000", fix: "at least 10" },
     { text: "election.election_timeout_ms = 999999", problem: "from 10", fix: "at most 600000" },
-    { text: "election.election_timeout_ms = '500'", problem: "a number", fix: "without quotes" },
-    { text: "election.election_timeout_ms = nan", problem: "a number", fix: "set a number" },
-    { text: "log.segment_bytes = 67108865", problem: "a multiple of 512", fix: "set 67109376" },
+    { text: "election.election_timeout_ms = '500'", problem: "a number", fix: "remove the quotes" },
+    { text: "election.election_timeout_ms = nan", problem: "a number", fix: "use a number" },
+    { text: "log.segment_bytes = 67108865", problem: "a multiple of 512", fix: "use 67109376" },
     { text: "log.log_bytes_max = 99999999999999999999", problem: "integer", fix: "at most" },
-    { text: "membership.auto_promote = 'true'", problem: "true, false", fix: "without quotes" },
+    { text: "membership.auto_promote = 'true'", problem: "true, false", fix: "remove the quotes" },
     {
       text: "read_consistency.default_consistency = 'eventul'",
       problem: "one of",
       fix: "eventual?",
     },
     { text: "read_consistency.default_policy = 'LeasRead'", problem: "one of", fix: "LeaseRead?" },
-    { text: "backpressure.max_pending_writes = 0", problem: "integer", fix: "is not offered" },
-    { text: "election.election_timeout_ms = 2024-01-01", problem: "a number", fix: "set a number" },
-  ])("are refused with bound and fix: $text", ({ text, problem, fix }) => {
+    { text: "backpressure.max_pending_writes = 0", problem: "integer", fix: "is not supported" },
+    { text: "election.election_timeout_ms = 2024-01-01", problem: "a number", fix: "use a number" },
+  ])("reports the limit and a fix for $text", ({ text, problem, fix }) => {
     const found = problemsOf(() => fromToml(`\n[raft]\n${text}`));
     expect(found).toMatchObject([
       {
@@ -199,17 +197,17 @@ describe("values", () => {
   });
 
   it.each([
-    ["[]", "names no member"],
+    ["[]", "the list is empty"],
     ["[1]", "member 1 is not a table"],
     ["[{ id = 1 }]", "an endpoint must be a string"],
     ["[{ id = 0, address = 'a:1' }]", "an id must be an integer from 1"],
     ["[{ id = 1, address = 'a:1', color = 1 }]", 'unknown key "color"'],
     ["[{ id = 1, address = 'a:1' }, { id = 1, address = 'b:1' }]", "listed twice"],
     ["[{ id = 1, address = 'a:1' }, { id = 2, address = 'a:1' }]", "two members have the address"],
-    ["[{ id = 1, address = 'a:1', role = 4, status = 1 }]", "is no voter"],
+    ["[{ id = 1, address = 'a:1', role = 4, status = 1 }]", "is not a voter"],
     ["'1=a'", "is not ID=HOST:PORT"],
-    ["5", "neither a list nor a text"],
-  ])("of first members are refused: %s", (value, why) => {
+    ["5", "neither a list nor a string"],
+  ])("rejects invalid initial members: %s", (value, why) => {
     const [problem] = problemsOf(() => fromToml(`cluster.initial_cluster = ${value}`));
     expect(problem?.problem).toContain(why);
   });
@@ -221,14 +219,14 @@ describe("keys", () => {
     ["raft.election_timeout_ms", "did you mean raft.election.election_timeout_ms?"],
     ["electionTimeoutMs", "did you mean raft.election.election_timeout_ms?"],
     ["raft.replication.appendEntriesMx", "did you mean raft.replication.append_entries_max?"],
-    ["colour", 'remove it, or correct it; "d-engine config defaults" lists all'],
-  ])("that are unknown get a suggestion: %s", (key, fix) => {
+    ["colour", 'remove or correct it; "d-engine config defaults" lists all settings'],
+  ])("suggests a fix for the unknown key %s", (key, fix) => {
     expect(problemsOf(() => fromToml(`${key} = 1`))).toMatchObject([
       { key, problem: "is not a setting", fix },
     ]);
   });
 
-  it("are suggested in the words of their source", () => {
+  it("uses the source's naming style in suggestions", () => {
     const variable = readEnvironment({ D_ENGINE__CLUSTER__NODE: "1" });
     expect(problemsOf(() => resolveConfig([variable]))).toMatchObject([
       { fix: "did you mean D_ENGINE__CLUSTER__NODE_ID?" },
@@ -238,73 +236,77 @@ describe("keys", () => {
     ]);
   });
 
-  it.each(Object.keys(UPSTREAM_REFUSED))("of d-engine for Rust are explained: %s", (key) => {
+  it.each(Object.keys(UPSTREAM_REFUSED))("explains the unsupported Rust key %s", (key) => {
     const [problem] = problemsOf(() => fromToml(`${key} = 1`));
     expect(problem?.problem).toContain("d-engine for Rust");
     expect(problem?.fix).toBe(`remove it; ${UPSTREAM_REFUSED[key]}`);
   });
 
-  it("are no values where they are sections", () => {
-    expect(problemsOf(() => fromToml("raft = 1"))).toMatchObject([{ fix: "set the keys in it" }]);
+  it("rejects a value assigned to a section", () => {
+    expect(problemsOf(() => fromToml("raft = 1"))).toMatchObject([
+      { fix: "set the keys inside it" },
+    ]);
   });
 });
 
 describe("relations", () => {
   it.each([
     {
-      name: "heartbeat against election timeout",
+      name: "heartbeat interval and election timeout",
       text: "raft.election.election_timeout_ms = 200",
       key: "raft.election.election_timeout_ms",
       source: "election_timeout_ms: n.toml:1, heartbeat_interval_ms: default",
       problem: "election_timeout_ms (200) must be at least three times heartbeat_interval_ms (100)",
     },
     {
-      name: "lease against election timeout",
+      name: "lease duration and election timeout",
       text: "raft.read_consistency.lease_duration_ms = 900",
       key: "raft.read_consistency.lease_duration_ms",
       source: "lease_duration_ms: n.toml:1, election_timeout_ms: default, clock_drift_max: default",
       problem: "must be below election_timeout_ms x (1 - clock_drift_max) = 900",
     },
     {
-      name: "values against segments",
+      name: "value size and segment size",
       text: "store.value_bytes_max = 100_000_000\nlimits.request_bytes_max = 300_000_000",
       key: "store.value_bytes_max",
       source: "segment_bytes: default, key_bytes_max: default, value_bytes_max: n.toml:1",
       problem: "segment_bytes (67108864) must hold the largest command",
     },
     {
-      name: "the log against its tail",
+      name: "log size and log tail size",
       text: "raft.log.log_bytes_max = 1024",
       key: "raft.log.log_bytes_max",
       source: expect.stringContaining("log_bytes_max: n.toml:1"),
       problem: "log_bytes_max (1024) must be at least log_tail_bytes + snapshot_log_bytes",
     },
     {
-      name: "founding and joining",
+      name: "initial_cluster and join",
       text: "cluster.join = 'a:1'\ncluster.initial_cluster = '1=a:1'",
       key: "cluster.join, cluster.initial_cluster",
       source: "join: n.toml:1, initial_cluster: n.toml:2",
-      problem: "exclude each other",
+      problem: "are mutually exclusive",
     },
-  ])("are checked, with where each side stands: $name", ({ text, key, source, problem }) => {
+  ])("reports the source of each conflicting setting: $name", ({ text, key, source, problem }) => {
     const found = problemsOf(() => fromToml(text));
     expect(found).toMatchObject([{ key, source, problem: expect.stringContaining(problem) }]);
   });
 
-  it("are not checked of values that are wrong by themselves", () => {
+  it("skips conflict checks for values that are already invalid", () => {
     const text =
       "[raft]\nelection.election_timeout_ms = -1\nreplication.heartbeat_interval_ms = 900";
     expect(problemsOf(() => fromToml(text))).toHaveLength(1);
   });
 
-  it("include what only the start of an engine checks", () => {
+  it("runs the checks that an engine performs at startup", () => {
     const found = problemsOf(() => fromToml("cluster.join = 'a:1'"));
-    expect(found).toMatchObject([{ problem: expect.stringContaining("must be reached by it") }]);
+    expect(found).toMatchObject([
+      { problem: expect.stringContaining("must be reachable by the cluster") },
+    ]);
   });
 });
 
 describe("problems", () => {
-  it("are told all at once, and beyond a hundred are counted", () => {
+  it("lists the first 100 problems together and counts the rest", () => {
     const text = Array.from({ length: 150 }, (_, at) => `k${at} = 1`).join("\n");
     const error = (() => {
       try {
@@ -318,14 +320,14 @@ describe("problems", () => {
     expect(error.message).toMatch(/^bad configuration, 150 problems:\n.*\n {2}and 50 more$/s);
   });
 
-  it("are one line each, whatever names they hold", () => {
+  it("keeps each problem on one line, even with control characters in a name", () => {
     const variable = "D_ENGINE__X\n\u001b[2J\u202e";
     const resolve = () => resolveConfig([readEnvironment({ [variable]: "1" })]);
     expect(resolve).toThrow(/^bad configuration: D_ENGINE__X\?\?\[2J\? \(environment\) [ -~]+$/);
   });
 
-  it("never show a secret", () => {
+  it("never shows a secret", () => {
     const [problem] = problemsOf(() => fromToml("cluster.cluster_token = 123456"));
-    expect(problem).toMatchObject({ value: "(not shown)", fix: "write it in quotes" });
+    expect(problem).toMatchObject({ value: "(not shown)", fix: "put it in quotes" });
   });
 });

@@ -15,30 +15,30 @@ import { CONFIG_DEFAULTS, type ConfigSetting, SETTINGS, settingNamed } from "./s
 import type { ConfigName, ConfigValues } from "./setting-table.js";
 import { shownValue } from "./shown-value.js";
 
-/** A value with where it came from. */
-export interface PlacedValue {
+/** A parsed value and its source. */
+export interface SourcedValue {
   readonly value: unknown;
-  /** The setting as its source calls it. */
+  /** The setting's name as written in its source. */
   readonly key: string;
   readonly origin: ConfigOrigin;
   readonly source: string;
 }
 
-/** Values that were given and are fine, each the one of the source that weighs most. */
-export type PlacedValues = ReadonlyMap<ConfigName, PlacedValue>;
+/** The valid, explicitly set values, each from its highest-priority source. */
+export type SourcedValues = ReadonlyMap<ConfigName, SourcedValue>;
 
-/** More problems than this are counted and not listed. */
+/** Problems beyond this number are only counted. */
 const problemsMax = 100;
 
 /**
- * Lays the sources over each other, the later over the earlier, and checks every value, those that
- * are overridden too, and the relations between what is left. An unknown key is an error and not a
- * warning, since a misspelled election timeout must not come to light in an outage.
+ * Merges the sources, with later ones winning. Validates every value, even overridden ones, and
+ * then the constraints between settings. Unknown keys are errors rather than warnings, so that a
+ * misspelled timeout is not first discovered during an outage.
  *
- * @throws ConfigError with every problem at once
+ * @throws ConfigError listing all problems
  */
-export function resolveConfig(sources: readonly (readonly Given[])[]): PlacedValues {
-  const values = new Map<ConfigName, PlacedValue>();
+export function resolveConfig(sources: readonly (readonly Given[])[]): SourcedValues {
+  const values = new Map<ConfigName, SourcedValue>();
   const bad = new Set<string>();
   const problems: ConfigProblem[] = [];
   let more = 0;
@@ -55,11 +55,11 @@ export function resolveConfig(sources: readonly (readonly Given[])[]): PlacedVal
   return values;
 }
 
-/** Reads one value; what is wrong with it is returned, and nothing of it is kept. */
+/** Parses one value and stores it in `values`, or returns its problems. */
 function take(
   given: Given,
   here: Map<ConfigName, Given>,
-  values: Map<ConfigName, PlacedValue>,
+  values: Map<ConfigName, SourcedValue>,
   bad: Set<string>,
 ): ConfigProblem[] {
   const { key, origin, source, meaning } = given;
@@ -69,41 +69,41 @@ function take(
   here.set(setting.name, given);
   if (before !== undefined) {
     bad.add(setting.name);
-    const problem = `sets what ${before.key} (${before.source}) sets already`;
-    return [{ ...placeOf(given), value: undefined, problem, fix: "remove one of them" }];
+    const problem = `is already set by ${before.key} (${before.source})`;
+    return [{ ...locationOf(given), value: undefined, problem, fix: "remove one of them" }];
   }
   const reading = readValue(setting.rule, given.raw, given.text, upstream?.values);
   if ("problem" in reading) {
     bad.add(setting.name);
     const fix = upstream?.note === undefined ? reading.fix : `${reading.fix}; ${upstream.note}`;
     const value = shownValue(setting, given.raw);
-    return [{ ...placeOf(given), value, problem: reading.problem, fix }];
+    return [{ ...locationOf(given), value, problem: reading.problem, fix }];
   }
   values.set(setting.name, { value: reading.value, key, origin, source });
   return [];
 }
 
 function misnamed(given: Given): ConfigProblem {
-  const place = { ...placeOf(given), value: undefined };
+  const place = { ...locationOf(given), value: undefined };
   switch (given.meaning.kind) {
     case "refused":
       return {
         ...place,
-        problem: "is a setting of d-engine for Rust that has no counterpart here",
+        problem: "is a setting of d-engine for Rust that has no equivalent here",
         fix: `remove it; ${given.meaning.instead}`,
       };
     case "section":
-      return { ...place, problem: "is a section and no value", fix: "set the keys in it" };
+      return { ...place, problem: "is a section, not a value", fix: "set the keys inside it" };
     default: {
       const near = suggestionFor(given);
-      const all = '"d-engine config defaults" lists all';
-      const fix = near === undefined ? `remove it, or correct it; ${all}` : `did you mean ${near}?`;
+      const all = '"d-engine config defaults" lists all settings';
+      const fix = near === undefined ? `remove or correct it; ${all}` : `did you mean ${near}?`;
       return { ...place, problem: "is not a setting", fix };
     }
   }
 }
 
-/** A name that was perhaps meant, in the words of the same source. */
+/** Suggests a similar setting, in the naming style of the same source. */
 function suggestionFor({ path, origin }: Given): string | undefined {
   const near = suggestPath(path);
   const setting = SETTINGS.find((one) => one.path === near);
@@ -112,26 +112,30 @@ function suggestionFor({ path, origin }: Given): string | undefined {
   return near;
 }
 
-function placeOf({ key, origin, source }: Given): Pick<ConfigProblem, "key" | "origin" | "source"> {
+function locationOf({
+  key,
+  origin,
+  source,
+}: Given): Pick<ConfigProblem, "key" | "origin" | "source"> {
   return { key, origin, source };
 }
 
-/** All settings, those that were not given by default. */
-export function mergedValues(values: PlacedValues): ConfigValues {
+/** Returns all settings, with defaults for those that are not set. */
+export function mergedValues(values: SourcedValues): ConfigValues {
   const given = Object.fromEntries([...values].map(([name, { value }]) => [name, value]));
   const nodeId = isClusterPattern(given.initialCluster) ? "auto" : CONFIG_DEFAULTS.nodeId;
-  // Left out, a lease follows the election timeout, and so never conflicts with it.
+  // An unset lease duration is derived from the election timeout and so never conflicts with it.
   return { ...CONFIG_DEFAULTS, nodeId, leaseDurationMs: 0, ...given };
 }
 
-function conflictProblems(values: PlacedValues, bad: ReadonlySet<string>): ConfigProblem[] {
+function conflictProblems(values: SourcedValues, bad: ReadonlySet<string>): ConfigProblem[] {
   const merged = mergedValues(values);
   const conflicts: SettingConflict[] = settingConflicts(merged);
   if (merged.join !== undefined && merged.initialCluster !== undefined) {
     conflicts.push({
       settings: ["join", "initialCluster"],
-      problem: "exclude each other",
-      fix: "a node founds a cluster or joins one: remove one of them",
+      problem: "are mutually exclusive",
+      fix: "a node either bootstraps a cluster or joins one, so remove one of them",
     });
   }
   return conflicts
@@ -139,37 +143,37 @@ function conflictProblems(values: PlacedValues, bad: ReadonlySet<string>): Confi
     .map((conflict) => conflictProblem(conflict, values));
 }
 
-/** A relation is told in the words of a file, with where each side of it comes from. */
-function conflictProblem(conflict: SettingConflict, values: PlacedValues): ConfigProblem {
+/** Describes a conflict using file keys, with the source of each setting involved. */
+function conflictProblem(conflict: SettingConflict, values: SourcedValues): ConfigProblem {
   const involved = conflict.settings.map((name) => settingNamed(name)!);
   const inFile = (text: string): string =>
-    involved.reduce((told, { name, key }) => told.replaceAll(name, key), text);
+    involved.reduce((result, { name, key }) => result.replaceAll(name, key), text);
   const given = involved.filter(({ name }) => values.has(name));
-  const places = involved.map((setting) => `${setting.key}: ${placeNamed(setting, values)}`);
+  const places = involved.map((setting) => `${setting.key}: ${sourceOf(setting, values)}`);
   return {
     key: given.map(({ path }) => path).join(", "),
     value: undefined,
     origin: originOf(given.map(({ name }) => values.get(name)?.origin)),
     source: places.join(", "),
-    problem: `do not fit: ${inFile(conflict.problem)}`,
+    problem: `conflict: ${inFile(conflict.problem)}`,
     fix: inFile(conflict.fix),
   };
 }
 
-function placeNamed({ name }: ConfigSetting, values: PlacedValues): string {
+function sourceOf({ name }: ConfigSetting, values: SourcedValues): string {
   const placed = values.get(name);
   if (placed === undefined) return "default";
   return placed.origin === "file" ? placed.source : placed.key;
 }
 
-/** Only what stands on the command line alone is the fault of the command line. */
+/** Blames the command line only if every value involved came from it. */
 function originOf(origins: readonly (ConfigOrigin | undefined)[]): ConfigOrigin {
   const [first = "default"] = origins;
   return origins.every((origin) => origin === "commandLine") ? "commandLine" : first;
 }
 
-/** What the engine itself would refuse: nothing may pass here and fail at the start. */
-function remainingProblems(values: PlacedValues): ConfigProblem[] {
+/** Runs the engine's own validation, so that a configuration that passes also starts. */
+function remainingProblems(values: SourcedValues): ConfigProblem[] {
   const given = Object.fromEntries([...values].map(([name, { value }]) => [name, value]));
   const settings = Object.entries(given).filter(([name]) => Object.hasOwn(ENGINE_DEFAULTS, name));
   try {
@@ -178,14 +182,14 @@ function remainingProblems(values: PlacedValues): ConfigProblem[] {
     return [];
   } catch (error) {
     const places = [...values.values()].map(({ origin }) => origin);
-    const key = "the settings together";
-    const fix = "change what is named";
-    const problem = `are refused: ${(error as Error).message}`;
+    const key = "the combined settings";
+    const fix = "correct the named settings";
+    const problem = `are invalid: ${(error as Error).message}`;
     return [{ key, value: undefined, origin: originOf(places), source: "all", problem, fix }];
   }
 }
 
-/** Settings are checked on other machines than those of the members, too: for the first one there. */
+/** Resolves `auto` to the first member, so that settings can be checked on any machine. */
 function anyNodeId({ nodeId, initialCluster }: ConfigValues): number | "auto" {
   if (nodeId !== "auto" || initialCluster === undefined) return nodeId;
   const cluster =

@@ -6,7 +6,7 @@ import {
   type SettingRule,
 } from "@d-engine/server";
 import { LOG_LEVELS } from "../cli/log-levels.js";
-import { CONSOLE_USUAL } from "../node-port.js";
+import { CONSOLE_DEFAULT } from "../node-port.js";
 import {
   type ConfigName,
   type ConfigValues,
@@ -18,7 +18,7 @@ import {
 } from "./setting-table.js";
 import { UPSTREAM_KEYS } from "./upstream-keys.js";
 
-/** What a value may be: rules of single values, and those of values with parts. */
+/** The validation rule for a scalar or structured setting. */
 export type ConfigRule =
   | SettingRule
   | { readonly kind: "path" }
@@ -29,24 +29,23 @@ export type ConfigRule =
   | { readonly kind: "zone" }
   | { readonly kind: "nodeId" };
 
-/** One setting, as every source of values and every page of documentation sees it. */
+/** The definition of a setting, shared by all configuration sources and the documentation. */
 export interface ConfigSetting {
   readonly name: ConfigName;
-  /** Sections and key in a file: `raft.election.election_timeout_ms`. */
+  /** The dotted TOML key, such as `raft.election.election_timeout_ms`. */
   readonly path: string;
   readonly section: string;
   readonly key: string;
   readonly description: string;
   readonly flag: string;
   readonly variable: string;
-  /** Keys of d-engine for Rust that mean the same. */
+  /** Equivalent keys in d-engine for Rust. */
   readonly upstream: readonly string[];
   readonly rule: ConfigRule;
   readonly usual: unknown;
   readonly secret: boolean;
 }
 
-/** Where the data is when nobody says another place. */
 const DATA_DIR = "./data";
 
 const OWN_RULES: { readonly [K in Exclude<ConfigName, SettingName> | "nodeId"]: ConfigRule } = {
@@ -64,14 +63,14 @@ const OWN_RULES: { readonly [K in Exclude<ConfigName, SettingName> | "nodeId"]: 
   logLevel: { kind: "choice", choices: LOG_LEVELS },
 };
 
-/** What a node that is told nothing runs with. */
+/** The default value of every setting. */
 export const CONFIG_DEFAULTS: ConfigValues = Object.freeze({
   ...ENGINE_DEFAULTS,
   dataDir: DATA_DIR,
   listen: undefined,
   advertise: undefined,
   adminListen: undefined,
-  console: CONSOLE_USUAL,
+  console: CONSOLE_DEFAULT,
   etcd: false,
   logLevel: undefined,
 });

@@ -4,196 +4,210 @@ import type { PortConfig } from "../node-port.js";
 
 type Ports = { readonly [K in keyof PortConfig]-?: PortConfig[K] | undefined };
 
-/** Everything that a file, the environment or a command line can set about a node. */
+/** All node settings that a file, the environment or the command line can set. */
 export interface ConfigValues extends Omit<EngineSettings, "address" | "nodeId">, Ports {
   readonly nodeId: number | "auto";
   readonly dataDir: string;
-  /** For nodes that are started from the command line; programs bring their own logger. */
+  /** Applies only to `d-engine start`; embedding programs pass their own logger. */
   readonly logLevel: LogLevel | undefined;
 }
 
-/** The name of a setting among the options of `EmbeddedEngine.start`. */
+/** A setting's name, as used in the options of `EmbeddedEngine.start`. */
 export type ConfigName = keyof ConfigValues;
 
 /**
- * Every setting with its section and what it means. Its key there is its name in snake_case, but
- * for those of `OWN_KEYS`. Types only are imported here: the command line reads this table whatever
- * the command, and must not load a node for it.
+ * The description of every setting, by section. A setting's TOML key is its name in snake_case,
+ * unless `OWN_KEYS` overrides it. Import only types here: every CLI command reads this table and
+ * must not load the node.
  */
 export const SECTIONS = {
   cluster: {
     nodeId:
-      "id of this node in its cluster; auto, the default with a pattern, is the member of " +
-      "initial_cluster with this machine's host name or IP address; first start only",
-    listen:
-      "address to listen on; by default the one in initial_cluster, or 127.0.0.1:9081; with a " +
-      "pattern of host names, all interfaces",
-    advertise: "address at which clients and peers reach the node, if it is another one",
-    initialCluster:
-      "all first members of a new cluster, including this node, as a list, as " +
-      "id=host:port,... or as a pattern such as node-{1..3}:9081, with which later nodes, such as " +
-      "node-4, join; later it only helps to find members that have moved",
-    join: "members of the running cluster that this node should join; first start only",
-    joinAs: "whether a joining node becomes a voter once it has caught up, or never votes",
-    joinTimeoutMs: "how long a joining node keeps trying to be admitted",
-    clusterToken:
-      "distinguishes clusters with the same first members; the same on all members, first start " +
+      "this node's id in the cluster; auto (the default with a pattern) selects the member " +
+      "of initial_cluster that matches this machine's host name or IP address; first start " +
       "only",
-    foundWithout: "ids of first members that were lost before the cluster existed",
-    zone: "what fails together with this node, such as an availability zone; free text",
+    listen:
+      "address to listen on; defaults to this node's address in initial_cluster, or else " +
+      "127.0.0.1:9081; with a pattern of host names, defaults to all interfaces",
+    advertise:
+      "address that clients and peers use to reach this node, if it differs from the listen address",
+    initialCluster:
+      "initial members of a new cluster, including this node: a list, id=host:port,... or a " +
+      "pattern such as node-{1..3}:9081, which also lets later nodes such as node-4 join; " +
+      "after the first start, used only to find members that have moved",
+    join: "addresses of members of the running cluster to join; first start only",
+    joinAs:
+      "whether a joining node becomes a voter after catching up or remains a read-only learner",
+    joinTimeoutMs: "how long a node keeps trying to join the cluster",
+    clusterToken:
+      "distinguishes clusters that have the same initial members; must be the same on all " +
+      "members; first start only",
+    foundWithout: "ids of initial members that were lost before the cluster was bootstrapped",
+    zone: "failure domain of this node, such as an availability zone; free text",
     replaceAfterMs:
-      "silence of a member after which an empty directory under its id may take its place, and a " +
-      "waiting learner its vote; 0: only by hand",
+      "how long a member must be unreachable before an empty node with its id may replace it " +
+      "or a standby learner may take over its vote; 0 allows only manual replacement",
   },
   "raft.election": {
     electionTimeoutMs:
-      "silence of the leader, times a random factor from 1 to 2, after which another node tries " +
-      "to take over; too low causes needless elections, too high slows failover",
+      "how long a follower waits without hearing from the leader before it starts an " +
+      "election, multiplied by a random factor from 1 to 2; too low causes needless " +
+      "elections, too high slows failover",
   },
   "raft.replication": {
     heartbeatIntervalMs:
-      "time between two heartbeats of the leader; up to a quarter of `election_timeout_ms` while " +
-      "nothing is written",
-    appendEntriesMax: "maximum number of log entries in one message to a follower",
+      "interval between the leader's heartbeats; grows to at most a quarter of " +
+      "`election_timeout_ms` while there are no writes",
+    appendEntriesMax: "maximum number of log entries per append message to a follower",
     appendBytesMax:
-      "maximum bytes of entries in such a message; a single larger entry is sent alone",
-    inflightMessagesMax:
-      "maximum number of these messages that a follower has not acknowledged yet",
-    inflightBytesMax: "maximum bytes of entries that a follower has not acknowledged yet",
-    heldMessagesMax: "maximum number of messages held back for a slow disk; newer ones are dropped",
+      "maximum bytes of entries per append message; a single larger entry is sent alone",
+    inflightMessagesMax: "maximum number of unacknowledged append messages per follower",
+    inflightBytesMax: "maximum bytes of unacknowledged entries per follower",
+    heldMessagesMax:
+      "maximum number of messages queued while waiting for a slow disk; further messages are dropped",
   },
   "raft.read_consistency": {
-    defaultConsistency: "consistency of reads that do not choose one",
-    allowClientOverride: "whether reads may choose another consistency",
+    defaultConsistency: "consistency level for reads that do not specify one",
+    allowClientOverride: "whether a read may override the default consistency level",
     leaseDurationMs:
-      "how long the leader may answer lease reads after it last reached a majority; by default " +
-      "derived from the election timeout",
-    clockDriftMax: "how much faster one member's clock may run than another's, as a fraction",
-    clockJumpMs: "jump of the system clock after which the leader gives up its read lease",
-    readRequestsMax:
-      "maximum number of read requests to the leader that a follower has open at once",
+      "how long the leader may serve lease reads after last hearing from a majority; derived " +
+      "from the election timeout by default",
+    clockDriftMax: "maximum clock drift between members, as a fraction",
+    clockJumpMs: "size of a system clock jump that makes the leader drop its read lease",
+    readRequestsMax: "maximum number of read requests that a follower has in flight to the leader",
   },
   "raft.batching": {
-    proposalEntriesMax: "maximum number of writes handed to the log together",
-    proposalBytesMax: "maximum bytes handed to the log together; a single larger write goes alone",
+    proposalEntriesMax: "maximum number of writes appended to the log in one batch",
+    proposalBytesMax:
+      "maximum bytes appended to the log in one batch; a single larger write is appended alone",
     eagerEntries:
-      "number of gathered writes that an idle log takes at once, instead of at the end of the " +
-      "event loop's turn; a busy leader holds a smaller number back until earlier writes are " +
-      "committed, and then for up to one commit time more",
-    applySliceMs: "longest time that applying entries may block the event loop",
+      "number of queued writes that are appended to an idle log immediately instead of at " +
+      "the end of the event-loop iteration; a busy leader delays smaller batches until " +
+      "earlier writes commit, plus at most one commit latency",
+    applySliceMs: "maximum time that applying entries may block the event loop",
   },
   "raft.backpressure": {
-    pendingProposalsMax: "maximum number of waiting writes",
-    pendingProposalBytesMax: "maximum bytes of waiting writes",
-    uncommittedBytesMax: "maximum bytes of writes that the leader has not committed yet",
-    pendingReadsMax: "maximum number of waiting reads",
-    retryAfterMs: "how long RATE_LIMITED tells callers to wait",
+    pendingProposalsMax: "maximum number of pending writes",
+    pendingProposalBytesMax: "maximum bytes of pending writes",
+    uncommittedBytesMax: "maximum bytes of uncommitted writes on the leader",
+    pendingReadsMax: "maximum number of pending reads",
+    retryAfterMs: "retry delay that RATE_LIMITED errors suggest to callers",
   },
   "raft.snapshot": {
     snapshotEntries: "number of applied entries after which a node takes a snapshot",
     snapshotLogBytes: "bytes of applied entries after which a node takes a snapshot",
     snapshotsKept: "number of snapshots kept on disk",
-    snapshotChunkBytes: "size of the pieces in which a snapshot is sent",
+    snapshotChunkBytes: "size of the chunks in which a snapshot is sent",
     snapshotWindowChunks:
-      "maximum number of pieces in one message, and so in memory for each follower",
-    snapshotTransfersMax: "maximum number of snapshots sent at the same time; other followers wait",
+      "maximum number of snapshot chunks per message, and thus in memory per follower",
+    snapshotTransfersMax: "maximum number of concurrent snapshot transfers; other followers wait",
     snapshotBytesPerSecond:
-      "maximum bytes of snapshots sent per second to all followers; 0: no limit",
+      "maximum snapshot bytes sent per second, across all followers; 0 means no limit",
   },
   "raft.log": {
     logTailBytes:
-      "size of the log kept from before the newest snapshot, for followers that are slow or " +
-      "were away",
+      "bytes of log retained from before the latest snapshot, so that slow or restarted " +
+      "followers can catch up",
     logBytesMax:
-      "size of the log at which that part is deleted, too; if this is not enough, writes are " +
-      "refused until the next snapshot",
+      "log size at which the retained tail is deleted too; if that is not enough, writes are " +
+      "rejected until the next snapshot",
     logCacheBytes:
-      "memory for entries that a member still lacks; beyond it they are read from the disk",
+      "memory for caching entries that a member still needs; entries that do not fit are read from disk",
     segmentBytes:
-      "size of each log file, and of the largest entry; old files are deleted as a whole",
-    batchBytesMax: "maximum bytes in one write to the log; a single larger entry goes alone",
+      "size of each log file, which also limits the size of an entry; the log is purged in whole files",
+    batchBytesMax:
+      "maximum bytes per disk write to the log; a single larger entry is written alone",
     sealAfterMs: "idle time after which the last write to the log is marked as complete",
     spareSegmentsMax: "number of old log files kept for reuse",
   },
   "raft.membership": {
-    autoPromote: "whether learners that have caught up become voters by themselves",
-    promotionLagMax: "number of entries that a learner may lack and still count as caught up",
+    autoPromote: "whether learners are promoted to voters automatically once they have caught up",
+    promotionLagMax:
+      "maximum number of entries that a learner may lag and still count as caught up",
   },
   "raft.watch": {
-    watchesMax: "maximum number of open watches; more are refused with RATE_LIMITED",
-    watchEventsMax: "maximum number of unread events of a watch; with more, it is canceled",
-    watchBytesMax: "maximum unread bytes of a watch; with more, it is canceled",
-    watchSliceEvents: "number of old events read for a watch before other work gets its turn",
-    watchProgressMs: "how often an idle watch reports up to which revision nothing was missed",
+    watchesMax: "maximum number of open watches; further watches are rejected with RATE_LIMITED",
+    watchEventsMax: "maximum number of unread events per watch before the watch is canceled",
+    watchBytesMax: "maximum bytes of unread events per watch before the watch is canceled",
+    watchSliceEvents:
+      "number of historical events replayed to a watch before yielding to other work",
+    watchProgressMs: "how often an idle watch reports the revision that it has reached",
   },
   store: {
-    keyBytesMax: "maximum length of a key",
+    keyBytesMax: "maximum key size",
     valueBytesMax:
-      "maximum length of a value, up to 536805376; two values and a key must fit into " +
+      "maximum value size, up to 536805376; two values and a key must fit in " +
       "request_bytes_max and segment_bytes",
     keysMax: "maximum number of keys",
     storeBytesMax:
-      "memory that the store may use, which limits the whole cluster; 0: what heap and memory " +
-      "allow",
+      "memory quota of the store, which limits the whole cluster; 0 derives it from the heap " +
+      "limit and available memory",
     txnOperationsMax:
-      "maximum number of operations in both branches of a transaction, and of comparisons",
+      "maximum number of operations (both branches combined), and of comparisons, in a transaction",
     leasesMax: "maximum number of leases",
-    historyEventsMax: "number of old events at which the oldest quarter is compacted",
-    historyBytesMax: "memory for old events at which the oldest quarter is compacted",
-    historyRetentionMs: "how long overwritten and deleted values are kept; 0: no time limit",
+    historyEventsMax: "number of events in the history at which its oldest quarter is compacted",
+    historyBytesMax: "memory use of the history at which its oldest quarter is compacted",
+    historyRetentionMs:
+      "how long overwritten and deleted values are retained; 0 means no time limit",
   },
   etcd: {
-    etcd: "whether the port also speaks the API of etcd v3; the same on all members",
+    etcd: "whether the node also serves the etcd v3 API on its port; must be the same on all members",
   },
   tls: {
-    tlsCert: "file with the node's certificate (PEM); with it, the port accepts TLS only",
-    tlsKey: "file with its key (PEM); both files are read again when they change",
-    tlsCa: "file with the CA that signs the certificates of members and clients",
-    tlsClientAuth: "whether everybody who connects needs a certificate from this CA",
-    tlsMinVersion: "oldest TLS version accepted",
+    tlsCert: "path to the node's certificate (PEM); if set, the port accepts only TLS",
+    tlsKey: "path to the certificate's private key (PEM); both files are reloaded when they change",
+    tlsCa: "path to the CA certificate that signs member and client certificates",
+    tlsClientAuth: "whether every connection must present a certificate signed by the CA",
+    tlsMinVersion: "minimum TLS version",
     clusterSecret:
-      "secret of at least 16 characters with which members recognize each other; best set in " +
-      "the environment",
+      "shared secret of at least 16 characters that members use to authenticate each other; " +
+      "best set through the environment",
   },
   limits: {
-    connectionsMax: "maximum number of connections from clients and peers; more are closed at once",
-    connectionsPerAddressMax: "the same for a single address",
-    adminConnectionsMax: "maximum number of connections to the operators' port",
-    adminConnectionsPerAddressMax: "the same for a single address, at the operators' port",
-    callsPerConnectionMax: "maximum number of open calls on a connection; more wait at the client",
+    connectionsMax:
+      "maximum number of client and peer connections; further connections are closed immediately",
+    connectionsPerAddressMax: "maximum number of client and peer connections from one IP address",
+    adminConnectionsMax: "maximum number of connections to the admin port",
+    adminConnectionsPerAddressMax:
+      "maximum number of connections to the admin port from one IP address",
+    callsPerConnectionMax:
+      "maximum number of concurrent calls per connection; further calls queue in the client",
     watchesPerConnectionMax:
-      "maximum number of watches on a connection; more are refused with RATE_LIMITED",
-    requestBytesMax: "largest request from clients and peers, the same on all members",
-    answerBytesMax: "maximum bytes of keys and values in one answer",
+      "maximum number of watches per connection; further watches are rejected with RATE_LIMITED",
+    requestBytesMax:
+      "maximum size of a request from a client or peer; must be the same on all members",
+    answerBytesMax: "maximum bytes of keys and values in one response",
     unsentBytesMax:
-      "maximum bytes of unread answers on a connection; further calls fail with OUTCOME_UNKNOWN",
-    headerBytesMax: "maximum bytes of headers, including tokens, in one call",
-    handshakeTimeoutMs: "how long a new connection may take for TLS and the start of HTTP",
+      "maximum bytes of unread responses per connection; further calls fail with OUTCOME_UNKNOWN",
+    headerBytesMax: "maximum bytes of headers per call, including tokens",
+    handshakeTimeoutMs:
+      "how long a new connection may take to complete the TLS and HTTP handshakes",
     connectionIdleMs: "how long a connection may stay open without calls",
-    keepaliveIntervalMs: "how often the node checks that the other end of a connection is alive",
-    keepaliveTimeoutMs: "how long the other end may take to answer; then the connection is closed",
+    keepaliveIntervalMs: "interval between keepalive pings on a connection",
+    keepaliveTimeoutMs:
+      "how long to wait for the reply to a keepalive ping before closing the connection",
     idlePingsMax:
-      "maximum number of pings per minute on a connection without calls; with more, it is " +
-      "closed (too_many_pings)",
-    slowRequestMs: "how long a request may take to arrive; then the call ends without effect",
+      "maximum number of pings per minute on an idle connection before it is closed " +
+      "(too_many_pings)",
+    slowRequestMs: "how long a request may take to arrive before the call is ended without effect",
     slowReaderMs:
-      "how long a client may read nothing of an answer before its call is canceled; ten times " +
-      "as long while it reads others",
-    grpcFraming: "deprecated and without effect; library logs a warning",
+      "how long a client may leave a response unread before its call is canceled; ten times " +
+      "as long if it is reading other responses",
+    grpcFraming: "deprecated and ignored; the value library logs a warning",
   },
   server: {
-    dataDir: "directory for the data; created if it is missing",
-    adminListen: "address for health checks, metrics and the console, over HTTP",
+    dataDir: "data directory; created if it does not exist",
+    adminListen: "HTTP address for health checks, metrics and the web console",
     console:
-      "what the console shows: nothing, the status, also keys (readOnly), or also buttons for " +
-      "changes (full)",
-    requestTimeoutMs: "how long a call may take if it does not set a timeout",
-    closeTimeoutMs: "how long a closing node lets accepted work finish",
-    logLevel: "write JSON log lines from this level on to stderr (d-engine start only)",
+      "what the web console offers: nothing (off), cluster status (status), also key " +
+      "browsing (readOnly), or also changes (full)",
+    requestTimeoutMs: "timeout for calls that do not set their own",
+    closeTimeoutMs: "how long a closing node waits for accepted calls to finish",
+    logLevel: "minimum level of the JSON log lines written to stderr (d-engine start only)",
   },
 } as const satisfies Readonly<Record<string, { readonly [K in ConfigName]?: string }>>;
 
-/** Keys that are not their setting's name, because d-engine for Rust calls them so. */
+/** TOML keys that differ from the setting's name, mostly to match d-engine for Rust. */
 export const OWN_KEYS: { readonly [K in ConfigName]?: string } = {
   listen: "listen_address",
   advertise: "advertise_address",
@@ -206,7 +220,7 @@ export const OWN_KEYS: { readonly [K in ConfigName]?: string } = {
   tlsMinVersion: "min_version",
 };
 
-/** What `config print` does not show. */
+/** Settings that `config print` masks. */
 export const SECRETS: ReadonlySet<ConfigName> = new Set(["clusterToken", "clusterSecret"]);
 
 /** `electionTimeoutMs` → `election_timeout_ms` */
@@ -219,7 +233,7 @@ export function flagOf(name: ConfigName): string {
   return `--${snakeCase(name).replaceAll("_", "-")}`;
 }
 
-/** Every setting in the order of the table, with its section and meaning. */
+/** Lists every setting in table order, with its section and description. */
 export function tableRows(): { name: ConfigName; section: string; description: string }[] {
   return Object.entries(SECTIONS).flatMap(([section, settings]) =>
     Object.entries(settings).map(([name, description]) => ({

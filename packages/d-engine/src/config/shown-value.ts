@@ -2,7 +2,9 @@ import type { ConfigSetting } from "./schema.js";
 
 const shownMax = 80;
 
-/** A value as messages show it; never a secret, never long, never deep. */
+/**
+ * Formats a value for an error message: masks secrets, truncates strings and summarizes objects.
+ */
 export function shownValue(setting: ConfigSetting, raw: unknown): string {
   if (setting.secret) return "(not shown)";
   const text = plainly(raw);

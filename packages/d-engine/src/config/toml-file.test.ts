@@ -19,31 +19,31 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-describe("a file that is none", () => {
+describe("an invalid configuration file", () => {
   it.each([
-    { name: "missing", make: () => undefined, what: "cannot be read (there is no such file)" },
+    { name: "missing", make: () => undefined, what: "cannot be read (no such file)" },
     { name: "a directory", make: (path: string) => mkdirSync(path), what: "is a directory" },
     {
       name: "too large",
       make: (path: string) => writeFileSync(path, "#".repeat(1024 * 1024 + 1)),
-      what: "is too large, 1048577 bytes of at most 1048576",
+      what: "is too large (1048577 bytes, limit 1048576)",
     },
     {
       name: "not TOML",
       make: (path: string) => writeFileSync(path, "a = 1\ncluster.cluster_token = 'geheim\n"),
-      what: ":2:32) is not TOML (",
+      what: ":2:32) is not valid TOML (",
     },
     {
       name: "not text",
       make: (path: string) => writeFileSync(path, Buffer.from("a = 1\n# \xe4", "latin1")),
-      what: "its bytes are not UTF-8 (line 2, column 3)",
+      what: "invalid UTF-8 (line 2, column 3)",
     },
     {
-      name: "with a space that is none",
+      name: "with a no-break space",
       make: (path: string) => writeFileSync(path, "a = 1\nb\u00a0= 2\n"),
-      what: "there is a no-break space (U+00A0) in line 2, column 2",
+      what: "it contains a no-break space (U+00A0) in line 2, column 2",
     },
-  ])("is refused in one line: $name", ({ make, what }) => {
+  ])("reports a one-line error: $name", ({ make, what }) => {
     const file = join(folder, "n.toml");
     make(file);
     const read = () => readTomlFile(file);
@@ -55,7 +55,7 @@ describe("a file that is none", () => {
 });
 
 describe("keyLines", () => {
-  it("finds keys under headers, dotted, quoted, and behind values of many lines", () => {
+  it("finds keys under headers, dotted and quoted keys, and keys after multi-line values", () => {
     const text = [
       "# a = 1",
       "[one]",
@@ -86,14 +86,14 @@ describe("keyLines", () => {
     expect([at("d"), at("one", "d"), at("one", "b")]).toEqual([undefined, 2, 2]);
   });
 
-  it("is not misled by quotes before the end of a text, nor by lists within lists", () => {
+  it("handles quotes at the end of a multi-line string, and nested arrays", () => {
     const text = ['q = ["""a"""", "]"]', "r = [", "  ['s'],", "]", "t = 1"].join("\n");
     parse(text);
     expect(keyLines(text).lineOf(["t"])).toBe(5);
     expect(keyLines(text).lineOf(["s"])).toBeUndefined();
   });
 
-  it("stays fast on what is long and deep", () => {
+  it("stays fast on long and deeply nested input", () => {
     const deep = `[${Array.from({ length: 100_000 }, () => "a").join(".")}]\nb = 1`;
     expect(() => resolveConfig([readToml(deep, "n.toml")])).toThrow("is not a setting");
     const quotes = `a = "${'\\"'.repeat(200_000)}"\nb = '''${"''a".repeat(100_000)}'''\nc = 1`;
@@ -140,8 +140,8 @@ function valueFor({ rule }: ConfigSetting): fc.Arbitrary<unknown> {
 
 const printable = SETTINGS.filter(({ secret }) => !secret);
 
-describe("what is printed", () => {
-  it.each(printable)("is read again as it was: $path", (setting) => {
+describe("the printed configuration", () => {
+  it.each(printable)("round-trips $path", (setting) => {
     fc.assert(
       fc.property(valueFor(setting), (value) => {
         const cluster = value === "auto" ? { initialCluster: "1=a:1" } : {};
@@ -150,8 +150,8 @@ describe("what is printed", () => {
         try {
           values = resolveConfig([readOptions(options)]);
         } catch (error) {
-          // Fine by itself, but not beside the defaults: not what this is about.
-          expect((error as ConfigError).message).toContain("do not fit");
+          // A valid value may conflict with the defaults, which is not under test here.
+          expect((error as ConfigError).message).toContain(") conflict: ");
           return;
         }
         const effective = effectiveSettings(values);
@@ -167,14 +167,14 @@ describe("what is printed", () => {
     );
   });
 
-  it("holds no secret", () => {
+  it("contains no secrets", () => {
     const values = resolveConfig([readOptions({ clusterToken: "geheim" })]);
     expect(printedToml(effectiveSettings(values))).toContain("# cluster_token is set, not shown");
     expect(JSON.stringify(effectiveSettings(values))).not.toContain("geheim");
   });
 });
 
-describe("any text", () => {
+describe("arbitrary input", () => {
   const scrap = fc.oneof(
     fc.constantFrom(...SETTINGS.flatMap(({ path, section }) => [path, `[${section}]`])),
     fc.constantFrom(
@@ -212,7 +212,7 @@ describe("any text", () => {
     )
     .map(([path, value]) => `${path} = ${value}\n`);
 
-  it("is settings, or the one clear error", () => {
+  it("either parses or throws a ConfigError", () => {
     const text = fc.oneof(fc.array(scrap), fc.array(line)).map((parts) => parts.join(""));
     fc.assert(
       fc.property(text, (toml) => {
@@ -228,7 +228,7 @@ describe("any text", () => {
   });
 });
 
-it("is read as PowerShell saves what config defaults prints", () => {
+it("reads a UTF-16 file, as PowerShell writes when redirecting output", () => {
   const text = "[cluster]\r\nnode_id = 3 # \u00fc\r\n";
   const file = join(folder, "n.toml");
   writeFileSync(file, `\ufeff${text}`, "utf16le");

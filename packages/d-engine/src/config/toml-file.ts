@@ -6,21 +6,21 @@ import { findKey, type KeyMeaning } from "./find-key.js";
 import type { Given } from "./given.js";
 import { type KeyLines, keyLines, keyText } from "./toml-lines.js";
 
-/** Some hundred times what all settings take. */
+/** Several hundred times the size of a file that contains every setting. */
 const fileBytesMax = 1024 * 1024;
-/** Deeper than any setting is. */
+/** Deeper than any setting's path. */
 const depthMax = 6;
 
 /**
- * Reads a file of settings. What its keys mean is found out here, what their values may be is not.
+ * Reads a configuration file and resolves its keys. Values are validated later.
  *
- * @throws ConfigError with one problem when there is no such file, or it cannot be read as TOML
+ * @throws ConfigError with a single problem if the file is unreadable or not valid TOML
  */
 export function readTomlFile(file: string): Given[] {
   return readToml(readText(file), file);
 }
 
-/** As `readTomlFile`, for a text that is `file` in messages. */
+/** Like `readTomlFile`, but parses `text`. `file` is used only in messages. */
 export function readToml(text: string, file: string): Given[] {
   const found: Given[] = [];
   collect(parseToml(text, file), [], { file, lines: keyLines(text), found });
@@ -43,7 +43,7 @@ function collect(table: object, parents: readonly string[], walk: Walk): void {
   }
 }
 
-/** Whether to go on with the keys in it: of a section, or of a table that nobody knows. */
+/** Whether to descend into a table: true for sections and for non-empty unknown tables. */
 function opens(meaning: KeyMeaning, raw: unknown, depth: number): boolean {
   if (!isTable(raw) || depth >= depthMax) return false;
   if (meaning.kind === "section") return true;
@@ -71,13 +71,14 @@ function parseToml(text: string, file: string): object {
     return parse(text, { integersAsBigInt: "asNeeded", maxDepth: 32 });
   } catch (error) {
     const { message, line, column } = error as TomlError;
-    // The rest of the message shows the line, which may hold a secret.
+    // The rest of the message quotes the line, which may contain a secret.
     const why = message.split("\n", 1)[0]!.replace(/^Invalid TOML document: /, "");
     const at = Number.isInteger(line) ? `:${line}:${column}` : "";
     const strange = strangeCharacter(text);
-    if (strange === undefined) throw badFile(`${file}${at}`, `is not TOML (${why})`, "correct it");
-    const fix = "type it anew, as an ordinary space or quote, or leave it out";
-    throw badFile(`${file}${at}`, `is not TOML (${why}); there is ${strange}`, fix);
+    if (strange === undefined)
+      throw badFile(`${file}${at}`, `is not valid TOML (${why})`, "fix the syntax");
+    const fix = "replace it with a plain space or quote, or remove it";
+    throw badFile(`${file}${at}`, `is not valid TOML (${why}); it contains ${strange}`, fix);
   }
 }
 
@@ -86,29 +87,29 @@ function readText(file: string): string {
   try {
     const stat = statSync(file);
     if (!stat.isFile()) {
-      const what = stat.isDirectory() ? "is a directory" : "is no regular file";
-      throw badFile(file, what, "name a file of settings in TOML");
+      const what = stat.isDirectory() ? "is a directory" : "is not a regular file";
+      throw badFile(file, what, "specify a TOML configuration file");
     }
     if (stat.size > fileBytesMax) {
-      const what = `is too large, ${stat.size} bytes of at most ${fileBytesMax}`;
-      throw badFile(file, what, "name a file of settings in TOML");
+      const what = `is too large (${stat.size} bytes, limit ${fileBytesMax})`;
+      throw badFile(file, what, "specify a TOML configuration file");
     }
     bytes = readFileSync(file);
   } catch (error) {
     if (error instanceof ConfigError) throw error;
-    throw badFile(file, `cannot be read (${systemReason(error)})`, "name a file that can be read");
+    throw badFile(file, `cannot be read (${systemReason(error)})`, "specify a readable file");
   }
   try {
     return userText(bytes);
   } catch (error) {
     const [why = "", fix = ""] = (error as Error).message.split(": ");
-    throw badFile(file, `is not TOML (${why})`, fix);
+    throw badFile(file, `is not valid TOML (${why})`, fix);
   }
 }
 
 function systemReason(error: unknown): string {
   const { code } = error as NodeJS.ErrnoException;
-  if (code === "ENOENT") return "there is no such file";
+  if (code === "ENOENT") return "no such file";
   if (code === "EACCES" || code === "EPERM") return "permission denied";
   return code ?? (error as Error).message;
 }

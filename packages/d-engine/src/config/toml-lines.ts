@@ -1,16 +1,15 @@
-/** Where the keys of a TOML document are written. */
+/** Maps the keys of a TOML document to line numbers. */
 export interface KeyLines {
-  /** The line, from 1, of a key or of the nearest table around it that has one. */
+  /** Returns the 1-based line of a key, or else of its nearest enclosing table. */
   lineOf(path: readonly string[]): number | undefined;
 }
 
-/** Deeper keys are not looked for. */
+/** Keys nested deeper than this are not indexed. */
 const depthMax = 16;
 
 /**
- * Finds the lines of the keys of a document, which the parser does not keep, so that a problem can be
- * told with its place. It reads what starts lines, and of values only as much as tells where they
- * end: on a document that is no TOML it finds something or nothing.
+ * Finds the line of each key for error messages, since the TOML parser discards positions. It scans
+ * values only to find where they end. The result for invalid TOML is unspecified.
  */
 export function keyLines(text: string): KeyLines {
   const found = new Map<string, number>();
@@ -40,7 +39,7 @@ export function keyLines(text: string): KeyLines {
   };
 }
 
-/** A key as people write it: parts with dots, in quotes where they are not plain. */
+/** Formats a path as a dotted TOML key, quoting parts where necessary. */
 export function keyText(path: readonly string[]): string {
   return path.map((part) => (/^[\w-]+$/.test(part) ? part : JSON.stringify(part))).join(".");
 }
@@ -54,7 +53,7 @@ function note(found: Map<string, number>, path: readonly string[], line: number)
 
 const keyPart = /\s*(?:"((?:[^"\\]|\\.)*)"|'([^']*)'|([\w-]+))\s*/y;
 
-/** A key with its dots, from `start` on, and where it ends. */
+/** Parses a dotted key at `start` and returns its parts and end offset. */
 function readKey(line: string, start: number): { parts: string[]; end: number } {
   const parts: string[] = [];
   let end = start;
@@ -71,7 +70,7 @@ function readKey(line: string, start: number): { parts: string[]; end: number } 
 
 const token = /"""|'''|"(?:[^"\\]|\\.)*"|'[^']*'|#.*|[[\]{}]/g;
 
-/** Whether a value goes on in the next line: an open bracket, or a text of several lines. */
+/** Tracks whether a value continues on the next line (open bracket or multi-line string). */
 class ValueScan {
   #depth = 0;
   #closes: string | undefined;
@@ -106,6 +105,6 @@ class ValueScan {
   }
 }
 
-// Up to two quotes more than the closing three belong to the text.
+// Up to two quotes before the closing three are part of the string.
 const basicEnd = /(?:[^"\\]|\\.|"{1,2}(?!"))*?"{3,5}/y;
 const literalEnd = /'{3,5}/g;

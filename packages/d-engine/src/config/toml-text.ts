@@ -1,6 +1,6 @@
 import { stringify } from "smol-toml";
 
-/** `key = value` as TOML, for values of settings. */
+/** Formats a setting as a TOML `key = value` line. */
 export function tomlLine(key: string, value: unknown): string {
   return `${key} = ${tomlValue(value)}`;
 }

@@ -1,17 +1,17 @@
 import type { ConfigName } from "./setting-table.js";
 
-/** A key of d-engine for Rust that means the same as a setting here. */
+/** A key of d-engine for Rust that is equivalent to one of our settings. */
 export interface UpstreamKey {
   readonly name: ConfigName;
-  /** What its values are called here, where that differs. */
+  /** Maps the Rust names of values to ours, where they differ. */
   readonly values?: Readonly<Record<string, string>>;
-  /** Said behind what is wrong with a value. */
+  /** Appended to the error message for an invalid value. */
   readonly note?: string;
 }
 
-const unbounded = "0, for no limit, is not offered: everything has a limit here";
+const unbounded = "0 (unlimited) is not supported";
 
-/** Keys of d-engine for Rust that are taken, besides those that are the same here. */
+/** Accepted keys of d-engine for Rust, in addition to those that have the same name here. */
 export const UPSTREAM_KEYS: Readonly<Record<string, UpstreamKey>> = {
   "cluster.db_root_dir": { name: "dataDir" },
   "raft.election.election_timeout_min": { name: "electionTimeoutMs" },
@@ -35,24 +35,24 @@ export const UPSTREAM_KEYS: Readonly<Record<string, UpstreamKey>> = {
   "raft.watch.watcher_buffer_size": { name: "watchEventsMax" },
 };
 
-const byItself = "this engine adapts by itself";
-const pull = "followers fetch snapshots piece by piece and resume after any interruption";
+const automatic = "this engine tunes it automatically";
+const pull = "followers fetch snapshots in chunks and resume after any interruption";
 
 /**
- * Keys and whole sections of d-engine for Rust that have no counterpart, and what to do instead.
- * They are refused and not ignored: who sets one expects something of it.
+ * Keys and sections of d-engine for Rust that have no equivalent, with advice for each. They are
+ * rejected rather than ignored, because users would expect them to have an effect.
  */
 export const UPSTREAM_REFUSED: Readonly<Record<string, string>> = {
   "cluster.log_dir": "log lines go to stderr; set server.log_level and redirect them",
   "raft.election.election_timeout_max":
-    "set only raft.election.election_timeout_ms; each wait is random, up to twice as long",
+    "set only raft.election.election_timeout_ms; each timeout is randomized to at most twice that value",
   "raft.election.rpc_peer_connectinon_monitor_interval_in_sec":
     "heartbeats and appends already monitor each connection",
-  "raft.election.internal_rpc_client_request_id": "calls within a cluster have no request id",
+  "raft.election.internal_rpc_client_request_id": "internal calls have no request id",
   "raft.replication.rpc_append_entries_in_batch_threshold":
-    "writes are collected while the log is busy, up to raft.batching.proposal_entries_max",
+    "writes are batched while the log is busy, up to raft.batching.proposal_entries_max",
   "raft.replication.rpc_append_entries_batch_process_delay_in_ms":
-    "writes are collected while the log is busy and never delayed",
+    "writes are batched while the log is busy, with no fixed delay",
   "raft.batching.max_batch_size": "set raft.batching.proposal_entries_max",
   "raft.batching.max_merge_entries": "set raft.replication.append_entries_max",
   "raft.membership.cluster_healthcheck_probe_service_name":
@@ -63,10 +63,11 @@ export const UPSTREAM_REFUSED: Readonly<Record<string, string>> = {
   "raft.membership.promotion":
     "learners are never removed automatically; use d-engine member remove",
   "raft.membership.startup_quorum_timeout": "a node waits for a majority without a time limit",
-  "raft.commit_handler": `${byItself}; raft.batching.apply_slice_ms limits how long it blocks the event loop`,
-  "raft.state_machine": "keys with a time to live and leases always expire by themselves",
-  "raft.storage": "keys with a time to live and leases always expire by themselves",
-  "raft.snapshot.enable": "snapshots are always taken, because the log would grow without end",
+  "raft.commit_handler": `${automatic}; raft.batching.apply_slice_ms limits how long it blocks the event loop`,
+  "raft.state_machine": "leases and keys with a time to live always expire automatically",
+  "raft.storage": "leases and keys with a time to live always expire automatically",
+  "raft.snapshot.enable":
+    "snapshots are always enabled, because the log would otherwise grow without limit",
   "raft.snapshot.snapshot_cool_down_since_last_check":
     "set raft.snapshot.snapshot_entries or snapshot_log_bytes",
   "raft.snapshot.snapshots_dir": "snapshots are stored in the data directory, server.data_dir",
@@ -75,8 +76,8 @@ export const UPSTREAM_REFUSED: Readonly<Record<string, string>> = {
   "raft.snapshot.retained_log_entries": "set a size in bytes with raft.log.log_tail_bytes",
   "raft.snapshot.max_bandwidth_mbps":
     "set bytes per second with raft.snapshot.snapshot_bytes_per_second",
-  "raft.snapshot.sender_yield_every_n_chunks": byItself,
-  "raft.snapshot.receiver_yield_every_n_chunks": byItself,
+  "raft.snapshot.sender_yield_every_n_chunks": automatic,
+  "raft.snapshot.receiver_yield_every_n_chunks": automatic,
   "raft.snapshot.push_queue_size": pull,
   "raft.snapshot.cache_size": pull,
   "raft.snapshot.max_retries": pull,
@@ -86,12 +87,11 @@ export const UPSTREAM_REFUSED: Readonly<Record<string, string>> = {
   "raft.snapshot.snapshot_push_max_retry": pull,
   "raft.snapshot.push_timeout_in_ms": pull,
   "raft.snapshot.receive_chunk_timeout_in_sec": pull,
-  "raft.persistence.strategy":
-    "a write is always on the disks of a majority before it is acknowledged",
+  "raft.persistence.strategy": "a write is always durable on a majority before it is acknowledged",
   "raft.persistence.flush_policy": "every write is synced to disk before it is acknowledged",
   "raft.persistence.max_buffered_entries": "set raft.backpressure.pending_proposals_max",
   "raft.persistence.shutdown_timeout_ms": "set server.close_timeout_ms",
-  "raft.learner_check_throttle_ms": byItself,
+  "raft.learner_check_throttle_ms": automatic,
   "raft.general_raft_timeout_duration_in_ms":
     "set server.request_timeout_ms, which applies to a client's whole call",
   "raft.snapshot_rpc_timeout_ms": pull,
@@ -100,15 +100,15 @@ export const UPSTREAM_REFUSED: Readonly<Record<string, string>> = {
   "raft.max_pending_append_responses": "set raft.replication.held_messages_max",
   "raft.read_actor": "set raft.backpressure.pending_reads_max",
   "raft.read_consistency.state_machine_sync_timeout_ms":
-    "a read waits until it can be answered or its own timeout expires",
-  "raft.read_consistency.network_rtt_p99_ms": "leases are safe whatever the network latency is",
+    "a read waits until it can be served or its own timeout expires",
+  "raft.read_consistency.network_rtt_p99_ms": "leases are safe regardless of network latency",
   "raft.auto_join": "set cluster.join to let a node join",
   "raft.rpc_compression": "messages between nodes are not compressed",
   "raft.metrics": "metrics are always on",
   "raft.watch.event_queue_size": "there is no queue between writes and watches",
   "raft.watch.enable_metrics": "metrics are always on",
   "storage.unified_db": "the log and the store always share one data directory, server.data_dir",
-  network: byItself,
-  retry: byItself,
+  network: automatic,
+  retry: automatic,
   monitoring: "metrics are always on; set server.admin_listen_address to read them",
 };

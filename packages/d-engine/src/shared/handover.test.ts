@@ -3,12 +3,12 @@ import { describe, expect, it } from "vitest";
 import { repeats } from "../../../../tools/checks/thorough.js";
 import { Exploration, type Fault, type World } from "./testing/exploration.js";
 
-/** Of the model's time, in which only what waits for a timer takes any. */
+/** In model time, which advances only while processes wait for timers. */
 const handoverMsMax = 400;
 const faults = ["kill", "freeze", "continue", "close", "fail", "exhaust", "free"] as const;
 
-/** Processes come, and bad things happen to them; which, and who has the next turn, is chance. */
-async function wander(seed: number, kind: World): Promise<void> {
+/** Starts processes and injects faults at random, under a random schedule. */
+async function runRandomFaults(seed: number, kind: World): Promise<void> {
   const random = seededRandom(seed);
   const draw = (choices: number): number => Math.floor(random.next() * choices);
   const world = new Exploration(() => random.next(), kind);
@@ -25,8 +25,8 @@ async function wander(seed: number, kind: World): Promise<void> {
 }
 
 /**
- * Kills the host of three processes, and lets something happen to the first of the others after so many
- * steps. Gives whether both were served again before that.
+ * Kills the host of three processes, then injects `fault` into one guest after `afterSteps`.
+ * Returns whether the takeover had already finished.
  */
 async function disturb(fault: Fault, afterSteps: number): Promise<boolean> {
   const random = seededRandom(afterSteps);
@@ -47,8 +47,8 @@ async function disturb(fault: Fault, afterSteps: number): Promise<boolean> {
 }
 
 /**
- * Has the host of three processes end, and freezes it after so many steps until another may have taken
- * over. Gives whether it had gone before that.
+ * Stops the host of three processes and, after `afterSteps`, freezes it long enough for a takeover.
+ * Returns whether it had already finished stopping.
  */
 async function endLate(fault: Fault, afterSteps: number): Promise<boolean> {
   const random = seededRandom(afterSteps);
@@ -66,37 +66,34 @@ async function endLate(fault: Fault, afterSteps: number): Promise<boolean> {
   return wasOver;
 }
 
-/** At every step until the fault comes too late to matter. */
+/** Repeats `run` with the fault at every step, until the fault comes too late to matter. */
 async function atEachStep(run: (afterSteps: number) => Promise<boolean>): Promise<void> {
   let steps = 0;
   while (!(await run(steps))) steps += 1;
   expect(steps).toBeGreaterThan(50);
 }
 
-describe.skipIf(process.platform === "win32")(
-  "a directory whose host is followed by another",
-  () => {
-    it.each<World & { name: string }>([
-      { name: "with a kernel lock", hasKernelLock: true },
-      { name: "with sockets alone" },
-      { name: "with sockets in another folder", holdsSockets: false },
-      { name: "where a full backlog refuses connections", platform: "darwin" },
-    ])("has one host at a time, and soon, whatever happens: $name", async (kind) => {
-      for (let seed = 1; seed <= repeats(500); seed++) {
-        await wander(seed, kind).catch((error: Error) => {
-          throw new Error(`seed ${seed}: ${error.message}`);
-        });
-      }
-    });
+describe.skipIf(process.platform === "win32")("host takeover in a shared directory", () => {
+  it.each<World & { name: string }>([
+    { name: "with a kernel lock", hasKernelLock: true },
+    { name: "with sockets only" },
+    { name: "with sockets in another folder", holdsSockets: false },
+    { name: "when a full backlog refuses connections", platform: "darwin" },
+  ])("never has two hosts and recovers quickly from random faults: $name", async (kind) => {
+    for (let seed = 1; seed <= repeats(500); seed++) {
+      await runRandomFaults(seed, kind).catch((error: Error) => {
+        throw new Error(`seed ${seed}: ${error.message}`);
+      });
+    }
+  });
 
-    it.each(["kill", "freeze", "close", "fail"] as const)(
-      "has another when that is lost on the way, at any step: %s",
-      (fault) => atEachStep((steps) => disturb(fault, steps)),
-    );
+  it.each(["kill", "freeze", "close", "fail"] as const)(
+    "recovers if the successor is lost at any step of the takeover: %s",
+    (fault) => atEachStep((steps) => disturb(fault, steps)),
+  );
 
-    it.each(["close", "fail"] as const)(
-      "is left alone by a host that is frozen while it ends, at any step: %s",
-      (fault) => atEachStep((steps) => endLate(fault, steps)),
-    );
-  },
-);
+  it.each(["close", "fail"] as const)(
+    "tolerates a host that freezes at any step of its shutdown: %s",
+    (fault) => atEachStep((steps) => endLate(fault, steps)),
+  );
+});

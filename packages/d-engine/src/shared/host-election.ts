@@ -22,7 +22,7 @@ import type { EmbeddedEngine } from "../embedded-engine.js";
 import type { ThreadedEngine } from "../thread/threaded-engine.js";
 import { HostSource } from "./host-source.js";
 import { JoinedDirectory } from "./joined-directory.js";
-import { type PlacePorts, placePorts } from "./place-ports.js";
+import { type ElectionDeps, nodeElectionDeps } from "./place-ports.js";
 import {
   frozenMs,
   hiddenHostError,
@@ -33,21 +33,21 @@ import {
 import type { SharedConfig } from "./shared-engine.js";
 import { SilentHost } from "./silent-host.js";
 
-export interface PlaceConfig extends SharedConfig {
+export interface HostElectionConfig extends SharedConfig {
   /**
-   * Set by commands, which do not have the settings of the store's owner. They host only while no engine
-   * wants to, and leave history, log and snapshots as they are.
+   * Set by CLI commands, which lack the store owner's settings. A temporary host yields to any
+   * engine and never compacts, purges or takes snapshots.
    */
   readonly isTemporary?: boolean;
 }
 
 /** The delay before the next attempt after a failure. */
 const retryMs = 1_000;
-/** The same while the directory is locked and its holder cannot be reached. */
+/** The retry delay while the directory is locked but its holder is unreachable. */
 const hiddenHostRetryMs = 100;
-/** Roughly how long a guest takes to be seen as the next host. */
-const turnMs = 25;
-/** Lets engines go first when a command could take over. */
+/** Roughly how long a guest needs to become visible as the next host. */
+const takeoverStaggerMs = 25;
+/** Delays a CLI command's takeover so that engines go first. */
 const temporaryDelayMs = 300;
 /** Errors that a retry cannot fix. */
 const permanent: ReadonlySet<string> = new Set([
@@ -59,17 +59,17 @@ const permanent: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * This process's part in a shared data directory: it hosts the engine, or is a guest of the process that
- * does. The directory's lock alone decides which (rule S1), and the kernel reports the end of a host (S2).
- * Once it has served a store, it stays with that store or stops.
+ * Decides whether this process hosts the engine of a shared directory or is a guest of another
+ * process. Only the directory lock decides (rule: single-host), and the kernel reports a host's
+ * exit (rule: proof-of-death). Once it has served a store, it never switches to another.
  */
 export class HostElection implements SharedSurroundings {
   readonly host = new HostSource();
-  /** Resolves when it is closed, with the error if it failed. */
+  /** Resolves on close, to the error if it failed. */
   readonly closed: Promise<Error | undefined>;
   readonly exactlyOnce: boolean;
-  readonly #config: PlaceConfig;
-  readonly #ports: PlacePorts;
+  readonly #config: HostElectionConfig;
+  readonly #deps: ElectionDeps;
   readonly #joined: JoinedDirectory;
   readonly #logger: Logger;
   readonly #closing = new AbortController();
@@ -79,25 +79,23 @@ export class HostElection implements SharedSurroundings {
   #onServed: (() => void) | undefined;
   #onNotServed: ((error: unknown) => void) | undefined;
   #onClosed: ((error: Error | undefined) => void) | undefined;
-  /** Resolves when nothing of this process is left in the directory. */
+  /** Resolves when this process has released everything it held in the directory. */
   readonly #left: Promise<void>;
   #hasServed = false;
   #engine: EmbeddedEngine | ThreadedEngine | undefined;
   #hosted: AbstractKvClient | undefined;
   #silent: SilentHost | undefined;
-  /** Since when the directory has been locked by a holder that cannot be reached. */
+  /** When the directory was first seen locked by an unreachable holder. */
   #hiddenSinceMs: number | undefined;
   /** The connections of open clients. */
   readonly #guests = new Set<RemoteClient>();
 
-  private constructor(config: PlaceConfig, ports: PlacePorts) {
+  private constructor(config: HostElectionConfig, deps: ElectionDeps) {
     this.#config = config;
-    this.#ports = ports;
-    this.#keepAlive = new ProcessRef(ports.clock);
+    this.#deps = deps;
+    this.#keepAlive = new ProcessRef(deps.clock);
     this.exactlyOnce = config.exactlyOnce ?? true;
-    this.#joined = new JoinedDirectory(resolve(config.dataDir), ports, (error) =>
-      this.#stop(error),
-    );
+    this.#joined = new JoinedDirectory(resolve(config.dataDir), deps, (error) => this.#stop(error));
     this.#served = new Promise((resolve, reject) => {
       this.#onServed = resolve;
       this.#onNotServed = reject;
@@ -115,10 +113,13 @@ export class HostElection implements SharedSurroundings {
   }
 
   /** Resolves when calls can be served, by this process or another. */
-  static async open(config: PlaceConfig, ports: PlacePorts = placePorts): Promise<HostElection> {
-    const place = new HostElection(config, ports);
-    await place.#keepAlive.during(place.#served);
-    return place;
+  static async open(
+    config: HostElectionConfig,
+    deps: ElectionDeps = nodeElectionDeps,
+  ): Promise<HostElection> {
+    const election = new HostElection(config, deps);
+    await election.#keepAlive.during(election.#served);
+    return election;
   }
 
   get isClosed(): boolean {
@@ -163,7 +164,7 @@ export class HostElection implements SharedSurroundings {
     return this.#joined.isLost();
   }
 
-  /** Gives up the directory once the calls in flight, of all processes, have been answered. */
+  /** Releases the directory once the in-flight calls of all processes have completed. */
   async close(): Promise<void> {
     this.#closing.abort(new EngineError("CLOSED", "the engine is closed"));
     await this.#keepAlive.during(this.#left);
@@ -183,7 +184,7 @@ export class HostElection implements SharedSurroundings {
   }
 
   async #retryAfter(error: unknown): Promise<void> {
-    this.#logger.error("this process does not host the engine at the moment", { error });
+    this.#logger.error("this process cannot host the engine right now; retrying", { error });
     await this.#pause(retryMs);
   }
 
@@ -204,7 +205,7 @@ export class HostElection implements SharedSurroundings {
     await (failure === undefined ? this.#pause(temporaryDelayMs) : this.#retryAfter(failure));
   }
 
-  /** Hosts until the engine ends, and resolves to its failure, if any. */
+  /** Hosts until the engine stops, and resolves to its failure, if any. */
   async #serve(): Promise<Error | undefined> {
     const { isTemporary, ...config } = this.#config;
     const hosting = new AbortController();
@@ -216,11 +217,11 @@ export class HostElection implements SharedSurroundings {
       needsStore: this.#hasServed || isTemporary,
       ...(isTemporary && { onYield: stop }),
     };
-    // Each attempt of a waiting call would slow down the start that it waits for.
+    // Retries by waiting calls would slow down the very startup they are waiting for.
     for (const guest of this.#guests) guest.expectRetry();
     try {
       const given = { ...config, dataDir: this.#joined.path, claim };
-      return await this.#host(await this.#ports.startEngine(given, hosting.signal), hosting.signal);
+      return await this.#host(await this.#deps.startEngine(given, hosting.signal), hosting.signal);
     } catch (error) {
       if (hosting.signal.aborted) return undefined;
       throw error;
@@ -255,9 +256,9 @@ export class HostElection implements SharedSurroundings {
     }
   }
 
-  /** For a process that may not host. */
+  /** Acts only as a guest, for a process with `mayHost: false`. */
   async #visitOnly(directory: GuestDirectory | undefined): Promise<void> {
-    // A host that was killed has left its record, too.
+    // A record does not prove that the host is alive, since a killed host leaves one behind.
     const holder = directory && (await lockHolder(directory.lockDirectory, directory.system));
     if (directory !== undefined && holder !== undefined) await this.#visit(directory);
     if (this.#hasServed) return await this.#pause(retryMs);
@@ -265,7 +266,7 @@ export class HostElection implements SharedSurroundings {
     throw new EngineError("CLUSTER_UNAVAILABLE", message);
   }
 
-  /** Is a guest until the host has gone. */
+  /** Acts as a guest until the host is gone. */
   async #visit(directory: GuestDirectory): Promise<void> {
     const { lockDirectory, system } = directory;
     // The sockets of a fresh copy may still lead to the host of the original.
@@ -275,9 +276,11 @@ export class HostElection implements SharedSurroundings {
     this.#hiddenSinceMs = undefined;
     if (exit.kind === "lost" && this.#hasServed)
       throw new EngineError("DATA_DIR_LOST", exit.message);
-    // Any guest may take over, and the lock lets one do so. It costs them less to try in turn.
+    // The lock admits only one successor, but staggering the attempts is cheaper.
     const { isTemporary } = this.#config;
-    await this.#pause(isTemporary ? temporaryDelayMs : (await this.#joined.rank()) * turnMs);
+    await this.#pause(
+      isTemporary ? temporaryDelayMs : (await this.#joined.rank()) * takeoverStaggerMs,
+    );
   }
 
   async #follow(directory: GuestDirectory): Promise<HolderExit> {
@@ -303,7 +306,7 @@ export class HostElection implements SharedSurroundings {
     } catch (error) {
       if (errnoOf(error) !== "EACCES") throw error;
       const denied = await otherUserError(directory, dataDir, error);
-      // The next host may be of this user again.
+      // Not permanent: the next host may run as this user again.
       throw this.#hasServed ? new Error(denied.message, { cause: denied }) : denied;
     } finally {
       this.#closing.signal.removeEventListener("abort", end);
@@ -312,9 +315,12 @@ export class HostElection implements SharedSurroundings {
     }
   }
 
-  /** The lock is taken, but no socket answers: the holder has just gone, or is frozen and has lost its socket. */
+  /**
+   * Handles a held lock with no responding socket: the holder has just exited, or is frozen and has
+   * lost its socket.
+   */
   async #awaitHiddenHost(directory: GuestDirectory): Promise<void> {
-    const nowMs = this.#ports.clock.nowMs();
+    const nowMs = this.#deps.clock.nowMs();
     if (this.#hiddenSinceMs === undefined) {
       this.#hiddenSinceMs = nowMs;
       return;
@@ -343,7 +349,7 @@ export class HostElection implements SharedSurroundings {
     for (const guest of this.#guests) guest.retryNow();
   }
 
-  /** Ends leases and calls at once. The directory is left when `#run` has returned. */
+  /** Ends leases and calls immediately. The directory is released after `#run` returns. */
   #stop(error: Error | undefined): void {
     if (this.#hasServed) this.#failure.report(error);
     this.#onNotServed?.(error ?? new EngineError("CLOSED", "the engine was closed"));
@@ -363,6 +369,6 @@ export class HostElection implements SharedSurroundings {
   #pause(delayMs: number): Promise<void> {
     const { signal } = this.#closing;
     // Closing ends the wait early; callers check for that.
-    return sleep(this.#ports.clock, delayMs, { signal, ref: false }).catch(() => undefined);
+    return sleep(this.#deps.clock, delayMs, { signal, ref: false }).catch(() => undefined);
   }
 }

@@ -1,12 +1,12 @@
 import type { EngineConfig } from "../embedded-engine.js";
 
 /**
- * Every start searches the unused part of two segments for signs of damage (rule R8), and a takeover is a
- * start that callers wait for. With the usual 64 MiB that search takes about 20 ms longer.
+ * Every start scans the unused part of two segments for damage (rule: one-write-per-batch), and
+ * callers wait for that during a takeover. The default of 64 MiB would add about 20 ms.
  */
 const sharedSegmentBytes = 16 * 1024 * 1024;
 
-/** The settings of a host. Its segments are small, unless the settings given may ask for large entries. */
+/** Returns a host's settings: small segments, unless the given limits may need large entries. */
 export function hostSettings<Config extends EngineConfig>(config: Config): Config {
   const { segmentBytes, requestBytesMax, keyBytesMax, valueBytesMax } = config;
   const isGiven = (segmentBytes ?? requestBytesMax ?? keyBytesMax ?? valueBytesMax) !== undefined;

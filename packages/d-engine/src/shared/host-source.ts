@@ -3,17 +3,20 @@ import type { ChangeSource } from "@d-engine/client/internal";
 /** The process whose engine has a data directory open. */
 export interface HostInfo {
   readonly pid: number;
-  /** The name of its machine. */
+  /** The host name of the process's machine. */
   readonly machine: string;
-  /** When it took the directory, in milliseconds since 1970. */
+  /** When the process locked the directory, in milliseconds since the Unix epoch. */
   readonly sinceMs: number;
-  /** It is this process. */
+  /** Whether the host is the current process. */
   readonly isSelf: boolean;
-  /** Calls wait for it in vain: it is stopped, or blocked by its own code. It keeps its place until it ends. */
+  /**
+   * Whether the host is unresponsive because it is suspended or its event loop is blocked. It
+   * remains the host until it exits.
+   */
   readonly isSilent?: boolean;
 }
 
-/** Who hosts, and each change of that. */
+/** Tracks the current host and notifies subscribers of changes. */
 export class HostSource implements ChangeSource<HostInfo | undefined> {
   readonly #listeners = new Set<() => void>();
   current: HostInfo | undefined;
@@ -27,16 +30,16 @@ export class HostSource implements ChangeSource<HostInfo | undefined> {
   become(host: HostInfo | undefined): void {
     if (this.ended || this.current === host) return;
     this.current = host;
-    this.#tell();
+    this.#notify();
   }
 
   end(): void {
     this.current = undefined;
     this.ended = true;
-    this.#tell();
+    this.#notify();
   }
 
-  #tell(): void {
+  #notify(): void {
     for (const listener of [...this.#listeners]) listener();
   }
 }

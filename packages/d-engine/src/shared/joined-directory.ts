@@ -1,25 +1,25 @@
 import { EngineError, isEngineError, type Timer } from "@d-engine/core";
 import { Presence } from "@d-engine/server";
 import { DIRECTORY_CHECK_MS, type GuestDirectory } from "@d-engine/server/internal";
-import type { PlacePorts } from "./place-ports.js";
+import type { ElectionDeps } from "./place-ports.js";
 
 /**
  * The state of a process in a shared directory, as host or guest: the pinned directory and store, and the
  * presence that lists its leases.
  */
 export class JoinedDirectory {
-  /** Absolute, with symbolic links as the user gave them. */
+  /** The absolute path, with symbolic links unresolved. */
   readonly path: string;
-  readonly #ports: PlacePorts;
+  readonly #deps: ElectionDeps;
   readonly #onLost: (error: EngineError) => void;
   #directory: GuestDirectory | undefined;
   #presence: Presence | undefined;
   #timer: Timer | undefined;
   #isClosed = false;
 
-  constructor(path: string, ports: PlacePorts, onLost: (error: EngineError) => void) {
+  constructor(path: string, deps: ElectionDeps, onLost: (error: EngineError) => void) {
     this.path = path;
-    this.#ports = ports;
+    this.#deps = deps;
     this.#onLost = onLost;
   }
 
@@ -29,16 +29,16 @@ export class JoinedDirectory {
 
   /** Pins the directory if it exists by now. Throws `DATA_DIR_LOST` if the pinned one is gone. */
   async find(): Promise<GuestDirectory | undefined> {
-    this.#directory ??= await this.#ports.openDirectory(this.path);
+    this.#directory ??= await this.#deps.openDirectory(this.path);
     this.#directory?.assertUnchanged();
     return this.#directory;
   }
 
-  /** The same after an engine has tried to lock the directory, which creates it. */
+  /** Like `find`, but the directory must exist, since an attempt to lock it creates it. */
   async require(): Promise<GuestDirectory> {
     const directory = await this.find();
     if (directory !== undefined) return directory;
-    const message = `the data directory ${this.path} was deleted during the start`;
+    const message = `the data directory ${this.path} was deleted during startup`;
     throw new EngineError("DATA_DIR_LOST", message);
   }
 
@@ -51,7 +51,7 @@ export class JoinedDirectory {
     return (await this.#presence?.rank()) ?? 0;
   }
 
-  /** Makes a lease end with this process, until it is lost. */
+  /** Ties a lease to the lifetime of this process, until `lost` aborts. */
   hold(lease: number, lost: AbortSignal): void {
     const presence = this.#presence;
     if (presence === undefined || lost.aborted) return;
@@ -72,7 +72,7 @@ export class JoinedDirectory {
       this.#directory?.assertUnchanged();
       return false;
     } catch (error) {
-      // Other errors, such as a shortage of descriptors, prove nothing.
+      // Other errors, such as running out of descriptors, do not prove a loss.
       if (!isEngineError(error, "DATA_DIR_LOST")) return false;
       this.#onLost(error);
       return true;
@@ -87,12 +87,13 @@ export class JoinedDirectory {
     this.#directory?.close();
   }
 
-  /** The host checks too, and tells its guests. But it may be frozen, or there may be none. */
+  /** Guests check too, because the host that would notify them may be frozen or absent. */
   #schedule(): void {
-    this.#timer = this.#ports.clock.setTimer(DIRECTORY_CHECK_MS, () => {
+    this.#timer = this.#deps.clock.setTimer(DIRECTORY_CHECK_MS, () => {
       if (this.#isClosed || this.isLost()) return;
       this.#schedule();
-      // This fails until the host has restored the lock directory. Meanwhile our leases rely on their time to live.
+      // This fails until the host restores the lock directory. Until then, leases rely on their
+      // TTL.
       this.#presence?.restore().catch(() => undefined);
     });
   }

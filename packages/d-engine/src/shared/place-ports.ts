@@ -6,8 +6,8 @@ import { ThreadedEngine } from "../thread/threaded-engine.js";
 import { hostSettings } from "./host-settings.js";
 import type { SharedConfig } from "./shared-engine.js";
 
-/** The environment of a process that shares a directory. The handover tests replace it with a model. */
-export interface PlacePorts {
+/** The dependencies of `HostElection`, which the handover tests replace with a model. */
+export interface ElectionDeps {
   readonly clock: Clock;
   startEngine(
     config: SharedConfig & ClaimingConfig,
@@ -17,7 +17,7 @@ export interface PlacePorts {
   openDirectory(path: string): Promise<GuestDirectory | undefined>;
 }
 
-export const placePorts: PlacePorts = {
+export const nodeElectionDeps: ElectionDeps = {
   clock: nodeClock,
   startEngine: (given, signal) => {
     const { mayHost: _, inThread, exactlyOnce: _once, onProgress, ...config } = hostSettings(given);

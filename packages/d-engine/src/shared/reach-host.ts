@@ -1,18 +1,18 @@
 import { EngineError } from "@d-engine/core";
 import { askLockHolder, type LockHolder, lockHolder } from "@d-engine/server";
 import type { GuestDirectory } from "@d-engine/server/internal";
-import { notAnswering } from "./silent-host.js";
+import { unresponsiveHostMessage } from "./silent-host.js";
 
 /** A host without a heartbeat for this long is stopped or blocked. */
 export const frozenMs = 10_000;
-/** How long to wait for a host that writes no record, as version 0.1.0 does not. */
+/** How long to wait for a host that writes no holder record, such as version 0.1.0. */
 const unknownMs = 30_000;
 const askMs = 1_000;
 
 /**
- * Waits until the host answers a call, and returns its record if it has one. `dataDir` is for messages.
+ * Waits until the host responds, and returns its record, if any. `dataDir` is only for messages.
  *
- * @throws EngineError `DATA_DIR_LOCKED` if the host is frozen, or too old to take guests
+ * @throws EngineError `DATA_DIR_LOCKED` if the host is frozen or too old to accept guests
  */
 export async function reachHost(
   directory: GuestDirectory,
@@ -36,9 +36,9 @@ export async function reachHost(
       const silentMs = Math.min(waitedMs, holder?.silentMs ?? waitedMs - unknownMs + frozenMs);
       if (silentMs < frozenMs) continue;
       if (holder !== undefined)
-        throw new EngineError("DATA_DIR_LOCKED", notAnswering(holder, dataDir));
+        throw new EngineError("DATA_DIR_LOCKED", unresponsiveHostMessage(holder, dataDir));
       const who = (await askLockHolder(lockDirectory, system)) ?? "another process";
-      const message = `${who} has ${dataDir} open and cannot share it: end it, or upgrade it if it runs d-engine 0.1.0`;
+      const message = `${who} has ${dataDir} open and cannot share it: stop that process, or upgrade it if it runs d-engine 0.1.0`;
       throw new EngineError("DATA_DIR_LOCKED", message);
     }
   } finally {
@@ -46,14 +46,14 @@ export async function reachHost(
   }
 }
 
-/** Whether the directory is open on another machine. A socket that answers outweighs what the record says. */
+/** Whether another machine has the directory open. A responding socket overrides the record. */
 export async function isHostRemote({ lockDirectory, system }: GuestDirectory): Promise<boolean> {
   const holder = await lockHolder(lockDirectory, system);
   if (holder === undefined || holder.isHere || holder.silentMs >= frozenMs) return false;
   return (await askLockHolder(lockDirectory, system)) === undefined;
 }
 
-/** The error for a directory that stays locked although its holder has no socket that accepts connections. */
+/** Builds the error for a locked directory whose holder accepts no connections. */
 export async function hiddenHostError(
   { lockDirectory, system }: GuestDirectory,
   dataDir: string,
@@ -61,13 +61,13 @@ export async function hiddenHostError(
   const holder = await lockHolder(lockDirectory, system);
   const message =
     holder === undefined
-      ? `another process has locked ${dataDir} and does not answer: find it with 'fuser ${dataDir}', and ` +
-        "resume or end it; deleting lock files does not release the lock"
-      : notAnswering(holder, dataDir);
+      ? `another process has locked ${dataDir} and is not responding: find it with 'fuser ` +
+        `${dataDir}', then resume or kill it; deleting lock files does not release the lock`
+      : unresponsiveHostMessage(holder, dataDir);
   return new EngineError("DATA_DIR_LOCKED", message);
 }
 
-/** The error for a host whose socket this user may not connect to. */
+/** Builds the error for a host whose socket this user has no permission to connect to. */
 export async function otherUserError(
   { lockDirectory, system }: GuestDirectory,
   dataDir: string,
@@ -75,6 +75,6 @@ export async function otherUserError(
 ): Promise<EngineError> {
   const holder = await lockHolder(lockDirectory, system).catch(() => undefined);
   const who = holder === undefined ? "a process" : `process ${holder.pid} (${holder.program})`;
-  const message = `${who} of another user has ${dataDir} open: run both as the same user`;
+  const message = `${who} has ${dataDir} open as a different user: run both processes as the same user`;
   return new EngineError("STORAGE_PERMISSION_DENIED", message, { cause });
 }

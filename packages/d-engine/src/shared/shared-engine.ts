@@ -10,10 +10,10 @@ import type { WaitReadyOptions } from "../wait-ready.js";
 import { HostElection } from "./host-election.js";
 import type { HostInfo } from "./host-source.js";
 
-/** The settings of an `EmbeddedEngine`, and which role this process may take. */
+/** The settings of an `EmbeddedEngine`, plus options for sharing the directory. */
 export interface SharedConfig extends EngineConfig {
   /**
-   * Whether this process may host the engine. Turn it off in processes that run only for a moment.
+   * Whether this process may host the engine. Turn it off in short-lived processes.
    * @defaultValue true
    */
   readonly mayHost?: boolean;
@@ -42,26 +42,26 @@ export interface SharedConfig extends EngineConfig {
  * await engine.client().put("greeting", "hello");
  */
 export class SharedEngine implements AsyncDisposable {
-  readonly #place: HostElection;
+  readonly #election: HostElection;
   readonly #keepAlive = new ProcessRef();
   readonly #leave: () => Promise<void>;
   #closed: Promise<void> | undefined;
 
   private constructor(place: HostElection, leave: () => Promise<void>) {
-    this.#place = place;
+    this.#election = place;
     this.#leave = leave;
   }
 
   /**
    * Opens the directory and resolves when calls can be served, whichever process hosts the engine.
-   * If a process calls it twice, both share one engine with the settings of the first call; this
-   * happens when a development server reloads modules.
+   * Repeated calls in one process, as when a development server reloads modules, share one engine
+   * with the settings of the first call.
    *
-   * @param config the directory, or one object with the directory and the settings
-   * @param settings the settings, if `config` is the directory alone
+   * @param config the data directory, or an object with the directory and the settings
+   * @param settings the settings, if `config` is a path
    * @throws EngineError the errors of `EmbeddedEngine.start` if this process has to host and
-   *   cannot; `DATA_DIR_LOCKED` if the host does not answer or is on another machine;
-   *   `STORAGE_PERMISSION_DENIED` if another user hosts
+   *   cannot; `DATA_DIR_LOCKED` if the host is unresponsive or on another machine;
+   *   `STORAGE_PERMISSION_DENIED` if the host runs as another user
    */
   static async start(
     config: string | SharedConfig,
@@ -69,18 +69,18 @@ export class SharedEngine implements AsyncDisposable {
   ): Promise<SharedEngine> {
     const given: SharedConfig = startConfigOf(config, settings);
     const name = await realpath(given.dataDir).catch(() => resolve(given.dataDir));
-    const places = placesOfProcess();
-    let use = places.get(name);
+    const elections = electionsOfProcess();
+    let use = elections.get(name);
     // The directory may have been replaced a moment ago.
     if (use?.opened?.isLost()) use = undefined;
     if (use === undefined || use.isOver) {
       const opened = HostElection.open(given);
       const made: Use = { place: opened, users: 0, isOver: false };
       use = made;
-      places.set(name, made);
+      elections.set(name, made);
       const end = (): void => {
         made.isOver = true;
-        if (places.get(name) === made) places.delete(name);
+        if (elections.get(name) === made) elections.delete(name);
       };
       opened.then((place) => {
         made.opened = place;
@@ -104,16 +104,16 @@ export class SharedEngine implements AsyncDisposable {
    * kept. Closing a client does not close the engine.
    */
   client(): EngineClient {
-    return this.#place.client();
+    return this.#election.client();
   }
 
   /**
    * Resolves when there is a leader.
    *
-   * @throws EngineError `CLUSTER_UNAVAILABLE` after `timeoutMs`, `CLOSED` when the engine ends
+   * @throws EngineError `CLUSTER_UNAVAILABLE` after `timeoutMs`, `CLOSED` if the engine stops
    */
   async waitReady(options: WaitReadyOptions = {}): Promise<LeaderInfo> {
-    const { engine, link } = this.#place;
+    const { engine, link } = this.#election;
     if (engine !== undefined) return await engine.waitReady(options);
     const { timeoutMs = 30_000, signal } = options;
     const client = link.client(timeoutMs);
@@ -123,46 +123,47 @@ export class SharedEngine implements AsyncDisposable {
       await this.#keepAlive.during(client.refresh(bounds));
       const { leaderId, term } = await admin.status(bounds);
       if (leaderId !== undefined) return { leaderId, term: term as Term };
-      throw new EngineError("CLUSTER_UNAVAILABLE", "the leader has changed; wait again");
+      throw new EngineError("CLUSTER_UNAVAILABLE", "the leader changed; call waitReady again");
     } finally {
       await Promise.all([client.close(), admin[Symbol.asyncDispose]()]);
     }
   }
 
-  /** The process that hosts the engine now, or `undefined` while there is none. */
+  /** The process that currently hosts the engine, or `undefined` if there is none. */
   get host(): HostInfo | undefined {
-    return this.#place.host.current;
+    return this.#election.host.current;
   }
 
-  /** Reports the host now and after each change. Ends with the engine. */
+  /** Yields the current host, then each change. Ends when the engine closes. */
   hostChanges(): AsyncIterableIterator<HostInfo | undefined> {
-    return new Changes(this.#place.host, { keepAlive: this.#keepAlive });
+    return new Changes(this.#election.host, { keepAlive: this.#keepAlive });
   }
 
   /**
-   * Resolves when the engine is closed in this process. If it failed, the result is the error, such as
-   * `DATA_DIR_LOST` within two seconds of the directory being deleted or moved. Never rejects.
+   * Resolves when the engine is closed in this process, to the error if it failed. For example,
+   * `DATA_DIR_LOST` is reported within two seconds of the directory being deleted or moved. Never
+   * rejects.
    */
   get closed(): Promise<Error | undefined> {
-    return this.#place.closed;
+    return this.#election.closed;
   }
 
   /**
-   * Leaves the engine. If this process is the host, it finishes the calls in progress, and another
-   * process takes over. You can call it again. Never rejects.
+   * Closes the engine in this process. A host first finishes in-flight calls, then another process
+   * takes over. Safe to call more than once. Never rejects.
    */
   close(): Promise<void> {
     this.#closed ??= this.#leave();
     return this.#closed;
   }
 
-  /** The same as `close`. */
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 }
 
-/** One engine of a directory in a process, however often its modules were loaded. */
+/** A directory's engine, shared across all copies of this module in the process. */
 interface Use {
   readonly place: Promise<HostElection>;
   opened?: HostElection;
@@ -170,7 +171,7 @@ interface Use {
   isOver: boolean;
 }
 
-function placesOfProcess(): Map<string, Use> {
+function electionsOfProcess(): Map<string, Use> {
   const key = Symbol.for("d-engine.shared");
   const shared = globalThis as { [key]?: Map<string, Use> };
   shared[key] ??= new Map();

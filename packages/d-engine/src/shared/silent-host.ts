@@ -12,36 +12,37 @@ export interface SilentHostSetup {
   readonly signal: AbortSignal;
 }
 
-/** Twice the time between two signs of life of a host. */
+/** Twice the host's heartbeat interval. */
 const silentMs = 4_000;
 const askMs = 1_000;
 
 /**
- * Finds out whether a host has been stopped, or is blocked by its own code, while others wait for it. It
- * keeps its place (rule S5), so that somebody has to know. Costs nothing until a call waits for long.
+ * Detects and reports a host that is suspended or blocked while guests wait for it. Such a host
+ * keeps the lock (rule: live-host-keeps-lock), so an operator must step in. Idle until a call is
+ * slow.
  */
 export class SilentHost {
   readonly #setup: SilentHostSetup;
-  #isLooking = false;
+  #isChecking = false;
 
   constructor(setup: SilentHostSetup) {
     this.#setup = setup;
   }
 
-  /** A call has waited for long. */
+  /** Starts a check of the host because a call has been waiting for a long time. */
   doubt(): void {
     const { current } = this.#setup.host;
-    if (current === undefined || current.isSelf || this.#isLooking) return;
-    this.#isLooking = true;
-    this.#look(current)
-      // The directory cannot be read, say: whoever waits is told by his call.
+    if (current === undefined || current.isSelf || this.#isChecking) return;
+    this.#isChecking = true;
+    this.#check(current)
+      // Ignore errors such as an unreadable directory; the waiting call reports its own failure.
       .catch(() => undefined)
       .finally(() => {
-        this.#isLooking = false;
+        this.#isChecking = false;
       });
   }
 
-  async #look(info: HostInfo): Promise<void> {
+  async #check(info: HostInfo): Promise<void> {
     const { host, logger, dataDir } = this.#setup;
     const { lockDirectory, system } = this.#setup.directory;
     let holder = await lockHolder(lockDirectory, system);
@@ -50,12 +51,12 @@ export class SilentHost {
       holder = await lockHolder(lockDirectory, system);
     }
     if (host.current !== info || holder?.pid !== info.pid || holder.silentMs < silentMs) return;
-    logger.warn(notAnswering(holder, dataDir));
+    logger.warn(unresponsiveHostMessage(holder, dataDir));
     const silent = { ...info, isSilent: true };
     host.become(silent);
     await this.#untilAnswered(() => host.current === silent);
     if (host.current !== silent) return;
-    logger.info(`process ${info.pid} answers again`);
+    logger.info(`process ${info.pid} is responding again`);
     host.become(info);
   }
 
@@ -73,8 +74,8 @@ export class SilentHost {
   }
 }
 
-/** What a person has to know, and can do. */
-export function notAnswering(holder: LockHolder, dataDir: string): string {
+/** Builds the message about an unresponsive host, with the remedy. */
+export function unresponsiveHostMessage(holder: LockHolder, dataDir: string): string {
   const who = `process ${holder.pid} (${holder.program})`;
-  return `${who} has ${dataDir} open and does not answer: resume it (kill -CONT) or end it`;
+  return `${who} has ${dataDir} open but is not responding: resume it (kill -CONT) or kill it`;
 }

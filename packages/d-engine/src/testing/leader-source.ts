@@ -1,7 +1,7 @@
 import type { LeaderInfo } from "@d-engine/client";
 import type { NodeId, Term } from "@d-engine/core";
 
-/** A source of leaders that a test drives. */
+/** A source of leader changes that a test controls. */
 export class ScriptedLeaders {
   current: LeaderInfo | undefined;
   ended = false;
@@ -14,7 +14,7 @@ export class ScriptedLeaders {
     };
   }
 
-  /** Node `leaderId` leads from now on; `undefined`: nobody does. */
+  /** Sets the current leader; `undefined` means no leader. */
   set(leaderId: number | undefined): void {
     this.current =
       leaderId === undefined ? undefined : { leaderId: leaderId as NodeId, term: 1 as Term };

@@ -6,15 +6,15 @@ import { sameHeapLimits } from "@d-engine/server/internal";
 import { writeLine } from "./line-sender.js";
 import type { StartedWorker, WorkerMessage, WorkerStart } from "./worker-messages.js";
 
-/** The worker of an engine, from its start to its end. */
+/** Manages the lifecycle of an engine's worker thread. */
 export class EngineThread {
   readonly #worker: Worker;
-  /** With what it has started; `undefined` when it ended instead. Never rejects. */
+  /** Resolves to the startup result, or `undefined` if the thread exited first. Never rejects. */
   readonly started: Promise<StartedWorker | undefined>;
-  /** With the error that ended it; `undefined` when it was closed. Never rejects. */
+  /** Resolves on exit, to the fatal error or `undefined` after a clean close. Never rejects. */
   readonly ended: Promise<Error | undefined>;
 
-  /** @throws EngineError `INVALID_REQUEST` for settings that cannot be copied */
+  /** @throws EngineError `INVALID_REQUEST` if the settings cannot be cloned */
   constructor(start: Omit<WorkerStart, "unreadLines">, logger: Logger | undefined) {
     const unread = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
     const workerData: WorkerStart = {
@@ -38,7 +38,7 @@ export class EngineThread {
         } else if (message.kind === "ended") {
           end = { error: message.error && receivedError(message.error) };
         } else {
-          // What keeps the process from now on is a call under way.
+          // From now on, only in-flight calls keep the process alive.
           this.#worker.unref();
           resolve(message.started);
         }
@@ -47,20 +47,20 @@ export class EngineThread {
     });
   }
 
-  /** Ends the thread wherever it is. */
+  /** Terminates the thread immediately. */
   terminate(): void {
     void this.#worker.terminate();
   }
 }
 
-/** Compiled, also where the sources are run. */
+/** Resolves to the compiled worker file, even when running from source. */
 function workerFile(): string {
   try {
     return createRequire(import.meta.url).resolve("#engine-worker");
   } catch (cause) {
     const message =
-      "an engine in a thread needs a file of the package d-engine that is missing: " +
-      "leave the package out of the bundle";
+      "a threaded engine requires the worker file of the d-engine package, which is missing: " +
+      "mark d-engine as external in your bundler";
     throw new EngineError("INVALID_REQUEST", message, { cause });
   }
 }
@@ -68,8 +68,8 @@ function workerFile(): string {
 function startWorker(workerData: WorkerStart): Worker {
   const file = workerFile();
   try {
-    // Without what the program itself is started with: its loaders and preloaded modules are not
-    // for a second thread. The flags of V8 hold for all threads anyway.
+    // Clear `execArgv` so that the program's loaders and preloads do not run in this thread. V8
+    // flags apply to all threads anyway.
     return new Worker(file, {
       workerData,
       transferList: [workerData.port],
@@ -79,11 +79,11 @@ function startWorker(workerData: WorkerStart): Worker {
     });
   } catch (cause) {
     if (!(cause instanceof DOMException) || cause.name !== "DataCloneError") throw cause;
-    const message = `the settings of an engine in a thread must be plain values: ${cause.message}`;
+    const message = `the settings of a threaded engine must be plain values: ${cause.message}`;
     throw new EngineError("INVALID_REQUEST", message, { cause });
   }
 }
 
 function diedWithout(code: number): Error {
-  return new Error(`the thread ended unexpectedly with exit code ${code}`);
+  return new Error(`the engine's thread exited unexpectedly with code ${code}`);
 }

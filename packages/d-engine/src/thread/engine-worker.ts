@@ -6,16 +6,16 @@ import { LineSender } from "./line-sender.js";
 import type { WorkerMessage, WorkerStart } from "./worker-messages.js";
 
 /*
- * The thread of a `ThreadedEngine`: an ordinary engine, and who answers the clients of the other
- * thread. Whatever is thrown here ends this thread, and not the process.
+ * The entry point of a `ThreadedEngine`'s worker, which runs an ordinary engine and serves the
+ * parent thread's clients. An uncaught error ends only this thread, not the process.
  */
 
-invariant(parentPort !== null, "this module is the start of an engine's thread, and no program");
+invariant(parentPort !== null, "this module must run as a worker thread");
 const parent = parentPort;
 const { config, localReads, port, unreadLines } = workerData as WorkerStart;
-const tell = (message: WorkerMessage): void => parent.postMessage(message);
+const post = (message: WorkerMessage): void => parent.postMessage(message);
 
-/** Resolves when the engine has ended, with the error that ended it, if any. Never rejects. */
+/** Resolves when the engine has stopped, to the error that stopped it, if any. Never rejects. */
 async function runEngine(): Promise<Error | undefined> {
   try {
     const logger = unreadLines === undefined ? undefined : new LineSender(parent, unreadLines);
@@ -24,7 +24,7 @@ async function runEngine(): Promise<Error | undefined> {
     const progressMs = config.watchProgressMs ?? ENGINE_DEFAULTS.watchProgressMs;
     const welcome = engine.serveThread(port, { localReads, progressMs });
     const { identity, address, adminAddress, lockSocket } = engine;
-    tell({ kind: "started", started: { identity, address, adminAddress, lockSocket, welcome } });
+    post({ kind: "started", started: { identity, address, adminAddress, lockSocket, welcome } });
     const failure = await engine.closed;
     await engine.close();
     return failure;
@@ -33,9 +33,9 @@ async function runEngine(): Promise<Error | undefined> {
   }
 }
 
-// No `await` outside of functions: this file is made into a CommonJS module, too.
+// Avoid top-level await, because this file is also built as CommonJS.
 void runEngine().then((failure) => {
-  tell({ kind: "ended", error: failure && sentError(failure) });
-  // Behind the answers of this turn. Of this thread alone.
+  post({ kind: "ended", error: failure && sentError(failure) });
+  // Let pending responses go out first. In a worker, `process.exit` ends only the thread.
   setImmediate(() => process.exit());
 });

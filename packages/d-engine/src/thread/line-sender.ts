@@ -2,10 +2,10 @@ import type { MessagePort } from "node:worker_threads";
 import { type LogFields, type Logger, receivedError, sentError } from "@d-engine/server";
 import type { SentLine, WorkerMessage } from "./worker-messages.js";
 
-/** Lines that may wait for a thread that is busy; what comes beyond that is dropped and counted. */
+/** Maximum number of log lines queued for a busy parent. Further lines are dropped and counted. */
 const unreadMax = 1_000;
 
-/** The logger of an engine whose lines are written by another thread. */
+/** A logger that forwards lines to the parent thread. */
 export class LineSender implements Logger {
   readonly #port: MessagePort;
   readonly #unread: Int32Array;
@@ -40,7 +40,7 @@ export class LineSender implements Logger {
   }
 }
 
-/** Writes a line of the engine's thread. */
+/** Writes a log line received from the engine's thread. */
 export function writeLine(logger: Logger, unread: Int32Array, line: SentLine): void {
   Atomics.sub(unread, 0, 1);
   const { level, message, fields, error } = line;

@@ -16,11 +16,12 @@ import { type WaitReadyOptions, waitReady } from "../wait-ready.js";
 import { EngineThread } from "./engine-thread.js";
 import type { StartedWorker } from "./worker-messages.js";
 
-/** The settings of an `EmbeddedEngine`, without the hook that reports the progress of a start. */
+/** The settings of an `EmbeddedEngine`, except for `onProgress`. */
 export interface ThreadedConfig extends Omit<EngineConfig, "onProgress"> {
   /**
-   * Whether your thread keeps a copy of all keys and values, so that `get` needs no message to the
-   * engine: always for `eventual` reads, and for `lease` reads while this node leads others.
+   * Whether your thread keeps a copy of all keys and values, so that `get` can skip the round trip
+   * to the engine. This applies to `eventual` reads, and to `lease` reads while this node leads a
+   * multi-node cluster.
    * @defaultValue true
    */
   readonly localReads?: boolean;
@@ -42,10 +43,7 @@ export class ThreadedEngine implements AsyncDisposable {
   readonly #link: ThreadLink;
   readonly #keepAlive = new ProcessRef();
   readonly #leaseEnd = new EngineFailure();
-  /**
-   * Resolves when the thread has ended, with the error that ended it, if there was one. Never
-   * rejects.
-   */
+  /** Resolves when the thread has exited, to the error that ended it, if any. Never rejects. */
   readonly closed: Promise<Error | undefined>;
   #state: NodeState = "running";
   #failure: Error | undefined;
@@ -67,10 +65,10 @@ export class ThreadedEngine implements AsyncDisposable {
   }
 
   /**
-   * Starts the thread, and an engine in it. The settings are copied to the thread.
+   * Starts an engine in a new worker thread. The settings are copied to the thread.
    *
-   * @throws EngineError like `EmbeddedEngine.start`, and `INVALID_REQUEST` for settings that cannot
-   *   be copied
+   * @throws EngineError the errors of `EmbeddedEngine.start`, and `INVALID_REQUEST` if the settings
+   *   cannot be cloned
    */
   static async start(
     config: string | ThreadedConfig,
@@ -94,7 +92,7 @@ export class ThreadedEngine implements AsyncDisposable {
     port1.close();
     const failure = await thread.ended;
     signal?.throwIfAborted();
-    throw failure ?? new EngineError("CLOSED", "the engine's thread ended while it started");
+    throw failure ?? new EngineError("CLOSED", "the engine's thread exited during startup");
   }
 
   /** Returns a client of this engine. Closing it does not close the engine. */
@@ -110,37 +108,35 @@ export class ThreadedEngine implements AsyncDisposable {
     return this.#state;
   }
 
-  /**
-   * The id of this node and of its cluster, which are fixed when the data directory is created.
-   */
+  /** The node and cluster IDs, which are fixed when the data directory is created. */
   get identity(): NodeIdentity {
     return this.#started.identity;
   }
 
-  /** The `host:port` on which the engine listens, or `undefined` if it does not. */
+  /** The `host:port` that the engine listens on, or `undefined` if it is not listening. */
   get address(): string | undefined {
     return this.#started.address;
   }
 
-  /** The `host:port` for operators, or `undefined` without `adminListen`. */
+  /** The `host:port` of the admin HTTP port, or `undefined` if `adminListen` is not set. */
   get adminAddress(): string | undefined {
     return this.#started.adminAddress;
   }
 
-  /** The leader, as far as this thread knows. */
+  /** The current leader as known to this thread, or `undefined` if it knows of none. */
   get leaderInfo(): LeaderInfo | undefined {
     return this.#leader.current;
   }
 
-  /** Whether this node leads. This may have changed by the time you act on it. */
+  /** Whether this node is the leader. This may have changed by the time you act on it. */
   get isLeader(): boolean {
     return this.leaderInfo?.leaderId === this.identity.nodeId;
   }
 
   /**
-   * As `EmbeddedEngine.waitReady`.
+   * Resolves when there is a leader. See `EmbeddedEngine.waitReady`.
    *
-   * @throws EngineError `CLUSTER_UNAVAILABLE` after `timeoutMs`, `CLOSED` when the engine ends
+   * @throws EngineError `CLUSTER_UNAVAILABLE` after `timeoutMs`, `CLOSED` if the engine stops
    */
   waitReady(options?: WaitReadyOptions): Promise<LeaderInfo> {
     const vote = this.#link.statusSource(({ awaitsVote }) => awaitsVote === true);
@@ -150,12 +146,12 @@ export class ThreadedEngine implements AsyncDisposable {
     return waitReady(ready, () => this.#failure, options, { awaitsVote: () => vote.current });
   }
 
-  /** As `EmbeddedEngine.leaderChangeNotifier`. */
+  /** Yields the current leader, then each change. See `EmbeddedEngine.leaderChangeNotifier`. */
   leaderChangeNotifier(): AsyncIterableIterator<LeaderInfo | undefined> {
     return new Changes(this.#leader, { keepAlive: this.#keepAlive });
   }
 
-  /** As `EmbeddedEngine.watchMembership`. */
+  /** Yields the current members, then each change. See `EmbeddedEngine.watchMembership`. */
   watchMembership(): AsyncIterableIterator<MembershipSnapshot> {
     const source = this.#link.statusSource(({ membership }) => membership);
     return new Changes(source, { keepAlive: this.#keepAlive });
@@ -170,12 +166,12 @@ export class ThreadedEngine implements AsyncDisposable {
     await this.#keepAlive.during(this.closed);
   }
 
-  /** The same as `close`. */
+  /** An alias of `close`. */
   stop(): Promise<void> {
     return this.close();
   }
 
-  /** The same as `close`. */
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

@@ -3,13 +3,13 @@ import type { NodeIdentity } from "@d-engine/core";
 import type { LogFields, SentError, ThreadWelcome } from "@d-engine/server";
 import type { EngineConfig } from "../embedded-engine.js";
 
-/** What an engine's thread is started with. */
+/** The `workerData` of an engine's thread. */
 export interface WorkerStart {
   readonly config: Omit<EngineConfig, "logger" | "onProgress" | "signal">;
   readonly localReads: boolean;
-  /** Where its clients are. */
+  /** The channel to the parent thread's clients. */
   readonly port: MessagePort;
-  /** Lines that were sent and not taken yet, shared; `undefined` when nobody wants lines. */
+  /** Shared counter of log lines sent but not yet written; `undefined` if there is no logger. */
   readonly unreadLines: Int32Array | undefined;
 }
 
@@ -26,13 +26,13 @@ export interface SentLine {
   readonly level: "info" | "warn" | "error";
   readonly message: string;
   readonly fields: LogFields | undefined;
-  /** The field of this name, which is one in nearly all lines that tell of a failure. */
+  /** The `error` log field, serialized separately because it usually holds an `Error`. */
   readonly error: SentError | undefined;
 }
 
-/** What it tells of itself, beside the answers to its clients. */
+/** Lifecycle and log messages from the worker. Client responses use a separate channel. */
 export type WorkerMessage =
   | { readonly kind: "started"; readonly started: StartedWorker }
   | { readonly kind: "line"; readonly line: SentLine }
-  /** It did not start, or has ended; without an error when it was closed. */
+  /** The engine failed to start or has stopped. `error` is `undefined` after a clean close. */
   | { readonly kind: "ended"; readonly error: SentError | undefined };

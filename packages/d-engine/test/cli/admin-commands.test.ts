@@ -37,7 +37,7 @@ afterAll(async () => {
 });
 
 describe("d-engine leader transfer", () => {
-  it("makes another voter lead, asked of any node", async () => {
+  it("transfers leadership to another voter through any node", async () => {
     const { leaderId } = await engines[0]!.waitReady();
     const others = [1, 2, 3].filter((id) => id !== leaderId);
     for (const target of [...others, leaderId]) {
@@ -51,7 +51,7 @@ describe("d-engine leader transfer", () => {
     await leads(target);
   });
 
-  it("refuses what is no voter in one line", async () => {
+  it("rejects a non-voter with a one-line error", async () => {
     const { code, err } = await run("leader", "transfer", "9");
     expect(code).toBe(1);
     expect(err).toMatch(/^d-engine: [^\n]*9[^\n]*\n$/);
@@ -59,14 +59,14 @@ describe("d-engine leader transfer", () => {
 });
 
 describe("d-engine member", () => {
-  it("lists who votes and who leads, for people and for programs", async () => {
+  it("lists the voters and the leader, as text and as JSON", async () => {
     const { out } = await run("member", "list");
     expect(out).toMatch(/^version {4}0, node \d leads\n(member {5}node \d at \S+, voter\n){3}$/);
     const listed = JSON.parse((await run("member", "list", "--json")).out);
     expect(listed).toMatchObject({ version: 0, members: [{ id: 1 }, { id: 2 }, { id: 3 }] });
   });
 
-  it("adds a learner and removes it, the same for a program in one of the nodes", async () => {
+  it("adds and removes a learner through the CLI and the embedded admin API", async () => {
     const added = await run("member", "add", "4", "127.0.0.1:1", "--read-only");
     expect(added).toMatchObject({ code: 0, err: "" });
     expect(added.out).toMatch(/^ok, version \d+: node 4 at 127.0.0.1:1 is a learner; start it/);
@@ -88,9 +88,9 @@ describe("d-engine member", () => {
     { args: ["remove", "9"], code: 1, err: /9/ },
     { args: ["promote", "9"], code: 1, err: /9/ },
     { args: ["add", "6", "nowhere"], code: 1, err: /"nowhere" is not an address/ },
-    { args: ["add", "zero", "a:1"], code: 2, err: /whole number from 1/ },
+    { args: ["add", "zero", "a:1"], code: 2, err: /must be an integer from 1/ },
     { args: ["remove"], code: 2, err: /missing required argument/ },
-  ])("refuses $args with the reason", async ({ args, code, err }) => {
+  ])("rejects $args and gives the reason", async ({ args, code, err }) => {
     const result = await run("member", ...args);
     expect(result).toMatchObject({ code, out: "" });
     expect(result.err).toMatch(err);
@@ -98,7 +98,7 @@ describe("d-engine member", () => {
 });
 
 describe("d-engine snapshot", () => {
-  it("saves a backup, shows what is in it, and restores it into a cluster of one", async () => {
+  it("saves and inspects a backup, then restores it into a single-node cluster", async () => {
     const file = join(folder, "backup");
     expect((await run("lease", "grant", "60s")).code).toBe(0);
     const saved = await run("snapshot", "save", file);
@@ -124,17 +124,17 @@ describe("d-engine snapshot", () => {
     expect(engine.identity.clusterId).not.toBe(engines[0]!.identity.clusterId);
   });
 
-  it("refuses a file that is there, and leaves it as it is", async () => {
+  it("refuses to overwrite an existing file", async () => {
     const file = join(folder, "there");
     writeFileSync(file, "precious");
     const result = await run("snapshot", "save", file);
     expect(result).toMatchObject({ code: 1, out: "" });
-    expect(result.err).toMatch(/there exists; name another file/);
+    expect(result.err).toMatch(/there already exists; remove it or choose another name/);
     expect(readFileSync(file, "utf8")).toBe("precious");
     expect(readdirSync(folder).filter((name) => name.includes("part"))).toEqual([]);
   });
 
-  it("refuses a damaged backup by name, and leaves no directory", async () => {
+  it("rejects a damaged backup, names the file and creates no directory", async () => {
     const file = join(folder, "damaged");
     expect((await run("snapshot", "save", file)).code).toBe(0);
     const bytes = readFileSync(file);
@@ -152,7 +152,7 @@ describe("d-engine snapshot", () => {
     expect(readdirSync(folder)).not.toContain("never");
   });
 
-  it("downloads the same to a program, over the network and in process", async () => {
+  it("downloads a backup through the API, both remotely and in process", async () => {
     const save = async (pieces: AsyncIterable<Uint8Array>): Promise<Buffer> => {
       const all: Uint8Array[] = [];
       for await (const piece of pieces) all.push(piece);
@@ -167,7 +167,7 @@ describe("d-engine snapshot", () => {
     expect(checksum).toMatch(/^[0-9a-f]{64}$/);
   });
 
-  it("asks the next node when one is away, and goes on while leaders change", async () => {
+  it("skips an unreachable node and continues across a leader change", async () => {
     const admin = connectAdmin(["127.0.0.1:1", ...endpoints], { timeoutMs: 10_000 });
     let bytes = 0;
     for await (const piece of admin.downloadSnapshot()) {
@@ -181,7 +181,7 @@ describe("d-engine snapshot", () => {
     await admin.close();
   });
 
-  it("says that nobody answers", async () => {
+  it("times out if no node responds", async () => {
     const admin = connectAdmin(["127.0.0.1:1"], { timeoutMs: 300 });
     const error = await admin.saveSnapshot().catch((caught: unknown) => caught);
     expect(isEngineError(error, "CONNECTION_TIMEOUT")).toBe(true);

@@ -4,7 +4,7 @@ import { startContractServer } from "../../../server/test/contract-server.js";
 import { runCli } from "../../src/cli/run-cli.js";
 import { capture } from "../captured-io.js";
 
-it("commands work with a server that has only the common contract, and say what it leaves out", async () => {
+it("works with a server that implements only the common contract, and reports what is unsupported", async () => {
   await using kv = await startKvServer();
   await using server = await startContractServer(kv.node);
   const run = async (...args: readonly string[]) => {
@@ -23,6 +23,6 @@ it("commands work with a server that has only the common contract, and say what 
   expect(await run("get", "k")).toMatchObject({ code: 3, out: "" });
   expect(await run("get", "k", "--prefix")).toMatchObject({
     out: "",
-    err: expect.stringContaining("has only the common contract of d-engine"),
+    err: expect.stringContaining("implements only the common contract of d-engine"),
   });
 });

@@ -20,7 +20,7 @@ async function run(args: readonly string[], environment: Record<string, string> 
 }
 
 describe("d-engine config check", () => {
-  it("says that all is well, and with which file", async () => {
+  it("confirms a valid configuration and names the file", async () => {
     writeFileSync(file, "cluster.node_id = 3");
     const checked = await run(["config", "check"], { CONFIG_PATH: file });
     expect(checked).toMatchObject({
@@ -32,7 +32,7 @@ describe("d-engine config check", () => {
     expect(JSON.parse(out)).toEqual({ ok: true, file, settings: 1 });
   });
 
-  it("tells all problems of all sources, each with place, bound and fix, code 1", async () => {
+  it("lists the problems of all sources with location, limit and fix, and exits with 1", async () => {
     writeFileSync(file, "[cluster]\nnode_id = 0\nnode_idd = 1\n");
     const environment = { RAFT__ELECTION__ELECTION_TIMEOUT_MAX: "5" };
     const args = ["config", "check", "-c", file, "--heartbeat-interval-ms", "0"];
@@ -40,12 +40,12 @@ describe("d-engine config check", () => {
     expect({ code, out }).toEqual({ code: 1, out: "" });
     expect(err.trimEnd().split("\n")).toEqual([
       "d-engine: bad configuration, 4 problems:",
-      `  cluster.node_id = 0 (${file}:2) must be an integer from 1 to 4294967295, or auto: set at least 1`,
+      `  cluster.node_id = 0 (${file}:2) must be an integer from 1 to 4294967295, or auto: use at least 1`,
       `  cluster.node_idd (${file}:3) is not a setting: did you mean cluster.node_id?`,
       expect.stringMatching(
         /^ {2}RAFT__ELECTION__ELECTION_TIMEOUT_MAX \(environment\) .*remove it/,
       ),
-      '  --heartbeat-interval-ms = "0" (command line) must be a number from 1 to 60000: set at least 1',
+      '  --heartbeat-interval-ms = "0" (command line) must be a number from 1 to 60000: use at least 1',
     ]);
     const json = await run([...args, "--json"], environment);
     const { error } = JSON.parse(json.err);
@@ -56,11 +56,11 @@ describe("d-engine config check", () => {
       origin: "file",
       source: `${file}:2`,
       problem: "must be an integer from 1 to 4294967295, or auto",
-      fix: "set at least 1",
+      fix: "use at least 1",
     });
   });
 
-  it("ends with code 2 when the command line alone is wrong", async () => {
+  it("exits with 2 if only the flags are invalid", async () => {
     expect(await run(["config", "check", "--node-id", "x"])).toMatchObject({ code: 2 });
     expect(await run(["config", "check", "--election-timeout-ms", "100"])).toMatchObject({
       code: 2,
@@ -69,7 +69,7 @@ describe("d-engine config check", () => {
 });
 
 describe("d-engine config print", () => {
-  it("shows what is in force and where from, and no secret", async () => {
+  it("shows each effective value with its source and masks secrets", async () => {
     writeFileSync(file, "[cluster]\ncluster_token = 'geheim'\nnode_id = 3\n");
     const environment = { D_ENGINE__RAFT__ELECTION__ELECTION_TIMEOUT_MS: "2000" };
     const args = ["config", "print", "-c", file, "--join-as", "read-only"];
@@ -90,7 +90,7 @@ describe("d-engine config print", () => {
 });
 
 describe("d-engine config defaults", () => {
-  it("lists all settings as a file, as JSON and as a page", async () => {
+  it("lists all settings as TOML, JSON and Markdown", async () => {
     expect((await run(["config", "defaults"])).out).toContain("# election_timeout_ms = 1000\n");
     expect(JSON.parse((await run(["config", "defaults", "--json"])).out).length).toBeGreaterThan(
       60,
@@ -104,7 +104,7 @@ describe("d-engine start", () => {
     { name: "missing", text: undefined },
     { name: "not TOML", text: "[" },
     { name: "wrong", text: "cluster.node_id = 0" },
-  ])("refuses a file that is $name in one line, with code 6", async ({ text }) => {
+  ])("exits with 6 and a one-line error if the file is $name", async ({ text }) => {
     if (text !== undefined) writeFileSync(file, text);
     const { code, out, err } = await run(["start", "--config", file]);
     expect({ code, out }).toEqual({ code: 6, out: "" });
@@ -112,11 +112,11 @@ describe("d-engine start", () => {
     expect(err).toContain(file);
   });
 
-  it("refuses a directory in place of a file", async () => {
+  it("rejects a directory passed as the configuration file", async () => {
     const { code, err } = await run(["start", "--config", folder]);
     expect({ code, err }).toEqual({
       code: 6,
-      err: `d-engine: bad configuration: the file (${folder}) is a directory: name a file of settings in TOML\n`,
+      err: `d-engine: bad configuration: the file (${folder}) is a directory: specify a TOML configuration file\n`,
     });
   });
 });

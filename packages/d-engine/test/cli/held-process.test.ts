@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { StandaloneEngine } from "../../src/standalone-engine.js";
 
-// What is built is run here, as a user would: build first.
+// These tests run the build output, so build first.
 const launcher = join(import.meta.dirname, "../../bin/d-engine.js");
 
 let folder: string;
@@ -21,7 +21,7 @@ beforeEach(async () => {
   await server.engine.waitReady();
 });
 afterEach(async () => {
-  // A command that is left over ends with its d-engine.
+  // Killing d-engine also kills any command that it still runs.
   for (const child of started.splice(0)) child.kill("SIGKILL");
   await server.close();
   rmSync(folder, { recursive: true, force: true });
@@ -33,11 +33,11 @@ interface Ended {
   readonly stderr: string;
 }
 
-/** Runs a command line of ours; `child` can be signalled. */
+/** Spawns the CLI. Tests can send signals to `child`. */
 function run(...args: string[]): { child: ChildProcess; ended: Promise<Ended>; out: () => string } {
   const [command = "", name = "", ...rest] = args;
   const endpoints = ["--endpoints", server.address];
-  // In a group of its own, as a shell at a terminal starts it.
+  // Use a separate process group, as an interactive shell does.
   const child = spawn(process.execPath, [launcher, command, name, ...endpoints, ...rest], {
     detached: true,
   });
@@ -55,7 +55,7 @@ function run(...args: string[]): { child: ChildProcess; ended: Promise<Ended>; o
   return { child, ended, out: () => stdout };
 }
 
-/** Resolves when the command has printed this. */
+/** Resolves once the command has printed `text`. */
 async function printed(of: { out: () => string; child: ChildProcess }, text: string) {
   while (!of.out().includes(text)) {
     await new Promise<void>((resolve) => of.child.stdout!.once("data", () => resolve()));
@@ -63,7 +63,7 @@ async function printed(of: { out: () => string; child: ChildProcess }, text: str
 }
 
 describe.each(["lock", "elect"])("d-engine %s", (kind) => {
-  it("runs a command with its token, and ends with its code", async () => {
+  it("passes the fencing token to the command and returns its exit code", async () => {
     const first = await run(
       kind,
       "x",
@@ -79,7 +79,7 @@ describe.each(["lock", "elect"])("d-engine %s", (kind) => {
     expect(tokens[1]).toBeGreaterThan(tokens[0]!);
   });
 
-  it("runs one at a time, and the next when the first has ended", async () => {
+  it("runs one command at a time and starts the next when the first exits", async () => {
     const file = join(folder, "order");
     const script = `echo in; echo in >> ${file}; read line; echo out >> ${file}`;
     const first = run(kind, "x", "--", "sh", "-c", script);
@@ -93,12 +93,12 @@ describe.each(["lock", "elect"])("d-engine %s", (kind) => {
     expect(readFileSync(file, "utf8")).toBe("in\nout\nin\nout\n");
   });
 
-  it("waits for so long and no longer, and leaves nothing behind when it is stopped", async () => {
+  it("gives up after --wait, and releases the lock when stopped", async () => {
     const holder = run(kind, "x", "--", "sh", "-c", "echo in; read line");
     await printed(holder, "in");
     const late = await run(kind, "x", "--wait", "300ms", "--", "echo", "never").ended;
     expect([late.code, late.stdout]).toEqual([1, ""]);
-    expect(late.stderr).toMatch(/could not be acquired in time in 300 ms\n$/);
+    expect(late.stderr).toMatch(/could not be acquired in 300 ms\n$/);
     holder.child.kill("SIGTERM");
     expect((await holder.ended).code).toBe(128 + 15);
     expect((await run(kind, "x", "--wait", "5s", "--", "echo", "mine").ended).stdout).toBe(
@@ -106,17 +106,17 @@ describe.each(["lock", "elect"])("d-engine %s", (kind) => {
     );
   });
 
-  it("says what it cannot run, in one line", async () => {
+  it("reports a missing program in one line", async () => {
     const none = await run(kind, "x", "--", "no-such-program").ended;
     expect(none.code).toBe(1);
-    expect(none.stderr).toBe("d-engine: cannot run no-such-program: there is no such program\n");
+    expect(none.stderr).toBe("d-engine: cannot run no-such-program: command not found\n");
   });
 
-  it("stops the command and ends with 5 when what it holds is lost", async () => {
+  it("stops the command and exits with 5 when the lease is lost", async () => {
     const script = "trap 'echo stopped; exit 0' TERM; echo in; while :; do sleep 0.05; done";
     const holder = run(kind, "x", "--ttl", "1s", "--kill-after", "5s", "--", "sh", "-c", script);
     await printed(holder, "in");
-    // Stopped for longer than its time, as a laptop that was closed.
+    // Suspend the holder for longer than its TTL, like a sleeping laptop.
     holder.child.kill("SIGSTOP");
     await run(kind, "x", "--", "echo", "next").ended;
     holder.child.kill("SIGCONT");
@@ -126,17 +126,17 @@ describe.each(["lock", "elect"])("d-engine %s", (kind) => {
   });
 });
 
-describe("everything that a command under a lock started", () => {
+describe("processes started by a command under a lock", () => {
   const order = (): string => join(folder, "order");
   const next = (): ReturnType<typeof run> =>
     run("lock", "x", "--", "sh", "-c", `echo next >> ${order()}`);
 
   it.each([
-    // Ctrl-C does not reach what a script runs in the background.
+    // Ctrl-C does not reach a script's background jobs.
     "SIGINT",
     "SIGTERM",
     "SIGHUP",
-  ] as const)("has ended after %s before the next one gets the lock", async (signal) => {
+  ] as const)("exit after %s before the lock passes to the next holder", async (signal) => {
     const slow = `(trap "sleep 0.5; echo out >> ${order()}; exit" TERM HUP; echo in; while :; do sleep 0.05; done)`;
     const holder = run("lock", "x", "--", "sh", "-c", `${slow} & wait`);
     await printed(holder, "in");
@@ -149,7 +149,7 @@ describe("everything that a command under a lock started", () => {
     expect(readFileSync(order(), "utf8")).toBe("out\nnext\n");
   });
 
-  it("is waited for when the command ends by itself", async () => {
+  it("keep the lock held after the command itself exits", async () => {
     const holder = run(
       "lock",
       "x",
@@ -163,32 +163,32 @@ describe("everything that a command under a lock started", () => {
     const other = next();
     holder.child.stdin!.end("go\n");
     const { code, stderr } = await holder.ended;
-    expect([code, stderr]).toEqual([0, expect.stringContaining("setsid makes it independent")]);
+    expect([code, stderr]).toEqual([0, expect.stringContaining("use setsid to detach them")]);
     expect((await other.ended).code).toBe(0);
     expect(readFileSync(order(), "utf8")).toBe("out\nnext\n");
   });
 
-  it("is killed when it ignores signals, after the time that was given", async () => {
-    const deaf = "trap '' TERM; echo in; while :; do sleep 0.05; done";
-    const holder = run("lock", "x", "--kill-after", "100ms", "--", "sh", "-c", deaf);
+  it("are killed after --kill-after if they ignore signals", async () => {
+    const ignoresTerm = "trap '' TERM; echo in; while :; do sleep 0.05; done";
+    const holder = run("lock", "x", "--kill-after", "100ms", "--", "sh", "-c", ignoresTerm);
     await printed(holder, "in");
     holder.child.kill("SIGTERM");
     expect((await holder.ended).code).toBe(128 + constants.signals.SIGKILL);
   });
 
-  it("ends with d-engine, even when that is killed", async () => {
+  it("exit when d-engine is killed", async () => {
     const script = "trap 'echo told' INT; sleep 600 & echo in; wait; wait";
     const holder = run("lock", "x", "--", "sh", "-c", script);
     await printed(holder, "in");
-    // Once it passes signals on, it has seen to what becomes of the command.
+    // Once d-engine forwards signals, its process group guard is in place.
     holder.child.kill("SIGINT");
     await printed(holder, "told");
     holder.child.kill("SIGKILL");
-    // Its output closes when the last of them has ended.
+    // The output pipe closes only when the last process has exited.
     await holder.ended;
   });
 
-  it("stands still with d-engine after Ctrl-Z, and does not go on without the lock", async () => {
+  it("are suspended by Ctrl-Z and do not resume without the lock", async () => {
     const ticks = join(folder, "ticks");
     const script = `echo >> ${ticks}; echo in; while :; do echo >> ${ticks}; sleep 0.01; done`;
     const holder = run("lock", "x", "--ttl", "1s", "--", "sh", "-c", script);
@@ -204,12 +204,12 @@ describe("everything that a command under a lock started", () => {
   });
 });
 
-it("one Ctrl-C reaches the command once, though npm passes it on as well", async () => {
+it("delivers one Ctrl-C to the command once, even if npm forwards it too", async () => {
   const script =
     'process.on("SIGINT", () => console.log("int")); process.stdin.on("end", () => process.exit()).resume(); console.log("in")';
   const holder = run("lock", "x", "--", process.execPath, "-e", script);
   await printed(holder, "in");
-  // As a terminal does: to the whole group.
+  // Signal the whole group, as a terminal does.
   process.kill(-holder.child.pid!, "SIGINT");
   await printed(holder, "int");
   holder.child.kill("SIGINT");
@@ -217,7 +217,7 @@ it("one Ctrl-C reaches the command once, though npm passes it on as well", async
   expect(await holder.ended).toMatchObject({ code: 0, stdout: "in\nint\n" });
 });
 
-it("the help of lock and elect says what becomes of the command", () => {
+it("prints help for lock and elect", () => {
   for (const kind of ["lock", "elect"]) {
     const { stdout, status } = spawnSync(process.execPath, [launcher, kind, "--help"], {
       encoding: "utf8",

@@ -25,8 +25,8 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-describe("get of several keys", () => {
-  it("prints what is asked for, all of one revision", async () => {
+describe("get with a prefix or range", () => {
+  it("prints the selected keys, with limit, order and count options", async () => {
     for (const key of ["r/a", "r/b", "r/c", "s"]) await run("put", key, `of ${key}`);
     expect((await run("get", "r/", "--prefix")).out).toBe(
       "r/a\tof r/a\nr/b\tof r/b\nr/c\tof r/c\n",
@@ -39,7 +39,7 @@ describe("get of several keys", () => {
     expect(await run("get", "nobody/", "--prefix")).toMatchObject({ code: 0, out: "", err: "" });
   });
 
-  it("tells programs all that the store knows", async () => {
+  it("includes all key metadata in the JSON output", async () => {
     await run("put", "j/1", "one");
     const made = await revisionOf("put", "j/1", "two");
     await run("put", "j/2", "x");
@@ -55,13 +55,13 @@ describe("get of several keys", () => {
     expect((await json("get", "j/", "--prefix", "--count-only")).count).toBe(2);
   });
 
-  it("reads the past, also what is gone", async () => {
+  it("reads past revisions, including deleted keys", async () => {
     const first = await revisionOf("put", "past", "old");
     await run("delete", "past");
     expect((await run("get", "past", "--rev", String(first))).out).toBe("old\n");
     expect(await run("get", "past", "--rev", String(first + 1))).toMatchObject({
       code: 3,
-      err: `d-engine: no key "past" at revision ${first + 1}\n`,
+      err: `d-engine: key "past" not found at revision ${first + 1}\n`,
     });
     const all = await run("get", "pas", "--prefix", "--rev", String(first));
     expect(all.out).toBe("past\told\n");
@@ -70,7 +70,7 @@ describe("get of several keys", () => {
     );
   });
 
-  it("goes on behind what one answer holds", async () => {
+  it("pages through a range that exceeds one response", async () => {
     const value = "v".repeat(900_000);
     for (const key of ["big/1", "big/2", "big/3", "big/4", "big/5", "big/6"]) {
       await run("put", key, value);
@@ -95,22 +95,22 @@ describe("get of several keys", () => {
     ["lease", "revoke", "0"],
     ["compact", "now"],
     ["watch", "k", "--count", "0"],
-  ])("and the others refuse with code 2: %s %s %s %s %s", async (...args) => {
+  ])("exits with 2 for invalid arguments: %s %s %s %s %s", async (...args) => {
     const given = args.filter((arg) => arg !== undefined);
     expect(await run(...given)).toMatchObject({ code: 2, out: "" });
   });
 
-  it("refuses a range that cannot hold a key, in one line", async () => {
+  it("rejects an empty range with a one-line error", async () => {
     const { code, err } = await run("get", "b", "--range-end", "a");
     expect({ code, err }).toEqual({
       code: 1,
-      err: 'd-engine: --range-end "a" must lie above "b"\n',
+      err: 'd-engine: --range-end "a" must be greater than "b"\n',
     });
   });
 });
 
-describe("delete of several keys", () => {
-  it("takes them at one revision, and says how many", async () => {
+describe("delete with a prefix or range", () => {
+  it("deletes all keys at one revision and prints the count", async () => {
     await run("put", "d/1", "x");
     const before = await revisionOf("put", "d/2", "x");
     expect(await run("del", "d/", "--prefix")).toMatchObject({ code: 0, out: "deleted 2 keys\n" });
@@ -121,7 +121,7 @@ describe("delete of several keys", () => {
 });
 
 describe("compact", () => {
-  it("gives up the past, which is then refused with the oldest revision that is left", async () => {
+  it("discards history, and later errors name the oldest remaining revision", async () => {
     const first = await revisionOf("put", "c", "1");
     await run("put", "c", "2");
     expect(await run("compact", String(first + 1))).toMatchObject({
@@ -135,12 +135,14 @@ describe("compact", () => {
       error: { code: "COMPACTED", message: expect.stringContaining(` ${first + 1}`) },
     });
     const watch = await run("watch", "c", "--rev", String(first));
-    expect(watch.err).toMatch(new RegExp(`^d-engine: .*--rev ${first + 1} goes on, [^\\n]*\\n$`));
+    expect(watch.err).toMatch(
+      new RegExp(`^d-engine: .*resume with --rev ${first + 1} \\(earlier[^\\n]*\\n$`),
+    );
   });
 });
 
 describe("lease", () => {
-  it("is granted, listed, asked for, and ended with its keys", async () => {
+  it("grants, lists, inspects, renews and revokes a lease with its keys", async () => {
     const { id } = await json("lease", "grant", "60s");
     expect((await run("lease", "grant", "1h", "--id", "77")).out).toBe("lease 77, 3600000 ms\n");
     expect((await json("lease", "list")).ids).toEqual([77, id].sort((a, b) => a - b));
@@ -159,24 +161,24 @@ describe("lease", () => {
     ["revoke", "404"],
     ["time-to-live", "404"],
     ["keep-alive", "404"],
-  ])("that is not there is told with code 3: %s", async (...args) => {
+  ])("exits with 3 if the lease does not exist: %s", async (...args) => {
     expect(await run("lease", ...args)).toMatchObject({
       code: 3,
       out: "",
-      err: "d-engine: no lease 404: never granted, revoked or expired\n",
+      err: "d-engine: lease 404 not found: it expired, was revoked or never existed\n",
     });
     const { code, out } = await run("lease", ...args, "--json");
     expect({ code, out }).toEqual({ code: 3, out: '{"id":404,"found":false}\n' });
   });
 
-  it("is refused under an id that is taken, and to a key without it", async () => {
+  it("rejects a duplicate lease ID, and a put with an unknown lease", async () => {
     await run("lease", "grant", "60s", "--id", "78");
     expect((await run("lease", "grant", "60s", "--id", "78")).code).toBe(1);
     expect((await run("put", "k", "v", "--lease", "79")).err).toMatch(/^d-engine: .*lease 79/);
     await run("lease", "revoke", "78");
   });
 
-  it("of one put ends its key by time, which a watch sees", async () => {
+  it("expires a key put with --ttl and reports the deletion to a watch", async () => {
     const made = await revisionOf("put", "brief", "x", "--ttl", "100ms");
     const ended = await run("watch", "brief", "--rev", String(made), "--prev-kv", "--count", "2");
     expect(ended.out).toBe(`put\t${made}\tbrief\tx\ndelete\t${made + 1}\tbrief\t\tx\n`);
@@ -184,7 +186,7 @@ describe("lease", () => {
 });
 
 describe("watch", () => {
-  it("prints changes from a revision on", async () => {
+  it("prints changes starting at a revision", async () => {
     const from = await revisionOf("put", "w/a", "1\n2");
     await run("put", "w/a", "3");
     await run("put", "other", "x");
@@ -200,7 +202,7 @@ describe("watch", () => {
     expect(deletes.out).toBe(`delete\t${from + 3}\tw/a\n`);
   });
 
-  it("tells programs one object a line", async () => {
+  it("prints one JSON object per change", async () => {
     const from = await revisionOf("put", "wj", "1");
     await run("delete", "wj");
     const args = ["--rev", String(from), "--count", "2", "--prev-kv", "--json"];
@@ -217,7 +219,7 @@ describe("watch", () => {
     ]);
   });
 
-  it("says where it begins, so that others know when to write", async () => {
+  it("prints its starting revision with --progress", async () => {
     await using client = await connect([server.address]);
     const { io, result } = capture();
     const args = ["wp", "--progress", "--count", "1", "-e", server.address];
@@ -230,7 +232,7 @@ describe("watch", () => {
 });
 
 describe("txn", () => {
-  it("does one thing or another, at one revision", async () => {
+  it("runs the then or else branch at a single revision", async () => {
     const script = 'missing("t/owner")\n\nput t/owner me\nput t/since now\n\nget t/ --prefix\n';
     const before = await revisionOf("put", "x", "x");
     expect(await txn(script)).toEqual({
@@ -247,7 +249,7 @@ describe("txn", () => {
     });
   });
 
-  it("reads a file, and JSON, and answers programs", async () => {
+  it("reads a JSON script from a file and prints a JSON result", async () => {
     const file = join(folder, "script.json");
     writeFileSync(
       file,
@@ -284,15 +286,15 @@ describe("txn", () => {
       says: "line 1: a transaction's condition",
     },
     { script: '{"if": [\n{"key": "k", "size": 1}]}', says: "line 2: a transaction's condition" },
-    { script: "\ufffd".repeat(1), says: "line 1: no comparison" },
-  ])("says which line is wrong, and does nothing: $says", async ({ script, says }) => {
+    { script: "\ufffd".repeat(1), says: "line 1: expected a comparison" },
+  ])("reports the invalid line: $says", async ({ script, says }) => {
     const { code, err } = await txn(script);
     expect(code).toBe(1);
     expect(err.startsWith(`d-engine: ${says}`), err).toBe(true);
     expect(err.trimEnd().includes("\n")).toBe(false);
   });
 
-  it("says that there is no such file, in one line", async () => {
+  it("reports a missing script file in one line", async () => {
     const { code, err } = await run("txn", join(folder, "absent"));
     expect(code).toBe(1);
     expect(err).toMatch(/^d-engine: cannot read [^\n]*absent[^\n]*\n$/);

@@ -16,7 +16,7 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
 describe("writeNewFile", () => {
-  it("gives the file its name when it was checked, for its owner alone", async () => {
+  it("renames the file only after the check, and restricts it to its owner", async () => {
     const checked = await writeNewFile(file, pieces(2), async (path) => {
       expect(readdirSync(folder)).not.toContain("backup");
       return readFileSync(path).length;
@@ -26,7 +26,7 @@ describe("writeNewFile", () => {
     expect(statSync(file).mode & 0o777).toBe(0o600);
   });
 
-  it("leaves nothing of what its check refuses, or what ends early", async () => {
+  it("leaves no file if the check fails or the input ends early", async () => {
     const refusing = async () => Promise.reject(new Error("not what was sent"));
     await expect(writeNewFile(file, pieces(2), refusing)).rejects.toThrow("not what was sent");
     async function* ending() {
@@ -37,14 +37,14 @@ describe("writeNewFile", () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
-  it("names what is wrong with a place that has no directory", async () => {
+  it("explains that the parent directory does not exist", async () => {
     await expect(writeNewFile(join(folder, "no", "x"), pieces(1), fine)).rejects.toMatchObject({
       code: "INVALID_REQUEST",
-      message: expect.stringMatching(/no\/x: ENOENT; nothing of it was left, name a file in a/),
+      message: expect.stringMatching(/no\/x: ENOENT; no partial file was left; choose an existing/),
     });
   });
 
-  it("says that the disk is full or cannot be written, and leaves nothing", async (context) => {
+  it("reports a full or unwritable disk and leaves no partial file", async (context) => {
     const disk = smallDisk(1024);
     if (typeof disk === "string") return context.skip(disk);
     using _ = disk;
@@ -52,7 +52,7 @@ describe("writeNewFile", () => {
     await expect(writeNewFile(onDisk, pieces(20), fine)).rejects.toMatchObject({
       code: "DISK_FULL",
       outcome: "rejected",
-      message: expect.stringMatching(/backup: ENOSPC; nothing of it was left, make room or/),
+      message: expect.stringMatching(/backup: ENOSPC; no partial file was left; free up space or/),
     });
     expect(readdirSync(disk.path)).toEqual([]);
     await writeNewFile(onDisk, pieces(4), fine);
@@ -63,14 +63,14 @@ describe("writeNewFile", () => {
     expect(readdirSync(disk.path)).toEqual(["backup"]);
   });
 
-  it("removes what a killed process had written of the same file, and of no other", async () => {
-    // What is built, as the sources need a loader.
+  it("removes a killed process's partial copy of the same file only", async () => {
+    // Import the build output, since the sources would need a loader.
     const built = new URL("../../dist/cli/new-file.js", import.meta.url);
     const script = `
       async function* endless() {
         yield new Uint8Array(1000);
         process.stdout.write("written");
-        for await (const _ of process.stdin); // which nobody ends
+        for await (const _ of process.stdin); // never ends
       }
       const { writeNewFile } = await import(${JSON.stringify(built)});
       await writeNewFile(process.argv[1], endless(), async () => undefined);`;

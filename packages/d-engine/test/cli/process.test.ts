@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { freePort } from "../../../server/test/free-port.js";
 
-// What is built is run here, as a user would: build first.
+// These tests run the build output, so build first.
 const launcher = join(import.meta.dirname, "../../bin/d-engine.js");
 
 let folder: string;
@@ -22,7 +22,7 @@ afterEach(async () => {
 });
 
 describe("d-engine start", () => {
-  it("says that it is ready, where the data is and what to type next", async () => {
+  it("prints its address, data directory and example commands when ready", async () => {
     const node = await startNode();
     expect(node.out()).toMatch(
       new RegExp(
@@ -38,14 +38,17 @@ describe("d-engine start", () => {
     );
   });
 
-  it.each(["SIGINT", "SIGTERM"] as const)("closes cleanly on %s with code 0", async (signal) => {
-    const node = await startNode();
-    expect(await ended(node.child, signal)).toBe(0);
-    expect(node.out()).toMatch(new RegExp(`${signal}: closing …\\nclosed cleanly\\n$`));
-    expect(node.err()).toBe("");
-  });
+  it.each(["SIGINT", "SIGTERM"] as const)(
+    "shuts down cleanly on %s and exits with 0",
+    async (signal) => {
+      const node = await startNode();
+      expect(await ended(node.child, signal)).toBe(0);
+      expect(node.out()).toMatch(new RegExp(`${signal}: closing …\\nclosed cleanly\\n$`));
+      expect(node.err()).toBe("");
+    },
+  );
 
-  it("lets its heap triple between two full collections", async () => {
+  it("lets the heap triple between full garbage collections", async () => {
     const collects =
       'data:text/javascript,process.on("SIGUSR2",()=>{console.error("collects");gc()})';
     const tracing = ["--expose-gc", "--trace-gc-verbose", "--import", collects];
@@ -53,17 +56,17 @@ describe("d-engine start", () => {
     await node.says(/npx d-engine status/);
     node.child.kill("SIGUSR2");
     await node.says(/collects/);
-    // V8 may keep what it prints until the process ends.
+    // V8 may buffer its trace output until the process exits.
     await ended(node.child, "SIGTERM");
-    const told = /\[HeapController\] Limit: old size: (\d+) KB, new limit: (\d+) KB/g;
-    const [, live, limit] = [...node.out().matchAll(told)].at(-1)!.map(Number);
-    // The limit includes room for what is still young.
+    const pattern = /\[HeapController\] Limit: old size: (\d+) KB, new limit: (\d+) KB/g;
+    const [, live, limit] = [...node.out().matchAll(pattern)].at(-1)!.map(Number);
+    // The limit includes the young generation.
     const youngKib = limit! - 3 * live!;
     expect(youngKib).toBeGreaterThanOrEqual(0);
     expect(youngKib).toBeLessThan(live!);
   });
 
-  it("keeps every acknowledged write over kill -9", async () => {
+  it("keeps every acknowledged write across kill -9", async () => {
     let node = await startNode();
     for (const value of ["1", "2"]) {
       expect(cli("put", "k", value).status).toBe(0);
@@ -73,7 +76,7 @@ describe("d-engine start", () => {
     }
   });
 
-  it("prints one JSON object a line with --json", async () => {
+  it("prints JSON lines with --json", async () => {
     const node = await startNode("--json");
     await ended(node.child, "SIGTERM");
     const lines = node.out().trimEnd().split("\n");
@@ -86,21 +89,21 @@ describe("d-engine start", () => {
     ]);
   });
 
-  it("writes structured log lines to stderr when asked", async () => {
+  it("writes structured logs to stderr with --log-level", async () => {
     const node = await startNode("--log-level", "info");
     await ended(node.child, "SIGTERM");
     const [first = ""] = node.err().split("\n");
     expect(JSON.parse(first)).toMatchObject({ name: "d-engine", level: 30 });
   });
 
-  it("refuses a data directory in use, by name, in one line, with code 1", async () => {
+  it("exits with 1 and names the data directory if it is in use", async () => {
     await startNode();
     const second = cli("start", "--data-dir", join(folder, "data"), "--listen", listen);
     expect(second.status).toBe(1);
     expect(second.stderr).toMatch(/^d-engine: [^\n]*\/data is in use[^\n]*\n$/);
   });
 
-  it("refuses a busy port, by name, in one line, with code 1", async () => {
+  it("exits with 1 and names the port if it is in use", async () => {
     const blocker = createServer();
     const [, port] = listen.split(":");
     await new Promise<void>((resolve) => blocker.listen(Number(port), "127.0.0.1", resolve));
@@ -110,7 +113,7 @@ describe("d-engine start", () => {
     expect(result.stderr).toMatch(new RegExp(`^d-engine: cannot listen on ${listen}: [^\\n]*\\n$`));
   });
 
-  it("refuses a directory that cannot be made, in one line, with code 6", () => {
+  it("exits with 6 if the data directory cannot be created", () => {
     writeFileSync(join(folder, "file"), "");
     const result = cli("start", "--data-dir", join(folder, "file/data"), "--listen", listen);
     expect(result.status).toBe(6);
@@ -118,8 +121,8 @@ describe("d-engine start", () => {
   });
 });
 
-describe("the other commands", () => {
-  it("read standard input to its end and write bytes untouched", async () => {
+describe("put and get in a real process", () => {
+  it("pass binary data through stdin and stdout unchanged", async () => {
     await startNode();
     const bytes = Buffer.from(Array.from({ length: 100_000 }, (_, at) => at % 256));
     const put = spawnSync(launcher, ["put", "k", "-", "-e", listen], { input: bytes });
@@ -129,8 +132,8 @@ describe("the other commands", () => {
   });
 });
 
-describe("backups and members", () => {
-  it("bring a killed node's data back in a new directory", async () => {
+describe("backup and join commands", () => {
+  it("restore a killed node's data into a new directory", async () => {
     const node = await startNode();
     expect(cli("put", "k", "kept").status).toBe(0);
     const file = join(folder, "backup");
@@ -144,7 +147,7 @@ describe("backups and members", () => {
     expect(cli("get", "k").stdout).toBe("kept\n");
   });
 
-  it("let a second node join while the first serves", async () => {
+  it("add a second node while the first is serving", async () => {
     await startNode();
     expect(cli("put", "k", "v").status).toBe(0);
     const second = `127.0.0.1:${await freePort()}`;
@@ -154,11 +157,11 @@ describe("backups and members", () => {
     expect(members).toMatchObject([{ id: 1 }, { id: 2, address: second, status: "readOnly" }]);
   });
 
-  it("let a node wait for the cluster that it joins", async () => {
+  it("keep a joining node waiting until its cluster starts", async () => {
     const second = `127.0.0.1:${await freePort()}`;
     const own = ["--data-dir", join(folder, "data-2"), "--listen", second, "--node-id", "2"];
     const joining = spawnNode(...own, "--join", listen, "--log-level", "info");
-    await joining.says(/joining, asking again/);
+    await joining.says(/joining: retrying/);
     await startNode();
     await joining.says(/npx d-engine status/);
   });
@@ -168,11 +171,11 @@ interface Node {
   readonly child: ChildProcess;
   out(): string;
   err(): string;
-  /** Resolves when it has written this; rejects when it ends before. */
+  /** Resolves once the output matches `what`. Rejects if the process exits first. */
   says(what: RegExp): Promise<void>;
 }
 
-/** Starts a node and waits until it says that it is ready. */
+/** Starts a node and waits until it reports that it is ready. */
 async function startNode(...more: readonly string[]): Promise<Node> {
   const node = spawnNode(...more);
   await node.says(/npx d-engine status|"ready"/);
@@ -183,7 +186,7 @@ function spawnNode(...more: readonly string[]): Node {
   return spawnWith([], more);
 }
 
-/** `flags` are those of Node.js. */
+/** `flags` are passed to Node.js itself. */
 function spawnWith(flags: readonly string[], more: readonly string[]): Node {
   const args = ["start", "--data-dir", join(folder, "data"), "--listen", listen, ...more];
   const program = flags.length === 0 ? launcher : process.execPath;
@@ -212,7 +215,7 @@ function spawnWith(flags: readonly string[], more: readonly string[]): Node {
   return { child, out: () => out, err: () => err, says };
 }
 
-/** Runs one command to its end, against the node of this test unless it starts one. */
+/** Runs a command to completion. All commands but `start` connect to this test's node. */
 function cli(...args: readonly string[]): {
   status: number | null;
   stdout: string;
@@ -222,7 +225,7 @@ function cli(...args: readonly string[]): {
   return spawnSync(launcher, [...args, ...endpoint], { encoding: "utf8", timeout: 20_000 });
 }
 
-/** Sends a signal and resolves with the exit code; at once for a process that has ended. */
+/** Sends a signal, unless the process has already exited, and resolves to its exit code. */
 function ended(child: ChildProcess, signal: NodeJS.Signals): Promise<number | null> {
   if (child.exitCode !== null || child.signalCode !== null) return Promise.resolve(child.exitCode);
   return new Promise((resolve) => {

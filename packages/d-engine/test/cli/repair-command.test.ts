@@ -18,10 +18,10 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-/** What `d-engine repair --json` prints. */
+/** The output of `d-engine repair --json`. */
 type Printed = RepairReport & { readonly keptIn: string | null };
 
-/** Puts `k1` to `kN`, each an entry and a batch of its own, with a snapshot behind one of them. */
+/** Puts `k1` to `kN` in separate batches, optionally taking a snapshot after one of them. */
 async function fill(keys: number, snapshotAfter?: number): Promise<void> {
   await using engine = await EmbeddedEngine.start({ ...tuning, dataDir });
   await engine.waitReady({ timeoutMs: 5_000 });
@@ -31,7 +31,7 @@ async function fill(keys: number, snapshotAfter?: number): Promise<void> {
   }
 }
 
-/** Inverts a byte, as a disk does that has aged. */
+/** Inverts one byte to simulate bit rot. */
 function flip(path: string, offset: number): void {
   const bytes = readFileSync(path);
   bytes[offset]! ^= 0xff;
@@ -40,7 +40,7 @@ function flip(path: string, offset: number): void {
 
 const segment = (): string => join(dataDir, "log", `${"1".padStart(16, "0")}.log`);
 
-/** Where the batch stands that holds this text. */
+/** Returns the offset of the batch that contains `text`. */
 function batchWith(text: string): number {
   const at = readFileSync(segment()).indexOf(text);
   expect(at).toBeGreaterThan(0);
@@ -52,7 +52,8 @@ async function refusal(): Promise<string> {
     () => undefined,
     (caught: unknown) => caught,
   );
-  if (!isEngineError(error, "DATA_CORRUPTION")) throw error ?? new Error("it has started");
+  if (!isEngineError(error, "DATA_CORRUPTION"))
+    throw error ?? new Error("expected the start to fail");
   return error.message;
 }
 
@@ -69,7 +70,7 @@ async function report(...args: readonly string[]): Promise<Printed> {
   return JSON.parse(out);
 }
 
-/** The keys of the node after it has started again. */
+/** Restarts the node and returns its key count and revision. */
 async function held(): Promise<{ readonly keys: number; readonly revision: number }> {
   await using engine = await EmbeddedEngine.start({ ...tuning, dataDir });
   await engine.waitReady({ timeoutMs: 5_000 });
@@ -81,7 +82,7 @@ describe("d-engine repair", () => {
   it.each([
     { name: "a middle record", key: 20, left: 19 },
     { name: "the last sealed record", key: 40, left: 39 },
-  ])("scenario 53: goes back behind $name, when the loss is accepted", async ({ key, left }) => {
+  ])("rolls back to before $name if data loss is accepted", async ({ key, left }) => {
     await fill(40);
     const offset = batchWith(`v${key}`);
     flip(segment(), offset + 100);
@@ -98,7 +99,7 @@ describe("d-engine repair", () => {
     expect(await refusal()).toContain(`at byte ${offset}:`);
     const { keptIn } = await report("--apply", "--accept-data-loss");
     expect(readdirSync(join(dataDir, keptIn!)).sort()).toEqual(["identity.json", "log"]);
-    // No revision or fencing token that was lost is ever given out again (R19).
+    // Lost revisions and fencing tokens must never be reused (rule: restore-as-new-cluster).
     expect(await held()).toEqual({ keys: left, revision: left + restoredAbove });
     expect(await repair("--apply")).toMatchObject({
       code: 0,
@@ -106,10 +107,10 @@ describe("d-engine repair", () => {
     });
   });
 
-  it("scenario 54: loses nothing where a snapshot or other entries vouch for it", async () => {
+  it("loses nothing if a snapshot or other entries cover the damage", async () => {
     await fill(40, 30);
     const identity = readFileSync(join(dataDir, "identity.json"));
-    flip(segment(), 20); // the header of the segment, with term and vote
+    flip(segment(), 20); // the segment header, which holds the term and vote
     flip(segment(), batchWith("v7") + 100);
     expect(await refusal()).toContain(`${segment()} is damaged at byte 0:`);
     const examined = await repair();
@@ -124,7 +125,7 @@ describe("d-engine repair", () => {
     expect(readFileSync(join(dataDir, "identity.json"))).toEqual(identity);
   });
 
-  it("scenario 54: goes on without a damaged snapshot that the log can replace", async () => {
+  it("discards a damaged snapshot that the log can replace", async () => {
     await fill(40, 30);
     const snapshots = join(dataDir, "snapshots");
     const file = readdirSync(snapshots).find((name) => name.endsWith(".pb"))!;
@@ -139,7 +140,7 @@ describe("d-engine repair", () => {
     expect(await held()).toEqual({ keys: 40, revision: 40 });
   });
 
-  it("salvages a backup where nobody knows whose data it was", async () => {
+  it("salvages a backup when the node's identity is lost", async () => {
     await fill(40, 30);
     flip(join(dataDir, "identity.json"), 60);
     expect(await refusal()).toContain("identity.json is damaged at byte 0:");
@@ -152,7 +153,7 @@ describe("d-engine repair", () => {
     expect(await held()).toEqual({ keys: 40, revision: 40 + restoredAbove });
   });
 
-  it("takes no node for alone that had others behind the damage", async () => {
+  it("does not assume a single-node cluster if members were added after the damage", async () => {
     await fill(20);
     {
       await using engine = await EmbeddedEngine.start({ ...tuning, dataDir });
@@ -160,35 +161,38 @@ describe("d-engine repair", () => {
       await engine.admin.addMember({ id: 2, address: "127.0.0.1:1", status: "readOnly" });
     }
     flip(segment(), batchWith("v9") + 100);
-    // Nor what it had committed alone: the eighth was not known to be when the damage begins.
+    // Only seven keys count: the eighth was not yet known to be committed at the damaged entry.
     expect(await report()).toMatchObject({ remedy: "salvage", state: { keys: 7 } });
     const { code, err } = await repair("--apply", "--accept-data-loss");
     expect(code).toBe(1);
-    expect(err).toMatch(/nobody knows who else was a member/);
+    expect(err).toMatch(/the cluster's membership is unknown/);
   });
 
-  it("gives up a node that is alone only when told so, and keeps what was there", async () => {
+  it("resets a single node only with --accept-data-loss, and keeps the old files", async () => {
     await fill(3);
     flip(join(dataDir, "identity.json"), 60);
-    expect((await repair("--reset")).err).toMatch(/no other member is known that has the data/);
+    expect((await repair("--reset")).err).toMatch(/no other member is known to have the data/);
     const { keptIn } = await report("--reset", "--accept-data-loss");
     expect(readdirSync(join(dataDir, keptIn!))).toContain("identity.json");
     expect(await held()).toEqual({ keys: 0, revision: 0 });
   });
 
-  it.skipIf(process.getuid?.() !== 0)("repairs as the user of the node alone", async () => {
-    await fill(3);
-    chownSync(dataDir, 12345, 12345);
-    expect(await repair("--apply")).toMatchObject({
-      code: 1,
-      err: expect.stringContaining(
-        "belongs to user 12345, not 0: repair it as the user of the node",
-      ),
-    });
-    expect(await repair()).toMatchObject({ code: 0 });
-  });
+  it.skipIf(process.getuid?.() !== 0)(
+    "refuses to repair as a user other than the directory's owner",
+    async () => {
+      await fill(3);
+      chownSync(dataDir, 12345, 12345);
+      expect(await repair("--apply")).toMatchObject({
+        code: 1,
+        err: expect.stringContaining(
+          "is owned by user 12345, not 0: run the repair as the node's user",
+        ),
+      });
+      expect(await repair()).toMatchObject({ code: 0 });
+    },
+  );
 
-  it("changes nothing of what is sound, in use, or no data", async () => {
+  it("leaves a healthy, locked or missing directory unchanged", async () => {
     await fill(3);
     expect(await repair("--reset", "--accept-data-loss")).toMatchObject({ code: 0 });
     expect(await held()).toEqual({ keys: 3, revision: 3 });
@@ -198,7 +202,7 @@ describe("d-engine repair", () => {
       err: expect.stringContaining("is open in this process"),
     });
     dataDir = join(folder, "none");
-    expect((await repair()).err).toMatch(/none holds no data of a node: name another/);
+    expect((await repair()).err).toMatch(/none holds no data from a node: check the path/);
     expect(readdirSync(folder)).toEqual(["data"]);
     expect(await repair("--apply", "--reset")).toMatchObject({ code: 2 });
   });

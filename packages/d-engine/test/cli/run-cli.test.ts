@@ -39,7 +39,7 @@ describe("put and get", () => {
     expect(await run(["get", "greeting"])).toMatchObject({ code: 0, out: "hello 世界\n", err: "" });
   });
 
-  it("take a value from standard input and from a file, byte for byte", async () => {
+  it("read a value from standard input or a file, byte for byte", async () => {
     const bytes = Buffer.of(0, 255, 10, 13);
     expect((await run(["put", "in", "-"], { stdin: bytes })).code).toBe(0);
     expect((await run(["get", "in", "--raw"])).bytes).toEqual(bytes);
@@ -49,24 +49,24 @@ describe("put and get", () => {
   });
 
   it.each([
-    { option: [], out: "\\x00\\xff\\n\\x0d\n", err: /4 bytes that are not plain text.*--raw/ },
+    { option: [], out: "\\x00\\xff\\n\\x0d\n", err: /\(4 bytes\) is not plain text.*--raw/ },
     { option: ["--hex"], out: "00ff0a0d\n", err: /^$/ },
     { option: ["--base64"], out: "AP8KDQ==\n", err: /^$/ },
     { option: ["--json"], out: '{"key":"bin","found":true,"valueBase64":"AP8KDQ=="}\n', err: /^$/ },
-  ])("print bytes that are not text safely: $option", async ({ option, out, err }) => {
+  ])("print binary values safely: $option", async ({ option, out, err }) => {
     await run(["put", "bin", "-"], { stdin: Buffer.of(0, 255, 10, 13) });
     const result = await run(["get", "bin", ...option]);
     expect(result).toMatchObject({ code: 0, out });
     expect(result.err).toMatch(err);
   });
 
-  it("keep an empty value apart from an absent key", async () => {
+  it("distinguish an empty value from a missing key", async () => {
     await run(["put", "empty", ""]);
     expect(await run(["get", "empty"])).toMatchObject({ code: 0, out: "\n" });
     expect(await run(["get", "absent"])).toMatchObject({
       code: 3,
       out: "",
-      err: 'd-engine: no key "absent"\n',
+      err: 'd-engine: key "absent" not found\n',
     });
     expect(await run(["get", "absent", "--json"])).toMatchObject({
       code: 3,
@@ -82,12 +82,12 @@ describe("put and get", () => {
 });
 
 describe("delete", () => {
-  it("says whether the key existed", async () => {
+  it("reports whether the key existed", async () => {
     await run(["put", "doomed", "x"]);
     expect(await run(["delete", "doomed"])).toMatchObject({ code: 0, out: "deleted\n" });
     expect(await run(["delete", "doomed"])).toMatchObject({
       code: 3,
-      err: 'd-engine: no key "doomed"\n',
+      err: 'd-engine: key "doomed" not found\n',
     });
     expect((await run(["delete", "doomed", "--json"])).out).toBe(
       '{"key":"doomed","deleted":false}\n',
@@ -95,23 +95,25 @@ describe("delete", () => {
   });
 });
 
-it("a value that begins with a dash stands behind --, which the refusal of an option says", async () => {
+it("suggests -- when a value with a leading dash is mistaken for an option", async () => {
   const refused = await run(["put", "java", "-Xmx2g"]);
   expect([refused.code, refused.err]).toEqual([2, expect.stringContaining("put -- KEY -Xmx2g")]);
   expect((await run(["start", "--bogus"])).err).not.toContain(" -- ");
 });
 
-it("a pattern that the shell has taken apart is told from other arguments too many", async () => {
+it("suggests quoting a shell-expanded pattern, but only for start", async () => {
   const { io, result } = capture("", {});
   await runCli(["start", "--initial-cluster", "node-1:9081", "node-2:9081"], io);
-  expect(result().err).toContain('in quotes, as in --initial-cluster "node-');
-  expect((await run(["get", "a", "b"])).err).not.toContain("quotes");
+  expect(result().err).toContain('Quote the pattern, as in --initial-cluster "node-');
+  expect((await run(["get", "a", "b"])).err).not.toContain("Quote the pattern");
 });
 
 describe("cas", () => {
-  it("swaps what matches and nothing else", async () => {
+  it("swaps only if the current value matches", async () => {
     expect((await run(["cas", "c", "--absent", "1"])).code).toBe(0);
-    expect((await run(["cas", "c", "--absent", "2"])).err).toMatch(/not changed: "c" exists/);
+    expect((await run(["cas", "c", "--absent", "2"])).err).toMatch(
+      /not changed: "c" already exists/,
+    );
     expect((await run(["cas", "c", "7", "2"])).code).toBe(3);
     expect((await run(["cas", "c", "1", "2", "--json"])).out).toBe('{"key":"c","swapped":true}\n');
     expect((await run(["cas", "c", "2", ""])).code).toBe(0);
@@ -122,14 +124,14 @@ describe("cas", () => {
     ["c", "1"],
     ["c", "--absent", "1", "2"],
     ["c", "1", "2", "3"],
-  ])("refuses a wrong number of arguments: %s %s %s", async (...args) => {
+  ])("rejects a wrong number of arguments: %s %s %s", async (...args) => {
     const given = args.filter((arg) => arg !== undefined);
     expect(await run(["cas", ...given])).toMatchObject({ code: 2, out: "" });
   });
 });
 
 describe("scan", () => {
-  it("prints one line a pair, in key order, whatever the bytes", async () => {
+  it("prints one escaped line per key, in key order", async () => {
     await run(["put", "scan/b", "two\nlines"]);
     await run(["put", "scan/a", "back\\slash"]);
     expect((await run(["scan", "scan/"])).out).toBe("scan/a\tback\\\\slash\nscan/b\ttwo\\nlines\n");
@@ -143,7 +145,7 @@ describe("scan", () => {
     });
   });
 
-  it("finds nothing without failing", async () => {
+  it("succeeds when no keys match", async () => {
     expect(await run(["scan", "nobody/"])).toMatchObject({ code: 0, out: "" });
   });
 });
@@ -160,25 +162,25 @@ describe("status", () => {
     });
   });
 
-  it("says what is wrong with an endpoint, and that nobody leads, with code 1", async () => {
+  it("exits with 1 and reports an unreachable endpoint and the missing leader", async () => {
     const dead = `127.0.0.1:${await freePort()}`;
     const { code, out } = await run(["status", "-e", dead]);
     expect(code).toBe(1);
     expect(out).toBe(
-      `leader     none that can serve\nendpoint   ${dead}: no connection: the connection was refused, so nothing listens there\n`,
+      `leader     none that can serve\nendpoint   ${dead}: no connection: connection refused; nothing is listening there\n`,
     );
   });
 });
 
 describe("errors", () => {
-  it("are one line on stderr, code 1", async () => {
+  it("are printed as one line on stderr, with exit code 1", async () => {
     const dead = `127.0.0.1:${await freePort()}`;
     const result = await run(["get", "k", "-e", dead, "-t", "200"]);
     expect(result).toMatchObject({ code: 1, out: "" });
-    expect(result.err).toMatch(/^d-engine: found no leader.*no connection[^\n]*\n$/);
+    expect(result.err).toMatch(/^d-engine: found no ready leader.*no connection[^\n]*\n$/);
   });
 
-  it("are one JSON object on stderr with --json", async () => {
+  it("are printed as a JSON object on stderr with --json", async () => {
     const { code, err } = await run(["put", "", "x", "--json"]);
     expect(code).toBe(1);
     expect(JSON.parse(err)).toMatchObject({
@@ -199,13 +201,13 @@ describe("errors", () => {
     [["put", "k", "v", "--file", "f"]],
     [["start", "--listen", "nonsense"]],
     [["start", "--log-level", "loud"]],
-  ])("of usage end with code 2 and touch nothing: %j", async (args) => {
+  ])("exit with 2 if the arguments are invalid: %j", async (args) => {
     expect(await runCli(args, capture().io)).toBe(2);
   });
 });
 
-describe("the surroundings", () => {
-  it("take endpoints from D_ENGINE_ENDPOINTS; the option wins", async () => {
+describe("the CLI", () => {
+  it("reads endpoints from D_ENGINE_ENDPOINTS unless the flag is set", async () => {
     process.env.D_ENGINE_ENDPOINTS = server.address;
     try {
       const one = capture();
@@ -217,7 +219,7 @@ describe("the surroundings", () => {
   });
 
   it.each([[["--help"]], [["put", "--help"]], [["help", "cas"]]])(
-    "get help with examples on stdout, code 0: %j",
+    "prints help with examples on stdout and exits with 0: %j",
     async (args) => {
       const { io, result } = capture();
       expect(await runCli(args, io)).toBe(0);
@@ -226,7 +228,7 @@ describe("the surroundings", () => {
     },
   );
 
-  it("get the defaults of the engine, setting by setting", async () => {
+  it("shows the engine's actual defaults in the help for start", async () => {
     const { io, result } = capture();
     await runCli(["start", "--help"], io);
     const help = result().out.replaceAll(/\s+/g, " ");
@@ -238,14 +240,14 @@ describe("the surroundings", () => {
     }
   });
 
-  it("get the version", async () => {
+  it("prints the version", async () => {
     const { io, result } = capture();
     expect(await runCli(["--version"], io)).toBe(0);
     expect(result().out).toMatch(/^\d+\.\d+\.\d+\n$/);
   });
 });
 
-/** Runs one command against the server of this file, unless it names another. */
+/** Runs a command against this file's server, unless `args` has `-e`. */
 async function run(
   args: readonly string[],
   { stdin }: { readonly stdin?: Buffer } = {},

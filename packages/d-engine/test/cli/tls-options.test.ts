@@ -6,8 +6,8 @@ import { runCli } from "../../src/cli/run-cli.js";
 import { capture } from "../captured-io.js";
 import { engineIn, temporaryDirectory } from "../engine-in.js";
 
-describe.skipIf(!hasOpenssl)("the commands, over TLS", () => {
-  it("show a certificate, believe an authority, and name a file that is missing", async () => {
+describe.skipIf(!hasOpenssl)("commands over TLS", () => {
+  it("present a client certificate, trust the given CA, and report a missing file", async () => {
     const base = temporaryDirectory();
     const authority = new Authority(base);
     const { certFile, keyFile } = authority.issue("node-1", "DNS:node-1");
@@ -57,8 +57,10 @@ describe.skipIf(!hasOpenssl)("the commands, over TLS", () => {
     const missing = await run(["get", "a"], ["--ca", join(base, "nowhere.pem")]);
     expect(missing.err).toMatch(/^d-engine: cannot read --ca \S+nowhere\.pem: ENOENT\n$/);
     const half = await run(["get", "a"], ["--cert", own.certFile]);
-    expect(half.err).toMatch(/^d-engine: [^\n]*tls\.cert and tls\.key belong together[^\n]*\n$/);
-    // By address, without a name: Node.js has nothing to say about that either.
+    expect(half.err).toMatch(
+      /^d-engine: [^\n]*tls\.cert and tls\.key must be set together[^\n]*\n$/,
+    );
+    // Connecting by IP address without a server name must not trigger a Node.js warning.
     const byAddress = await run(["get", "a"], files);
     expect(byAddress.code).not.toBe(0);
     process.off("warning", onWarning);

@@ -14,8 +14,8 @@ Examples:
   d-engine auth enable
   d-engine auth status --user root
 
-After "enable", every request needs a user, also on connections that are already open.
-A cluster with several members also needs the same cluster_secret on all of them.`;
+After "enable", every request must be authenticated, even on connections that are already open.
+A multi-node cluster also needs the same cluster_secret on every member.`;
 
 export function addAuthCommand(program: Command, io: CliIo, finish: Finish): void {
   const auth = program.command("auth").description("turn authentication on or off");
@@ -30,13 +30,13 @@ export function addAuthCommand(program: Command, io: CliIo, finish: Finish): voi
       finish(effect, options, () => run(options)),
     );
   };
-  add("enable", "require a user for every request", "writes", async (options) => {
+  add("enable", "require authentication for every request", "writes", async (options) => {
     await withAuth(options, (admin) => admin.enable());
-    // The node that answers may not have applied the change yet, so its `authEnabled` does not count.
+    // The responding node may not have applied the change yet, so ignore its `authEnabled`.
     const node = await reportIfAvailable(() => withAdmin(options, (admin) => admin.status()));
     return report(options, io, true, node?.lacksClusterSecret ? [NO_CLUSTER_SECRET_WARNING] : []);
   });
-  add("disable", "let everybody do everything without a user", "writes", async (options) => {
+  add("disable", "allow all requests without authentication", "writes", async (options) => {
     await withAuth(options, (admin) => admin.disable());
     return report(options, io, false);
   });

@@ -13,7 +13,7 @@ Examples:
   d-engine cas counter 41 42
   d-engine cas lock --absent me
 
-The exit code is 3 if the key has another value. An empty EXPECTED stands for an empty value; use
+The exit code is 3 if the key has a different value. An empty EXPECTED matches an empty value; use
 --absent if the key must not exist.`;
 
 export function addCasCommand(program: Command, io: CliIo, finish: Finish): void {
@@ -23,7 +23,7 @@ export function addCasCommand(program: Command, io: CliIo, finish: Finish): void
     .usage("[options] KEY EXPECTED NEW\n       d-engine cas [options] KEY --absent NEW")
     .argument("<key>")
     .argument("<values...>", "EXPECTED and NEW, or only NEW with --absent")
-    .option("--absent", "only set the key if it does not exist", false);
+    .option("--absent", "set the key only if it does not exist", false);
   addRemoteOptions(command)
     .addHelpText("after", EXAMPLES)
     .action((key: string, values: readonly string[], options: CasCommandOptions) =>
@@ -51,7 +51,7 @@ async function compareAndSwap(
   else if (swapped) io.out("swapped\n");
   else
     io.err(
-      `d-engine: not changed: ${JSON.stringify(key)} ${options.absent ? "exists" : "has another value"}`,
+      `d-engine: not changed: ${JSON.stringify(key)} ${options.absent ? "already exists" : "has a different value"}`,
     );
   return swapped ? EXIT.ok : EXIT.negative;
 }

@@ -9,8 +9,8 @@ const EXAMPLES = `
 Examples:
   d-engine compact 1200
 
-You can then no longer read or watch values that were overwritten or deleted before this revision.
-Current values stay. The leader also compacts by itself when the history is large or old.`;
+Values that were overwritten or deleted before this revision can no longer be read or watched.
+Current values are kept. The leader also compacts automatically when the history is large or old.`;
 
 export function addCompactCommand(program: Command, io: CliIo, finish: Finish): void {
   const command = program

@@ -13,10 +13,10 @@ Examples:
 export function addConfigCommand(program: Command, io: CliIo, finish: Finish): void {
   const config = program
     .command("config")
-    .description("check, show and list settings")
+    .description("check, print and list settings")
     .addHelpText("after", EXAMPLES);
   addSettingFlags(config.command("check"))
-    .description("list everything that is wrong with the settings")
+    .description("validate the settings and list all errors")
     .option("--json", "print JSON", false)
     .action((options: ConfigOptions) =>
       finish("reads", options, async () => (await load()).checkConfig(options, io)),
@@ -37,7 +37,7 @@ export function addConfigCommand(program: Command, io: CliIo, finish: Finish): v
     );
 }
 
-/** Only here: the rules of the settings come with a whole node. */
+/** Loaded lazily because validating settings pulls in the whole node. */
 function load(): Promise<typeof import("../run-config.js")> {
   return import("../run-config.js");
 }

@@ -12,7 +12,7 @@ Examples:
   d-engine delete greeting
   d-engine del config/ --prefix
 
-Several keys are deleted together, at one revision. The exit code is 3 if there were none.`;
+Multiple keys are deleted atomically, at one revision. The exit code is 3 if no key matched.`;
 
 export function addDeleteCommand(program: Command, io: CliIo, finish: Finish): void {
   const command = program
@@ -34,7 +34,7 @@ async function deleteKey(key: string, options: RemoteOptions, io: CliIo): Promis
   if (options.json) io.out(`${JSON.stringify({ key, deleted })}\n`);
   else if (deleted) io.out("deleted\n");
   else if (deleted === undefined) io.out("ok; the server does not tell whether the key existed\n");
-  else io.err(`d-engine: no key ${JSON.stringify(key)}`);
+  else io.err(`d-engine: key ${JSON.stringify(key)} not found`);
   return deleted === false ? EXIT.negative : EXIT.ok;
 }
 
@@ -47,6 +47,6 @@ async function deleteRange(
   const deleted = await withClient(options, (client) => client.deleteRange(selection));
   if (options.json) io.out(`${JSON.stringify({ deleted })}\n`);
   else if (deleted > 0) io.out(`deleted ${deleted} ${deleted === 1 ? "key" : "keys"}\n`);
-  else io.err("d-engine: no such key");
+  else io.err("d-engine: no matching keys");
   return deleted > 0 ? EXIT.ok : EXIT.negative;
 }

@@ -10,25 +10,25 @@ Examples:
   d-engine etcd import --from http://10.0.0.9:2379 --data-dir ./data
   d-engine etcd import --from etcd.db --data-dir ./data
 
-This copies etcd into a new directory, and tells how to start a node with it. Then it has that node follow
-etcd, with the same revisions and leases, until you press Ctrl-C. Nobody else may write to the node before.
-If it was stopped, run the same command again: it goes on where it was.`;
+Copies etcd's data into a new directory and prints the command that starts a node on it. Then it mirrors
+etcd's changes to that node, with the same revisions and leases, until you press Ctrl-C. Nothing else may
+write to the node until then. If the import is interrupted, run the same command again to resume.`;
 
 const EXPORT_HELP = `
 Example:
   d-engine etcd export etcd.db
   etcdctl snapshot restore etcd.db --data-dir default.etcd
 
-The file has all keys with their revisions and versions, the leases, and the users without their passwords.
-The history is not in it. The cluster need not serve clients of etcd.`;
+The file contains all keys with their revisions and versions, the leases, and the users without their
+passwords. It does not contain the history. The cluster does not need to have the etcd API enabled.`;
 
 export function addEtcdCommand(program: Command, io: CliIo, finish: Finish): void {
-  const etcd = program.command("etcd").description("move data from etcd, and back");
+  const etcd = program.command("etcd").description("migrate data from or to etcd");
   addImport(etcd, io, finish);
   const command = etcd
     .command("export")
-    .description("save everything in a file that etcd can be started from")
-    .argument("<file>", "new file, a snapshot of etcd")
+    .description("export the store as a snapshot that etcd can restore")
+    .argument("<file>", "snapshot file to create")
     .addHelpText("after", EXPORT_HELP);
   addRemoteOptions(command).action((file: string, options: RemoteOptions) =>
     finish("reads", options, async () => {
@@ -41,23 +41,28 @@ export function addEtcdCommand(program: Command, io: CliIo, finish: Finish): voi
 function addImport(etcd: Command, io: CliIo, finish: Finish): void {
   const command = etcd
     .command("import")
-    .description("copy etcd, and follow it until you switch over")
-    .requiredOption("--from <url,...|file>", "etcd, or a snapshot of it")
-    .option("-d, --data-dir <path>", "new directory for the copy (default: only follow)");
+    .description("copy etcd's data and mirror its changes until you switch over")
+    .requiredOption("--from <url,...|file>", "etcd endpoints or an etcd snapshot file")
+    .option(
+      "-d, --data-dir <path>",
+      "new data directory for the copy (default: only mirror changes)",
+    );
   addMemberOptions(command);
   addSourceOptions(command)
     .addOption(
       new Option(
         "--to <list>",
-        "where the node is reached (default: its address in the new cluster)",
+        "endpoints of the d-engine node (default: its address in the new cluster)",
       )
         .argParser(readEndpoints)
         .env("D_ENGINE_ENDPOINTS"),
     )
     .addOption(
-      new Option("--to-ca <file>", "CA certificate of the node (turns TLS on)").env("D_ENGINE_CA"),
+      new Option("--to-ca <file>", "CA certificate of the d-engine node (enables TLS)").env(
+        "D_ENGINE_CA",
+      ),
     )
-    .option("--once", "only copy, or catch up, and then end", false)
+    .option("--once", "copy or catch up once, then exit", false)
     .option("--without-passwords", "import users without their passwords", false)
     .option("--json", "print JSON", false)
     .addHelpText("after", IMPORT_HELP)
@@ -69,16 +74,14 @@ function addImport(etcd: Command, io: CliIo, finish: Finish): void {
     );
 }
 
-/** As etcdctl has them, with its variables. */
+/** Adds the connection flags and environment variables that etcdctl uses. */
 function addSourceOptions(command: Command): Command {
   const option = (flags: string, description: string, variable: string): Option =>
     new Option(flags, description).env(variable);
   return command
     .addOption(option("--cacert <file>", "CA certificate of etcd", "ETCDCTL_CACERT"))
     .addOption(option("--cert <file>", "client certificate for etcd", "ETCDCTL_CERT"))
-    .addOption(option("--key <file>", "key of that certificate", "ETCDCTL_KEY"))
-    .addOption(
-      option("--user <name[:password]>", "user with the role root in etcd", "ETCDCTL_USER"),
-    )
-    .addOption(option("--password <text>", "password of that user", "ETCDCTL_PASSWORD"));
+    .addOption(option("--key <file>", "private key for the client certificate", "ETCDCTL_KEY"))
+    .addOption(option("--user <name[:password]>", "etcd user with the root role", "ETCDCTL_USER"))
+    .addOption(option("--password <text>", "password of the etcd user", "ETCDCTL_PASSWORD"));
 }

@@ -36,10 +36,10 @@ Examples:
   d-engine get config/ --prefix --limit 10 --order descending --json
   d-engine get "" --prefix --count-only
 
-With several keys, prints one line per key in the format of scan. --json also shows revisions and
+For a prefix or range, prints one line per key, as scan does. --json also shows revisions and
 leases. The exit code is 3 if a single key does not exist.`;
 
-/** Asks for more than one value, which the forms of one cannot show. */
+/** Options that return a list of keys and so conflict with the single-value output formats. */
 const shapes = ["prefix", "rangeEnd", "limit", "order", "keysOnly", "countOnly"] as const;
 
 export function addGetCommand(program: Command, io: CliIo, finish: Finish): void {
@@ -94,7 +94,7 @@ async function getOne(
     const { rev } = options;
     const when = rev === undefined ? "" : ` at revision ${rev}`;
     if (options.json) io.out(`${JSON.stringify({ key, found: false })}\n`);
-    else io.err(`d-engine: no key ${JSON.stringify(key)}${when}`);
+    else io.err(`d-engine: key ${JSON.stringify(key)} not found${when}`);
     return EXIT.negative;
   }
   print(key, value, options, io);
@@ -131,6 +131,6 @@ function printForPeople(value: Uint8Array, io: CliIo): void {
   io.out(`${text ?? escaped(value)}\n`);
   if (text !== undefined) return;
   io.err(
-    `d-engine: ${value.length} bytes that are not plain text, shown escaped; see --raw, --hex`,
+    `d-engine: the value (${value.length} bytes) is not plain text and is shown escaped; see --raw and --hex`,
   );
 }

@@ -11,11 +11,11 @@ Examples:
   d-engine leader transfer 2 --endpoints 10.0.0.1:9081`;
 
 export function addLeaderCommand(program: Command, io: CliIo, finish: Finish): void {
-  const leader = program.command("leader").description("choose the leader");
+  const leader = program.command("leader").description("manage cluster leadership");
   leader.addHelpText("after", EXAMPLES);
   const transfer = leader
     .command("transfer")
-    .description("make another voter the leader; writes wait for a moment")
+    .description("transfer leadership to another voter; writes pause briefly")
     .argument("<id>", "id of the new leader", readId);
   addRemoteOptions(transfer).action((id: number, options: RemoteOptions) =>
     finish("writes", options, () => run(id, options, io)),

@@ -22,7 +22,7 @@ Examples:
   d-engine lease time-to-live 42 --keys
   d-engine lease revoke 42
 
-When a lease is revoked or has not been renewed in time, its keys are deleted. The exit code is 3 if
+When a lease is revoked or expires, its keys are deleted. The exit code is 3 if
 the lease does not exist.`;
 
 export function addLeaseCommand(program: Command, io: CliIo, finish: Finish): void {
@@ -34,8 +34,8 @@ export function addLeaseCommand(program: Command, io: CliIo, finish: Finish): vo
   addRemoteOptions(
     lease
       .command("revoke")
-      .description("end a lease now and delete its keys")
-      .argument("<id>", "the id of the lease", readLeaseId),
+      .description("revoke a lease and delete its keys")
+      .argument("<id>", "lease id", readLeaseId),
   ).action((id: number, options: RemoteOptions) =>
     finish("writes", options, () => revokeLease(id, options, io)),
   );
@@ -48,7 +48,7 @@ function addGrant(lease: Command, io: CliIo, finish: Finish): void {
   const grant = lease
     .command("grant")
     .description("grant a lease, which expires unless it is renewed")
-    .argument("<time>", "how long it lasts without a renewal, such as 30s", readDurationMs)
+    .argument("<time>", "time to live, such as 30s", readDurationMs)
     .addOption(
       new Option("--id <id>", "id of the new lease (default: chosen by the cluster)").argParser(
         readLeaseId,
@@ -63,8 +63,8 @@ function addKeepAlive(lease: Command, io: CliIo, finish: Finish): void {
   const keepAlive = lease
     .command("keep-alive")
     .description("renew a lease until you stop this command")
-    .argument("<id>", "the id of the lease", readLeaseId)
-    .option("--once", "renew it only once", false);
+    .argument("<id>", "lease id", readLeaseId)
+    .option("--once", "renew the lease once and exit", false);
   addRemoteOptions(keepAlive).action(
     (id: number, options: RemoteOptions & { readonly once: boolean }) =>
       finish("writes", options, () => keepLeaseAlive(id, options, io)),
@@ -75,8 +75,8 @@ function addTimeToLive(lease: Command, io: CliIo, finish: Finish): void {
   const timeToLive = lease
     .command("time-to-live")
     .description("print how much time a lease has left")
-    .argument("<id>", "the id of the lease", readLeaseId)
-    .option("--keys", "also print its keys", false);
+    .argument("<id>", "lease id", readLeaseId)
+    .option("--keys", "also print the keys attached to the lease", false);
   addRemoteOptions(timeToLive).action((id: number, options: TimeToLiveCommandOptions) =>
     finish("reads", options, () => showLease(id, options, io)),
   );

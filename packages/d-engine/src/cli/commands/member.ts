@@ -27,50 +27,48 @@ Examples:
   d-engine member replace 3
   d-engine member remove 3 --if-version 17
 
-A change is refused while another one is not finished, or if no majority would answer afterwards.
-Several nodes change together: all of them or none.`;
+A change is rejected while another one is in progress, or if it would leave no reachable majority.
+A change to several nodes is atomic.`;
 
 export function addMemberCommand(program: Command, io: CliIo, finish: Finish): void {
-  const member = program
-    .command("member")
-    .description("show and change the members of the cluster");
+  const member = program.command("member").description("list and change cluster members");
   member.addHelpText("after", EXAMPLES);
   addRemoteOptions(
-    member.command("list").description("show the members, and which of them vote and lead"),
+    member.command("list").description("list the members, their voting status and the leader"),
   ).action((options: RemoteOptions) => finish("reads", options, () => list(options, io)));
   addChangeOptions(
     member
       .command("add")
-      .description("add a node, which votes once it has caught up")
+      .description("add a node as a learner; it becomes a voter once it has caught up")
       .argument("<id>", "id of the new node", readId)
-      .argument("<host:port>", "address at which nodes and clients reach it")
-      .option("--read-only", "the node only serves reads and never votes", false),
+      .argument("<host:port>", "address that peers and clients use to reach the node")
+      .option("--read-only", "add a permanent learner that serves reads and never votes", false),
   ).action((id: number, address: string, options: AddCommandOptions) =>
     finish("writes", options, () => add(id, address, options, io)),
   );
   addChangeOptions(
     member
       .command("remove")
-      .description("remove members, whose nodes then stop")
-      .argument("<id...>", "ids of members", readIds),
+      .description("remove members; their nodes shut down")
+      .argument("<id...>", "member ids", readIds),
   ).action((ids: readonly number[], options: ChangeCommandOptions) =>
     finish("writes", options, () => remove(ids, options, io)),
   );
   addRemoteOptions(
     member
       .command("replace")
-      .description("let an empty machine take the place of a member that has lost its data")
-      .argument("<id>", "id of the member", readId)
-      .argument("[host:port]", "its address, if it is not a member any more")
-      .option("--force", "replace it even if it is running", false),
+      .description("let an empty node replace a member that has lost its data")
+      .argument("<id>", "member id", readId)
+      .argument("[host:port]", "the member's address, if it has already been removed")
+      .option("--force", "replace the member even if it is running", false),
   ).action((id: number, address: string | undefined, options: ReplaceCommandOptions) =>
     finish("writes", options, () => replace(id, address, options, io)),
   );
   addChangeOptions(
     member
       .command("promote")
-      .description("make learners voters now")
-      .argument("<id...>", "ids of learners", readIds),
+      .description("promote learners to voters immediately")
+      .argument("<id...>", "learner ids", readIds),
   ).action((ids: readonly number[], options: ChangeCommandOptions) =>
     finish("writes", options, () => promote(ids, options, io)),
   );
@@ -143,14 +141,14 @@ function addChangeOptions(command: Command): Command {
   return addRemoteOptions(command).addOption(
     new Option(
       "--if-version <n>",
-      "refuse the change if the members have another version (see member list)",
+      "apply the change only if the membership has this version (see member list)",
     ).argParser(readVersion),
   );
 }
 
 function readVersion(text: string): number {
   if (/^\d{1,15}$/.test(text)) return Number(text);
-  throw new InvalidArgumentError("It must be a version as member list shows it.");
+  throw new InvalidArgumentError("It must be a version number from member list.");
 }
 
 function versionOption({ ifVersion }: ChangeCommandOptions): { readonly version?: number } {

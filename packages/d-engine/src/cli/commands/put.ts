@@ -20,7 +20,7 @@ Examples:
   d-engine put session/7 bob --keep-lease
   date | d-engine put last-run -
 
-Without --ttl, --lease or --keep-lease, the key stays until you delete it, even if it had a lease before.`;
+Without --ttl, --lease or --keep-lease, the key never expires, even if it had a lease before.`;
 
 export function addPutCommand(program: Command, io: CliIo, finish: Finish): void {
   const command = program
@@ -44,7 +44,7 @@ async function put(
   command: Command,
 ): Promise<ExitCode> {
   if ((value === undefined) === (options.file === undefined)) {
-    command.error("error: give either a value or --file");
+    command.error("error: specify either a value or --file");
   }
   const bytes = await readValue(value, options.file, io);
   const { revision } = await withClient(options, (client) =>

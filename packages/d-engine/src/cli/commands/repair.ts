@@ -6,7 +6,7 @@ import type { RepairCommandOptions } from "../run-repair.js";
 const EXAMPLES = `
 Without --apply or --reset, this only reads the data. It lists what is damaged and what a repair would
 lose, and prints the commands to run next. The exit code is 3 if there is damage, or if something
-else in the directory would stop a start.
+else in the directory would prevent the node from starting.
 
 Examples:
   d-engine repair --data-dir ./data
@@ -18,17 +18,17 @@ Repairs delete nothing: they move files to damaged-TIME in the data directory.`;
 export function addRepairCommand(program: Command, io: CliIo, finish: Finish): void {
   program
     .command("repair")
-    .description("check and repair the data of a node that does not start")
+    .description("check and repair the data of a node that fails to start")
     .addHelpText("after", EXAMPLES)
-    .requiredOption("-d, --data-dir <path>", "data directory of a node that is not running")
+    .requiredOption("-d, --data-dir <path>", "data directory of a stopped node")
     .addOption(new Option("--apply", "repair the directory").default(false).conflicts("reset"))
     .addOption(
-      new Option("--reset", "move all data away, so that the node can rejoin its cluster").default(
+      new Option("--reset", "move all data aside so that the node can rejoin its cluster").default(
         false,
       ),
     )
-    .option("--accept-data-loss", "repair even if acknowledged writes are lost", false)
-    .option("--salvage <file>", "first save everything readable as a backup")
+    .option("--accept-data-loss", "repair even if acknowledged writes would be lost", false)
+    .option("--salvage <file>", "first save all readable data as a backup")
     .option("--json", "print JSON", false)
     .action((options: RepairCommandOptions) =>
       finish("reads", options, async () => {

@@ -29,7 +29,7 @@ export function addRoleCommand(program: Command, io: CliIo, finish: Finish): voi
   command("add", "add a role without permissions").action((name: string, options: RemoteOptions) =>
     change(options, `role ${name} added`, (auth) => auth.addRole(name)),
   );
-  command("delete", "delete a role and take it from its users").action(
+  command("delete", "delete a role and revoke it from all users").action(
     (name: string, options: RemoteOptions) =>
       change(options, `role ${name} deleted`, (auth) => auth.deleteRole(name)),
   );
@@ -45,7 +45,7 @@ export function addRoleCommand(program: Command, io: CliIo, finish: Finish): voi
   addKeyOptions(
     command(
       "revoke-permission",
-      "remove a permission; give the same keys as when you granted it",
+      "revoke a permission; specify the same keys as in the grant",
     ).argument("<key>"),
   ).action((name: string, key: string, options: PermissionOptions) =>
     change(options, `role ${name} has lost that permission`, (auth) =>
@@ -73,7 +73,10 @@ async function get(name: string, options: RemoteOptions, io: CliIo): Promise<Exi
   const { roles } = await withAuth(options, (auth) => auth.describe());
   const role = roles.find((one) => one.name === name);
   if (role === undefined) {
-    throw new EngineError("INVALID_REQUEST", `there is no role ${JSON.stringify(name)} to be seen`);
+    throw new EngineError(
+      "INVALID_REQUEST",
+      `role ${JSON.stringify(name)} does not exist or is not visible to you`,
+    );
   }
   if (options.json) io.out(`${JSON.stringify(jsonOf(role))}\n`);
   else for (const permission of role.permissions) io.out(`${lineOf(permission)}\n`);

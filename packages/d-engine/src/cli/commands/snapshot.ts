@@ -17,7 +17,7 @@ A restore creates a new cluster. Restore the same file for each of its members, 
 --initial-cluster and --cluster-token, and then start the nodes.`;
 
 export function addSnapshotCommand(program: Command, io: CliIo, finish: Finish): void {
-  const snapshot = program.command("snapshot").description("back up a cluster, and restore it");
+  const snapshot = program.command("snapshot").description("back up and restore a cluster");
   snapshot.addHelpText("after", EXAMPLES);
   addSave(snapshot, io, finish);
   addRestore(snapshot, io, finish);
@@ -37,12 +37,12 @@ export function addSnapshotCommand(program: Command, io: CliIo, finish: Finish):
 function addSave(snapshot: Command, io: CliIo, finish: Finish): void {
   const save = snapshot
     .command("save")
-    .description("save everything in the running cluster to a file")
-    .argument("<file>", "new file for the backup")
+    .description("save a backup of the running cluster to a file")
+    .argument("<file>", "backup file to create")
     .addOption(
       new Option(
         "-c, --consistency <level>",
-        "eventual: take what the node has, which works without a leader",
+        "eventual saves the node's local state and works without a leader",
       )
         .choices(["linearizable", "eventual"])
         .default("linearizable"),

@@ -17,13 +17,13 @@ Examples:
 
 These are the most common settings. Every other setting has a flag, too: see "d-engine config defaults".
 
-Ctrl-C or SIGTERM stops the node cleanly; a second one ends the process at once.`;
+Ctrl-C or SIGTERM stops the node cleanly; a second signal exits immediately.`;
 
-/** A shell makes several arguments of a pattern, and the command takes none. */
+/** The shell expands an unquoted pattern into extra arguments, which `start` rejects. */
 function withQuotesHint(message: string): string {
   return message.replace(
     /too many arguments .*/,
-    '$& Put a pattern in quotes, as in --initial-cluster "node-{1..3}:9081".',
+    '$& Quote the pattern, as in --initial-cluster "node-{1..3}:9081".',
   );
 }
 
@@ -34,7 +34,7 @@ export function addStartCommand(program: Command, io: CliIo, finish: Finish): vo
     .configureOutput({ outputError: (text, write) => write(withQuotesHint(text)) })
     .action((options: RunNodeOptions) =>
       finish("serves", options, async () => {
-        // Only here: the other commands need nothing of a node and would wait for it to load.
+        // Import lazily so that other commands do not pay for loading the node.
         const { runNode } = await import("../run-node.js");
         return await runNode(options, io);
       }),

@@ -20,8 +20,7 @@ Examples:
   d-engine status --watch
   d-engine status --watch --json | jq -c '.nodes[] | {id, role, ok}'
 
-The exit code is 0 if there is a leader that can serve, and otherwise 1. This command never needs a
-user.`;
+The exit code is 0 if a leader is ready, and 1 otherwise. This command never requires credentials.`;
 
 interface StatusOptions extends WatchStatusOptions {
   readonly watch: boolean;
@@ -32,7 +31,7 @@ export function addStatusCommand(program: Command, io: CliIo, finish: Finish): v
   addRemoteOptions(command)
     .option(
       "-w, --watch",
-      "keep showing a table of all nodes until Ctrl-C: leader, lag, and who does not answer",
+      "show a live table of all nodes (leader, lag, reachability) until Ctrl-C",
       false,
     )
     .addOption(
@@ -50,7 +49,7 @@ export function addStatusCommand(program: Command, io: CliIo, finish: Finish): v
     );
 }
 
-/** Unlike other commands, `status` never opens a directory itself: it reports on the engine that runs there. */
+/** Unlike other commands, `status` never hosts a directory; it only queries the running engine. */
 async function withStatusEndpoints(
   options: StatusOptions,
   use: (options: StatusOptions) => Promise<ExitCode>,
@@ -58,7 +57,7 @@ async function withStatusEndpoints(
   if (options.dataDir === undefined) return await use(options);
   const directory = await openStoreDirectory(options.dataDir);
   try {
-    // The endpoint is printed, so prefer the path that the user knows.
+    // The endpoint appears in the output, so prefer the path that the user knows.
     const path = `${directory.lockDirectory}/${localPortName}`;
     const endpoint = fitsSocket(path) ? `unix:${path}` : directory.link.endpoint;
     return await use({ ...options, endpoints: [endpoint] });
@@ -82,7 +81,7 @@ async function status(options: RemoteOptions, io: CliIo): Promise<ExitCode> {
   return view?.leaderId === undefined ? EXIT.failed : EXIT.ok;
 }
 
-/** The newest configuration wins; among equals one that knows a leader. */
+/** Picks the view with the newest configuration, preferring one that knows a leader. */
 function bestView(probes: readonly ProbeResult[]): ClusterView | undefined {
   const views = probes.flatMap((probe) => (probe.kind === "answered" ? [probe.view] : []));
   const rank = (view: ClusterView): number => (view.leaderId === undefined ? 0 : 1);

@@ -17,7 +17,7 @@ Examples:
   d-engine user passwd alice --new-password-file ./secret
   d-engine user list
 
-You are asked for the new password at a terminal. Otherwise, it is read from standard input.`;
+In a terminal, you are prompted for the new password. Otherwise, it is read from standard input.`;
 
 type AddOptions = RemoteOptions & NewPasswordOptions & { readonly password: boolean };
 
@@ -28,7 +28,7 @@ export function addUserCommand(program: Command, io: CliIo, finish: Finish): voi
     addRemoteOptions(user.command(name).description(description));
   const change = authChanges(io, finish);
   addNewPasswordOption(command("add", "add a user").argument("<name>"))
-    .option("--no-password", "the user can only sign in with tokens")
+    .option("--no-password", "create a user that can authenticate only with tokens")
     .action((name: string, options: AddOptions) =>
       change(options, `user ${name} added`, async (auth) => {
         if (options.password === false) await auth.addUser(name);
@@ -46,19 +46,19 @@ export function addUserCommand(program: Command, io: CliIo, finish: Finish): voi
         auth.setPassword(name, await readNewPassword(name, options, io)),
       ),
   );
-  command("grant-role", "give a user a role; the role root may do everything")
+  command("grant-role", "grant a role to a user; the root role has all permissions")
     .argument("<user>")
     .argument("<role>")
     .action((name: string, role: string, options: RemoteOptions) =>
       change(options, `user ${name} has role ${role}`, (auth) => auth.grantRole(name, role)),
     );
-  command("revoke-role", "take a role from a user")
+  command("revoke-role", "revoke a role from a user")
     .argument("<user>")
     .argument("<role>")
     .action((name: string, role: string, options: RemoteOptions) =>
       change(options, `user ${name} has no role ${role}`, (auth) => auth.revokeRole(name, role)),
     );
-  command("create-token", "create and print a token for a program, valid until you delete it")
+  command("create-token", "create and print an access token, valid until you delete it")
     .argument("<user>")
     .argument("<token-name>")
     .action((name: string, id: string, options: RemoteOptions) =>
@@ -85,7 +85,7 @@ export function addUserCommand(program: Command, io: CliIo, finish: Finish): voi
 }
 
 function addNewPasswordOption(command: Command): Command {
-  return command.option("--new-password-file <path>", "file with the new password");
+  return command.option("--new-password-file <path>", "file containing the new password");
 }
 
 async function list(options: RemoteOptions, io: CliIo): Promise<ExitCode> {
@@ -99,7 +99,10 @@ async function get(name: string, options: RemoteOptions, io: CliIo): Promise<Exi
   const { users } = await withAuth(options, (auth) => auth.describe());
   const user = users.find((one) => one.name === name);
   if (user === undefined) {
-    throw new EngineError("INVALID_REQUEST", `there is no user ${JSON.stringify(name)} to be seen`);
+    throw new EngineError(
+      "INVALID_REQUEST",
+      `user ${JSON.stringify(name)} does not exist or is not visible to you`,
+    );
   }
   io.out(options.json ? `${JSON.stringify(user)}\n` : `${lineOf(user)}\n`);
   return EXIT.ok;

@@ -13,25 +13,27 @@ Examples:
   d-engine watch "" --prefix --rev 1200 --json
   d-engine watch lock/report --only delete --count 1
 
-Prints one line per change, with tabs between the fields: put or delete, the revision, the key, the
-value, and with --prev-kv the old value. Values look as in scan. If the node fails, the watch continues
-on another one without missing or repeating a change. The exit code is 0 when you stop it.`;
+Prints one line per change, with tab-separated fields: put or delete, the revision, the key, the value,
+and with --prev-kv the previous value. Values are escaped as in scan. If the node fails, the watch resumes
+on another node without missing or repeating a change. The exit code is 0 when you stop it.`;
 
 export function addWatchCommand(program: Command, io: CliIo, finish: Finish): void {
   const command = program
     .command("watch")
-    .description("print the changes of a key, or of all keys with a prefix or in a range")
+    .description("watch a key, or all keys with a prefix or in a range, for changes")
     .argument("<key>");
   addKeyOptions(command)
     .addOption(
       new Option("--rev <n>", "start at this revision (default: now)").argParser(readRevision),
     )
-    .option("--prev-kv", "also print the old value", false)
-    .addOption(new Option("--only <kind>", "print only these changes").choices(["put", "delete"]))
+    .option("--prev-kv", "also print the previous value", false)
+    .addOption(
+      new Option("--only <kind>", "print only changes of this kind").choices(["put", "delete"]),
+    )
     .option(
       "--progress",
-      "print the first revision, and then every second the revision up to which nothing was missed, " +
-        "while there are no changes",
+      "print the starting revision, then the revision reached so far every second while " +
+        "there are no changes",
       false,
     )
     .addOption(new Option("--count <n>", "stop after this many changes").argParser(readCount));

@@ -23,13 +23,13 @@ import {
 import type { CliIo } from "../cli-io.js";
 import { withTemporaryFile } from "../new-file.js";
 
-/** What the new directory is made for. */
+/** Options for the data directory that an import creates. */
 export interface CopyOptions {
   readonly dataDir: string;
   readonly nodeId?: number | "auto" | undefined;
   readonly initialCluster?: string;
   readonly clusterToken?: string;
-  /** Where the node will be looked for. @defaultValue the address of the new member */
+  /** Endpoints of the new node. @defaultValue the address of the new member */
   readonly to?: readonly string[];
   readonly withoutPasswords: boolean;
   readonly json: boolean;
@@ -40,9 +40,9 @@ export interface Copied {
   readonly revision: number;
 }
 
-/** Makes a data directory from a snapshot of etcd, or from the file that etcd itself uses. */
+/** Creates a data directory from an etcd snapshot or from etcd's own database file. */
 export async function copyFile(path: string, options: CopyOptions, io: CliIo): Promise<Copied> {
-  const checksum = await checkedSum(path);
+  const checksum = await verifyChecksum(path);
   const state = withFile(path, (file) => readEtcdState(file));
   if (!options.withoutPasswords) refuseUsers(state);
   const { identity, dataDir } = await importDirectory({
@@ -56,11 +56,11 @@ export async function copyFile(path: string, options: CopyOptions, io: CliIo): P
   const { revision, records, leases } = state;
   const counts = { revision, keys: records.size, leases: leases.length };
   if (options.json) io.out(`${JSON.stringify({ dataDir, nodeId, clusterId, ...counts })}\n`);
-  else io.out(`${toldOf(options, state, identity).join("\n")}\n`);
+  else io.out(`${summaryLines(options, state, identity).join("\n")}\n`);
   return { clusterId, revision };
 }
 
-/** The same from a running etcd, of which everything that follows is kept, too. */
+/** Creates a data directory from a running etcd and buffers the revisions after the snapshot. */
 export async function copyRunning(
   etcd: EtcdClient,
   options: CopyOptions,
@@ -69,7 +69,7 @@ export async function copyRunning(
 ): Promise<Copy> {
   refuseSeveral(options.initialCluster);
   const before = await etcd.revision();
-  // Begun first: etcd may compact while it is copied.
+  // Start the feed first, because etcd may compact during the copy.
   const feed = new RevisionFeed(etcd, systemClock, before + 1);
   try {
     const copied = await withTemporaryFile(
@@ -78,33 +78,34 @@ export async function copyRunning(
       (path) => copyFile(path, options, io),
     );
     if (copied.revision >= before) return { ...copied, feed };
-    const message = `the member of etcd that was copied is at revision ${copied.revision}, behind ${before}`;
-    throw new EngineError("CLUSTER_UNAVAILABLE", `${message}: copy another member`);
+    const message = `the copied etcd member is at revision ${copied.revision}, behind revision ${before}`;
+    throw new EngineError("CLUSTER_UNAVAILABLE", `${message}: copy from another member`);
   } catch (error) {
     feed.close();
     throw error;
   }
 }
 
-/** Each member would get a copy of another moment. */
+/** Rejects a live import for several members, as each would copy a different revision. */
 function refuseSeveral(initialCluster: string | undefined): void {
   if (initialCluster === undefined) return;
   if (Object.keys(parseInitialCluster(initialCluster)).length === 1) return;
   throw new EngineError(
     "INVALID_REQUEST",
-    "several members have to begin with the same copy: save one with etcdctl snapshot save, and import that " +
-      "file for each; or import for one member, and let the others join it",
+    "all members must start from the same copy: run etcdctl snapshot save and import that " +
+      "file on each member, or import on one member and let the others join it",
   );
 }
 
 const digestBytes = 32;
 
 /**
- * The checksum of a file's data. A snapshot has it at its end, and is compared; what etcd itself uses has none.
+ * Computes the file's checksum and verifies it against the trailer of a snapshot. etcd's own
+ * database file has no trailer.
  *
- * @throws EngineError `DATA_CORRUPTION`, `INVALID_REQUEST` for a file that cannot be read
+ * @throws EngineError `DATA_CORRUPTION` on a mismatch, `INVALID_REQUEST` if the file is unreadable
  */
-async function checkedSum(path: string): Promise<string> {
+async function verifyChecksum(path: string): Promise<string> {
   const { size, end } = withFile(path, ({ size, read }) => ({
     size,
     end: size % 512 === digestBytes ? read(size - digestBytes, digestBytes) : undefined,
@@ -117,7 +118,7 @@ async function checkedSum(path: string): Promise<string> {
   if (end === undefined || found.equals(end)) return found.toString("hex");
   throw new EngineError(
     "DATA_CORRUPTION",
-    `${path} does not have the checksum at its end: it was changed or cut short; save another snapshot`,
+    `checksum mismatch in ${path}: the file was modified or truncated; save a new snapshot`,
   );
 }
 
@@ -140,17 +141,18 @@ function withFile<Result>(path: string, use: (file: FileBytes) => Result): Resul
   }
 }
 
-/** Somebody has to know that the copy is open to everybody at first. */
+/** Makes the operator acknowledge that the imported store starts without authentication. */
 function refuseUsers({ auth: { users } }: EtcdState): void {
   if (users.size === 0) return;
   throw new EngineError(
     "INVALID_REQUEST",
-    `the passwords of etcd's ${users.size} users cannot be imported; with --without-passwords the users have ` +
-      "none, and authentication is off until you have set some",
+    `cannot import the passwords of etcd's ${users.size} users; pass --without-passwords ` +
+      "to import the users without them, which leaves authentication off until you set " +
+      "passwords and enable it",
   );
 }
 
-function toldOf(
+function summaryLines(
   options: CopyOptions,
   state: EtcdState,
   { nodeId, bootstrap: { members } }: RestoredDirectory["identity"],

@@ -6,7 +6,7 @@ import { EXIT, type ExitCode } from "../exit-codes.js";
 import { writeNewFile } from "../new-file.js";
 import { type RemoteOptions, withAdmin } from "../remote-options.js";
 
-/** Makes a snapshot of etcd from a backup that is taken for it. */
+/** Takes a backup of the cluster and converts it to an etcd snapshot. */
 export async function exportToEtcd(
   file: string,
   options: RemoteOptions,

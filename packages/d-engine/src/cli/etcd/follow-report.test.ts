@@ -10,30 +10,30 @@ function arrange(isJson = false) {
 const problem = "cannot reach it: connection refused";
 
 describe("FollowReport", () => {
-  it("says once what it waits for, and once that somebody may switch over", () => {
+  it("reports waiting for the node once, and readiness to switch over once", () => {
     const { report, result } = arrange();
-    report.tell({ revision: undefined, isInStep: false, problem });
-    report.tell({ revision: undefined, isInStep: false, problem: `${problem}, again` });
-    report.tell({ revision: 5, isInStep: true, problem: undefined });
-    report.tell({ revision: 6, isInStep: false, problem: undefined });
-    report.tell({ revision: 6, isInStep: true, problem: undefined });
+    report.update({ revision: undefined, isInStep: false, problem });
+    report.update({ revision: undefined, isInStep: false, problem: `${problem}, again` });
+    report.update({ revision: 5, isInStep: true, problem: undefined });
+    report.update({ revision: 6, isInStep: false, problem: undefined });
+    report.update({ revision: 6, isInStep: true, problem: undefined });
     expect(result().err.split("\n")).toEqual([
       "waiting for the node at 10.0.0.1:9081",
-      expect.stringMatching(/^in step with etcd at revision 5; to switch over, stop/),
+      expect.stringMatching(/^in sync with etcd at revision 5; to switch over, stop/),
       "",
     ]);
-    report.tell({ revision: 6, isInStep: false, problem });
+    report.update({ revision: 6, isInStep: false, problem });
     expect(result().err).toContain(`\n${problem}\n`);
   });
 
-  it("ends well only if nothing is missing", () => {
+  it("exits with 0 only if no revisions are missing", () => {
     const whole = arrange();
     expect(whole.report.end({ revision: 7, missing: 0 })).toBe(0);
     expect(whole.result()).toMatchObject({ out: expect.stringContaining("revision 7"), err: "" });
     const cut = arrange(true);
     expect(cut.report.end({ revision: 7, missing: 2 })).toBe(1);
     expect(JSON.parse(cut.result().out)).toEqual({ revision: 7, missing: 2 });
-    expect(cut.result().err).toContain("2 revisions since 7 are missing");
+    expect(cut.result().err).toContain("2 revisions after 7 are missing");
     expect(arrange().report.end(undefined)).toBe(1);
   });
 });

@@ -2,20 +2,20 @@ import type { Progress, Switched } from "@d-engine/etcd";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
 
-/** Behind etcd for less than this, and it is not worth a line; the same between two lines. */
+/** Minimum lag worth reporting, and the minimum interval between reports. */
 const behindMs = 5_000;
-const way = "to switch over, stop the programs that use etcd, and then press Ctrl-C";
+const switchHint = "to switch over, stop all etcd clients, then press Ctrl-C";
 
-/** Tells whoever has started the import how it stands, and what to do next. */
+/** Prints the progress of an import and the operator's next step. */
 export class FollowReport {
   readonly #io: CliIo;
   readonly #to: string;
   readonly #isJson: boolean;
   #problem: string | undefined;
-  #isToldInStep = false;
+  #hasReportedSync = false;
   #wasInStep = false;
-  /** When there was the last line, or no need for one. */
-  #fineMs = performance.now();
+  /** When the last progress line was printed or the node was last in sync. */
+  #quietSinceMs = performance.now();
 
   constructor(to: readonly string[], isJson: boolean, io: CliIo) {
     this.#to = to.join(", ");
@@ -23,33 +23,34 @@ export class FollowReport {
     this.#io = io;
   }
 
-  tell({ revision, isInStep, problem }: Progress): void {
-    // Nothing is wrong as long as the node was not started.
+  update({ revision, isInStep, problem }: Progress): void {
+    // Connection errors are expected until the node has been started.
     const isStarted = problem === undefined || revision !== undefined;
     const text = isStarted ? problem : `waiting for the node at ${this.#to}`;
     const isNews = text !== this.#problem;
-    // It is told of changes alone: until now nothing was wrong.
-    if (this.#wasInStep) this.#fineMs = performance.now();
+    // Only changes are reported, so the node was in sync until now.
+    if (this.#wasInStep) this.#quietSinceMs = performance.now();
     this.#wasInStep = isInStep;
     this.#problem = text;
     if (text !== undefined) {
       if (isNews) this.#line(text);
-      this.#isToldInStep = false;
+      this.#hasReportedSync = false;
     } else if (isInStep) {
-      if (!this.#isToldInStep) this.#line(`in step with etcd at revision ${revision}; ${way}`);
-      this.#isToldInStep = true;
-    } else if (revision !== undefined && performance.now() - this.#fineMs > behindMs) {
+      if (!this.#hasReportedSync)
+        this.#line(`in sync with etcd at revision ${revision}; ${switchHint}`);
+      this.#hasReportedSync = true;
+    } else if (revision !== undefined && performance.now() - this.#quietSinceMs > behindMs) {
       this.#line(`catching up, at revision ${revision}`);
-      this.#isToldInStep = false;
-      this.#fineMs = performance.now();
+      this.#hasReportedSync = false;
+      this.#quietSinceMs = performance.now();
     }
   }
 
-  /** The last words, and the exit code. */
+  /** Prints the final result and returns the exit code. */
   end(switched: Switched | undefined): ExitCode {
     if (switched === undefined) {
       this.#io.err(
-        "d-engine: stopped before etcd and the node were both reached; run this again to go on",
+        "d-engine: stopped before connecting to both etcd and the node; run this command again to resume",
       );
       return EXIT.failed;
     }
@@ -59,8 +60,8 @@ export class FollowReport {
       this.#io.out(`ok, d-engine has all of etcd, up to revision ${revision}\n`);
     if (missing === 0) return EXIT.ok;
     this.#io.err(
-      `d-engine: somebody still writes to etcd: ${missing} revisions since ${revision} are missing; stop the ` +
-        "programs and run this again",
+      `d-engine: etcd is still receiving writes: ${missing} revisions after ${revision} are ` +
+        "missing; stop all etcd clients and run this command again",
     );
     return EXIT.failed;
   }

@@ -21,15 +21,15 @@ export interface ImportOptions extends SourceOptions, Omit<CopyOptions, "dataDir
 }
 
 /**
- * Copies etcd into a new data directory, if one is given that is empty, and then has the node that runs on it
- * follow etcd until somebody stops this.
+ * Copies etcd into the data directory, if one is given and it is empty. Then mirrors etcd's changes
+ * to the node on that directory until the command is stopped.
  */
 export async function importFromEtcd(options: ImportOptions, io: CliIo): Promise<ExitCode> {
   const source = await sourceOf(options);
   const { dataDir } = options;
   if (source.kind === "file") {
     if (dataDir === undefined) {
-      const message = "a file is imported into a new directory: name it with --data-dir";
+      const message = "importing a file requires a new data directory: pass --data-dir";
       throw new EngineError("INVALID_REQUEST", message);
     }
     await copyFile(source.path, { ...options, dataDir }, io);
@@ -74,7 +74,7 @@ async function follow(
   };
   const report = new FollowReport(to, options.json, io);
   const onProgress = (progress: Progress): void => {
-    report.tell(progress);
+    report.update(progress);
     if (options.once && progress.revision !== undefined) stop.abort();
   };
   try {
@@ -87,7 +87,7 @@ async function follow(
   }
 }
 
-/** What few nodes want besides a CA stands in the variables of the other commands. */
+/** The rarely needed TLS options have no flags here and come from environment variables. */
 function tlsOfNode(
   { toCa: ca }: ImportOptions,
   variables: CliIo["environment"],

@@ -7,7 +7,7 @@ import { tlsSourceOf } from "@d-engine/rpc/http2";
 import { askSecret, canAsk } from "../ask-secret.js";
 import { readTls } from "../tls-options.js";
 
-/** How etcd is reached, in the words of etcdctl. */
+/** Options for connecting to etcd, named as in etcdctl. */
 export interface SourceOptions {
   readonly from: string;
   readonly cacert?: string;
@@ -18,7 +18,7 @@ export interface SourceOptions {
   readonly password?: string;
 }
 
-/** Where the data comes from. */
+/** The source of an import: a file or a running etcd. */
 export type Source =
   | { readonly kind: "file"; readonly path: string }
   | {
@@ -28,7 +28,7 @@ export type Source =
       readonly user: EtcdClientSetup["user"];
     };
 
-/** @throws EngineError `INVALID_REQUEST` for what is neither a file nor an address */
+/** @throws EngineError `INVALID_REQUEST` if `--from` is neither a file nor an address */
 export async function sourceOf(options: SourceOptions): Promise<Source> {
   const { from, cacert, cert, key } = options;
   if (existsSync(from)) return { kind: "file", path: from };
@@ -38,7 +38,7 @@ export async function sourceOf(options: SourceOptions): Promise<Source> {
   try {
     endpoints = parseEndpoints(urls.map((url) => url.replace(/^https:\/\//, "")));
   } catch (cause) {
-    const message = `--from ${from} is neither a file nor the address of etcd, such as http://10.0.0.9:2379`;
+    const message = `--from ${from} is neither a file nor an etcd address such as http://10.0.0.9:2379`;
     throw new EngineError("INVALID_REQUEST", message, { cause });
   }
   const files = { ...(cacert && { ca: cacert }), ...(cert && { cert }), ...(key && { key }) };
@@ -46,18 +46,18 @@ export async function sourceOf(options: SourceOptions): Promise<Source> {
   return { kind: "etcd", endpoints, openChannel: opener(tls), user: await userOf(options) };
 }
 
-/** As etcdctl reads it: a name may contain no colon, a password may. */
+/** Parses `--user` as etcdctl does: only the password may contain a colon. */
 async function userOf({ user, password }: SourceOptions): Promise<EtcdClientSetup["user"]> {
   if (user === undefined) return undefined;
   if (password !== undefined) return { name: user, password };
   const [, name = user, given] = /^([^:]*):(.*)$/s.exec(user) ?? [];
   if (given !== undefined) return { name, password: given };
-  if (canAsk()) return { name, password: await askSecret(`password of ${name} in etcd: `) };
-  const message = `user ${name} of etcd needs a password: give --password, or set ETCDCTL_PASSWORD`;
+  if (canAsk()) return { name, password: await askSecret(`password for etcd user ${name}: `) };
+  const message = `etcd user ${name} needs a password: pass --password or set ETCDCTL_PASSWORD`;
   throw new EngineError("INVALID_REQUEST", message);
 }
 
-/** Opens channels that take answers of any size. */
+/** Returns a factory for channels with no limit on response size. */
 export function opener(tls: Parameters<typeof tlsSourceOf>[0]): (endpoint: string) => NodeChannel {
   const source = tlsSourceOf(tls);
   return (endpoint) => nodeChannel(endpoint, { answerBytesMax: -1, tls: source });

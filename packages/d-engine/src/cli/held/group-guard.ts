@@ -1,13 +1,13 @@
 import { spawn } from "node:child_process";
 
-/** Ends a process group if this process dies without having ended it, even by SIGKILL. */
+/** Kills a process group if this process dies first, even by SIGKILL. */
 export interface GroupGuard {
   watch(groupId: number): void;
-  /** The group has ended. */
+  /** Dismisses the guard after the group has exited. */
   release(): void;
 }
 
-/** Reads the id, and then until this process closes the pipe. Another line says that all is well. */
+/** Reads the group ID, then kills the group if the pipe closes before a second line arrives. */
 const SCRIPT = `read -r id || exit
 read -r _ && exit
 kill -s TERM -- "-$id"
@@ -15,13 +15,13 @@ sleep 3
 kill -s KILL -- "-$id"`;
 
 /**
- * To be made before the group, so that as little time as possible passes until it knows it. Without a
- * shell on the machine there is no guard.
+ * Start the guard before the group, to minimize the time during which the group is unguarded. On a
+ * machine without a shell, the guard does nothing.
  */
 export function startGuard(): GroupGuard {
   const shell = spawn("/bin/sh", ["-c", SCRIPT], {
     stdio: ["pipe", "ignore", "ignore"],
-    // The terminal's signals are not for it.
+    // Keep terminal signals away from the guard.
     detached: true,
   });
   shell.on("error", () => undefined);

@@ -2,30 +2,30 @@ import { systemClock } from "@d-engine/client/internal";
 import type { Held } from "@d-engine/coordination";
 import { sleep, type Timer } from "@d-engine/core";
 import type { CliIo } from "../cli-io.js";
-import type { SignalTarget, StopSignal, ToldSignal } from "./passed-signals.js";
+import type { ForwardedSignal, SignalTarget, StopSignal } from "./passed-signals.js";
 import { type CommandEnd, ProcessGroup } from "./process-group.js";
 
 export interface HeldCommandLimits {
-  /** Between a request to end and SIGKILL; by default it depends on the request. */
+  /** Delay between a stop request and SIGKILL. The default depends on the cause. */
   readonly killAfterMs: number | undefined;
-  /** Leaves the command in the foreground of the terminal; then it alone is waited for. */
+  /** Runs the command in the terminal's foreground and does not wait for its descendants. */
   readonly foreground: boolean;
 }
 
-/** When it may be too late already: another may have the lock. */
+/** Short grace period after losing the lock, since another holder may already be running. */
 const killAfterLossMs = 10_000;
-/** When it was asked to end in time. */
+/** Grace period after a stop signal, while the lock is still held. */
 const killAfterStopMs = 30_000;
-/** What a command leaves behind is told of after this time. */
-const restToldMs = 1_000;
-const restPollMs = 50;
+/** Delay before reporting background processes that outlive the command. */
+const leftoverNoticeMs = 1_000;
+const leftoverPollMs = 50;
 
 /**
- * A command that runs while something is held. It has ended when nobody of its process group is left,
- * so that whoever holds next works alone.
+ * A command that runs under a lock or leadership. It counts as finished only when its whole process
+ * group has exited, so it never overlaps with the next holder.
  */
 export class HeldCommand implements SignalTarget {
-  /** Whether what it needs was lost before it ended. */
+  /** Whether the lock or leadership was lost before the command finished. */
   isLost = false;
   readonly #held: Held;
   readonly #limits: HeldCommandLimits;
@@ -50,15 +50,15 @@ export class HeldCommand implements SignalTarget {
     this.#group = new ProcessGroup(command, { env, foreground: limits.foreground });
   }
 
-  /** @throws EngineError `INVALID_REQUEST` for what cannot be run */
+  /** @throws EngineError `INVALID_REQUEST` if the command cannot be started */
   async ended(): Promise<CommandEnd> {
     const { signal } = this.#held;
     signal.addEventListener("abort", this.#onLost, { once: true });
     try {
       const end = await this.#group.commandEnd;
       this.#hasEnded = true;
-      if (this.#isStopped) this.#endRest();
-      await this.#restEnded();
+      if (this.#isStopped) this.#stopLeftovers();
+      await this.#waitForLeftovers();
       return end;
     } finally {
       this.#isOver = true;
@@ -69,21 +69,21 @@ export class HeldCommand implements SignalTarget {
   }
 
   stop(signal: StopSignal): void {
-    // Somebody else may have the id of the group by now.
+    // The group ID may have been reused by now.
     if (this.#isOver) return;
     this.#isStopped = true;
     const byTerminal = signal === "SIGINT" || signal === "SIGQUIT";
     if (!(byTerminal && this.#limits.foreground)) this.#group.send(signal);
-    if (this.#hasEnded) this.#endRest();
-    // Whoever presses Ctrl-C waits for what it takes to end well, and can do more.
+    if (this.#hasEnded) this.#stopLeftovers();
+    // Ctrl-C sets no default deadline: the user is present and can escalate.
     else if (signal !== "SIGINT") this.#killAfter(killAfterStopMs);
     else if (this.#limits.killAfterMs !== undefined) this.#killAfter(this.#limits.killAfterMs);
   }
 
-  tell(signal: ToldSignal): void {
+  forward(signal: ForwardedSignal): void {
     if (this.#isOver) return;
     if (signal === "SIGTSTP") {
-      // A group of its own does not obey Ctrl-Z, and would work on while nobody renews the lock.
+      // A separate group ignores Ctrl-Z and would keep running while the lock is not renewed.
       if (this.#group.isOwn) this.#group.send("SIGSTOP");
       process.kill(process.pid, "SIGSTOP");
       return;
@@ -96,14 +96,14 @@ export class HeldCommand implements SignalTarget {
     if (this.isLost) return;
     this.isLost = true;
     this.#isStopped = true;
-    this.#io.err(`d-engine: ${this.#whyLost()}; stopping it`);
+    this.#io.err(`d-engine: ${this.#whyLost()}; stopping the command`);
     this.#group.send("SIGTERM");
     this.#killAfter(killAfterLossMs);
   };
 
   #whyLost(): string {
     try {
-      // After a standstill it is known before the signal could abort.
+      // After a suspension, `assertHeld` detects the loss before the signal aborts.
       this.#held.assertHeld();
     } catch (error) {
       return error instanceof Error ? error.message : String(error);
@@ -112,14 +112,14 @@ export class HeldCommand implements SignalTarget {
     return String(reason?.message ?? reason);
   }
 
-  /** Jobs in the background of a script are not reached by Ctrl-C; with the script they have to end, too. */
-  #endRest(): void {
+  /** Terminates a script's background jobs, which Ctrl-C does not reach. */
+  #stopLeftovers(): void {
     if (!this.#group.hasOthers) return;
     this.#group.send("SIGTERM");
     this.#killAfter(killAfterLossMs);
   }
 
-  /** Another request does not put off the end. */
+  /** Schedules SIGKILL. A later request never postpones it. */
   #killAfter(defaultMs: number): void {
     const delayMs = this.#limits.killAfterMs ?? defaultMs;
     const killMs = performance.now() + delayMs;
@@ -129,17 +129,17 @@ export class HeldCommand implements SignalTarget {
     this.#kill = systemClock.setTimer(delayMs, () => this.#group.send("SIGKILL"));
   }
 
-  async #restEnded(): Promise<void> {
-    const tellMs = performance.now() + restToldMs;
-    let isTold = this.#isStopped;
+  async #waitForLeftovers(): Promise<void> {
+    const noticeAtMs = performance.now() + leftoverNoticeMs;
+    let isReported = this.#isStopped;
     while (this.#group.hasOthers) {
-      if (!isTold && performance.now() >= tellMs) {
-        isTold = true;
+      if (!isReported && performance.now() >= noticeAtMs) {
+        isReported = true;
         this.#io.err(
-          "d-engine: the command has ended, but not what it started in the background; waiting for it (setsid makes it independent)",
+          "d-engine: the command has exited; waiting for its background processes (use setsid to detach them)",
         );
       }
-      await sleep(systemClock, restPollMs);
+      await sleep(systemClock, leftoverPollMs);
     }
   }
 }

@@ -1,22 +1,22 @@
 import { samePressMs } from "../stop-signals.js";
 
-/** What asks a command to end. */
+/** Signals that ask the command to stop. */
 const STOPPING = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const;
-/** What it may want to know. Unheard, the first would end this process, and leave the command alone. */
-const TOLD = ["SIGUSR2", "SIGWINCH", "SIGTSTP", "SIGCONT"] as const;
+/** Signals that are only forwarded. An unhandled SIGUSR2 would kill us and orphan the command. */
+const FORWARDED = ["SIGUSR2", "SIGWINCH", "SIGTSTP", "SIGCONT"] as const;
 
 export type StopSignal = (typeof STOPPING)[number];
-export type ToldSignal = (typeof TOLD)[number];
+export type ForwardedSignal = (typeof FORWARDED)[number];
 
-/** The command that signals to this process are meant for. */
+/** The command that receives the signals sent to this process. */
 export interface SignalTarget {
   stop(signal: StopSignal): void;
-  tell(signal: ToldSignal): void;
+  forward(signal: ForwardedSignal): void;
 }
 
-/** Signals to this process: they end the waiting, or go to the command that runs. */
+/** Handles signals by aborting the wait for the lock, or forwarding them to the running command. */
 export class PassedSignals {
-  /** The one that ended the waiting. */
+  /** The signal that aborted the wait, if any. */
   received: StopSignal | undefined;
   readonly #waiting = new AbortController();
   readonly #lastMs = new Map<StopSignal, number>();
@@ -30,10 +30,10 @@ export class PassedSignals {
     return this.#waiting.signal;
   }
 
-  /** Signals go to what `start` starts, from its first moment on. */
+  /** Starts the target and forwards signals to it from the moment it exists. */
   passTo<Target extends SignalTarget>(start: () => Target): Target {
     if (process.platform !== "win32") {
-      for (const signal of TOLD) process.on(signal, this.#onTold);
+      for (const signal of FORWARDED) process.on(signal, this.#onForwarded);
     }
     const target = start();
     this.#target = target;
@@ -42,7 +42,7 @@ export class PassedSignals {
 
   release(): void {
     for (const signal of STOPPING) process.off(signal, this.#onStop);
-    for (const signal of TOLD) process.off(signal, this.#onTold);
+    for (const signal of FORWARDED) process.off(signal, this.#onForwarded);
   }
 
   readonly #onStop = (signal: StopSignal): void => {
@@ -54,9 +54,9 @@ export class PassedSignals {
     }
   };
 
-  readonly #onTold = (signal: ToldSignal): void => this.#target?.tell(signal);
+  readonly #onForwarded = (signal: ForwardedSignal): void => this.#target?.forward(signal);
 
-  /** One Ctrl-C arrives from the terminal, and again from npm, which was sent it too. */
+  /** Detects the duplicate signal that npm forwards after the terminal has delivered Ctrl-C. */
   #isRepeated(signal: StopSignal): boolean {
     const nowMs = performance.now();
     const isRepeated = nowMs - (this.#lastMs.get(signal) ?? Number.NEGATIVE_INFINITY) < samePressMs;

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { EngineError } from "@d-engine/core";
 import { type GroupGuard, startGuard } from "./group-guard.js";
 
-/** How a command ended: with a code, or by a signal. */
+/** A command's exit code, or the signal that killed it. */
 export interface CommandEnd {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
@@ -11,23 +11,23 @@ export interface CommandEnd {
 
 export interface GroupOptions {
   readonly env: NodeJS.ProcessEnv;
-  /** Leaves the command in the group of this process, and so in the foreground of a terminal. */
+  /** Keeps the command in this process's group, and thus in the terminal's foreground. */
   readonly foreground: boolean;
 }
 
 /**
- * A command with all that it starts: a process group of its own, so that a signal reaches each of them
- * once, and not a second time from the terminal. What begins a session of its own, as services do,
- * leaves the group. In the foreground, and on Windows, which has no such groups, it is the command alone.
+ * A command and its descendants, run in their own process group so that each gets a signal once and
+ * not again from the terminal. Processes that start a new session, such as daemons, leave the
+ * group. In foreground mode and on Windows, only the command itself is tracked.
  */
 export class ProcessGroup {
   readonly #child: ChildProcess;
   readonly #guard: GroupGuard | undefined;
-  /** Whether the command has a group of its own. */
+  /** Whether the command runs in its own process group. */
   readonly isOwn: boolean;
   /**
-   * Resolves when the command has ended; others of its group may go on. Rejects with
-   * `INVALID_REQUEST` when it cannot be run.
+   * Resolves when the command exits, even if other processes in its group are still running.
+   * Rejects with `INVALID_REQUEST` if it cannot be started.
    */
   readonly commandEnd: Promise<CommandEnd>;
 
@@ -39,14 +39,14 @@ export class ProcessGroup {
     this.#guard = guard;
     this.commandEnd = new Promise((resolve, reject) => {
       this.#child.on("error", (cause: NodeJS.ErrnoException) => {
-        // A signal that could not be sent is an error too, and the command goes on.
+        // "error" also fires when a signal cannot be sent, and then the command is still running.
         if (this.#child.pid === undefined) reject(cannotRun(program, cause));
       });
       this.#child.on("exit", (code, signal) => resolve({ code, signal }));
     });
   }
 
-  /** Nobody of it is left, or it could not begin. */
+  /** Call once the whole group has exited or failed to start. */
   release(): void {
     this.#guard?.release();
   }
@@ -55,20 +55,20 @@ export class ProcessGroup {
     return this.isOwn ? this.#child.pid : undefined;
   }
 
-  /** Sends a signal to everybody in the group. Nobody left is no error. */
+  /** Sends a signal to every process in the group. Does nothing if the group is empty. */
   send(signal: NodeJS.Signals): void {
     if (this.#id === undefined) this.#child.kill(signal);
     else signalGroup(this.#id, signal);
   }
 
-  /** Whether somebody of the group is left when the command has ended. */
+  /** Whether the group still has live processes after the command has exited. */
   get hasOthers(): boolean {
     return this.#id !== undefined && signalGroup(this.#id, 0) && !isDeadGroup(this.#id);
   }
 }
 
 function cannotRun(program: string, cause: NodeJS.ErrnoException): EngineError {
-  const why = cause.code === "ENOENT" ? "there is no such program" : cause.message;
+  const why = cause.code === "ENOENT" ? "command not found" : cause.message;
   return new EngineError("INVALID_REQUEST", `cannot run ${program}: ${why}`, { cause });
 }
 
@@ -76,14 +76,14 @@ function signalGroup(id: number, signal: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(-id, signal);
   } catch (error) {
-    // Somebody is there, but belongs to another user, as under sudo.
+    // EPERM means that a process exists but belongs to another user, as under sudo.
     return (error as NodeJS.ErrnoException).code === "EPERM";
   }
 }
 
 /**
- * Whether all of the group have ended, and only nobody has asked for their exit codes. In a container
- * whose first process is no init they stay so for ever.
+ * Whether only zombies remain in the group. In a container without an init process, they are never
+ * reaped.
  */
 function isDeadGroup(id: number): boolean {
   if (process.platform !== "linux") return false;
@@ -98,7 +98,7 @@ function processIds(): readonly string[] {
   try {
     return readdirSync("/proc").filter((name) => /^\d+$/.test(name));
   } catch {
-    // Without /proc every process counts as alive.
+    // Without /proc, assume that every process is alive.
     return [];
   }
 }
@@ -106,11 +106,11 @@ function processIds(): readonly string[] {
 function statOf(pid: string): { state?: string | undefined; group?: number } {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
-    // The name before it may hold anything, brackets too.
+    // The process name before these fields may contain any character, even parentheses.
     const [state, , group] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
     return { state, group: Number(group) };
   } catch {
-    // It ended meanwhile.
+    // The process has exited in the meantime.
     return {};
   }
 }

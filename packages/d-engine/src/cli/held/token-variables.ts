@@ -1,15 +1,15 @@
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * The token that commands sign in with. `lock` and `elect` of 0.1.0 told their command the fencing
- * token in the same variable, and still do where it is free: what equals the fencing token is none.
+ * Returns the access token. In 0.1.0, `lock` and `elect` passed the fencing token in the same
+ * variable, and they still do if it is unset, so a value equal to the fencing token is ignored.
  */
 export function accessToken(environment: Environment): string | undefined {
   const { D_ENGINE_TOKEN: token, D_ENGINE_FENCING_TOKEN: fencing } = environment;
   return token === "" || token === fencing ? undefined : token;
 }
 
-/** The variables of a command that runs while `name` is held. */
+/** Builds the environment for a command that runs while `name` is held. */
 export function heldEnvironment(
   environment: Environment,
   { name, token }: { readonly name: string; readonly token: number },

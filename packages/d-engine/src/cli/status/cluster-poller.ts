@@ -1,23 +1,23 @@
 import type { ClusterAdmin, ClusterMembers, MemberInfo, NodeReport } from "@d-engine/client";
 import { isEngineError } from "@d-engine/core";
 
-/** How one node stands at this moment, or since when nobody knows. */
-export type NodeStanding =
+/** A node's current status, or how long it has been unreachable. */
+export type PolledNode =
   | {
       readonly kind: "answers";
       readonly address: string;
-      /** `undefined` for a node that is no member. */
+      /** `undefined` if the node is not a member. */
       readonly member: MemberInfo | undefined;
       readonly report: NodeReport;
-      /** Until the answer was here. */
+      /** Round-trip time of the status request. */
       readonly latencyMs: number;
     }
   | {
       readonly kind: "silent";
       readonly address: string;
-      /** `undefined` for an endpoint that was given, while the members are not known. */
+      /** `undefined` for a configured endpoint while the membership is still unknown. */
       readonly member: MemberInfo | undefined;
-      /** Since its last answer, or since it was first asked. */
+      /** Time since the node last responded, or since it was first polled. */
       readonly silentMs: number;
       readonly reason: string;
     };
@@ -28,15 +28,15 @@ export interface ClusterPollerSetup {
   readonly nowMs: () => number;
 }
 
-type Answer = ToldAnswer | NoAnswer;
+type PollResult = PollSuccess | PollFailure;
 
-interface ToldAnswer {
+interface PollSuccess {
   readonly address: string;
   readonly report: NodeReport;
   readonly latencyMs: number;
 }
 
-interface NoAnswer {
+interface PollFailure {
   readonly address: string;
   readonly report: undefined;
   readonly reason: string;
@@ -48,43 +48,42 @@ interface AskOptions {
 }
 
 /**
- * Asks every member of a cluster how it stands, each by itself, so that no node is needed for what is
- * known of another. Who the members are, any of them says; what was said last counts while nobody does.
- * Nobody waits for a node that did not answer the last time: it is asked beside the others, and is
- * among them again one look after it answered.
+ * Polls each member directly, so that no node's status depends on another node. The member list
+ * comes from any node and is cached while none responds. A node that missed the last poll is probed
+ * in the background, so it delays nothing, and reappears one poll after it responds.
  */
 export class ClusterPoller implements AsyncDisposable {
   readonly #setup: ClusterPollerSetup;
   readonly #discovery: ClusterAdmin;
-  /** By address. */
+  /** Connections by address. */
   readonly #nodes = new Map<string, ClusterAdmin>();
-  /** When each member or endpoint answered last, or was asked first. */
+  /** When each member or endpoint last responded, or was first polled. */
   readonly #heardMs = new Map<number | string, number>();
   #members: ClusterMembers | undefined;
-  /** By address: who did not answer the last time. */
-  readonly #silent = new Map<string, NoAnswer>();
-  /** What is asked beside: addresses, and who the members are. */
-  readonly #besides = new Set<string>();
+  /** The nodes that failed their last poll, by address. */
+  readonly #silent = new Map<string, PollFailure>();
+  /** Background requests in flight: node addresses, or "members" for discovery. */
+  readonly #inBackground = new Set<string>();
 
   constructor(setup: ClusterPollerSetup) {
     this.#setup = setup;
     this.#discovery = setup.connect(setup.endpoints);
   }
 
-  /** Resolves within about `timeoutMs`, twice that at the first time; rejects only when aborted. */
-  async poll(options: AskOptions): Promise<readonly NodeStanding[]> {
+  /** Resolves within about `timeoutMs` (twice that on the first call). Rejects only on abort. */
+  async poll(options: AskOptions): Promise<readonly PolledNode[]> {
     if (this.#members === undefined) await this.#discover(options);
-    else this.#beside("members", options, () => this.#discover(options));
+    else this.#runInBackground("members", options, () => this.#discover(options));
     const addresses = new Set(this.#members?.members.map(({ address }) => address));
     for (const endpoint of this.#setup.endpoints) addresses.add(endpoint);
     await this.#forgetOthers(addresses);
     const answers = [...addresses].map((address) => {
       const silent = this.#silent.get(address);
       if (silent === undefined) return this.#ask(address, options);
-      this.#beside(address, options, () => this.#ask(address, options));
+      this.#runInBackground(address, options, () => this.#ask(address, options));
       return silent;
     });
-    return this.#standings(await Promise.all(answers));
+    return this.#polledNodes(await Promise.all(answers));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -95,7 +94,7 @@ export class ClusterPoller implements AsyncDisposable {
   async #discover(options: AskOptions): Promise<void> {
     try {
       const members = await this.#discovery.members(options);
-      // A node that was cut off may still tell of earlier ones.
+      // A partitioned node may report an outdated membership.
       if (members.version >= (this.#members?.version ?? 0)) this.#members = members;
     } catch (error) {
       options.signal.throwIfAborted();
@@ -103,7 +102,7 @@ export class ClusterPoller implements AsyncDisposable {
     }
   }
 
-  async #ask(address: string, options: AskOptions): Promise<Answer> {
+  async #ask(address: string, options: AskOptions): Promise<PollResult> {
     const node = this.#nodes.get(address) ?? this.#setup.connect([address]);
     this.#nodes.set(address, node);
     const sinceMs = this.#setup.nowMs();
@@ -114,7 +113,7 @@ export class ClusterPoller implements AsyncDisposable {
     } catch (error) {
       options.signal.throwIfAborted();
       if (!isEngineError(error)) throw error;
-      // The cause is what the last attempt met; that there were several says nothing here.
+      // Show the last attempt's error rather than the wrapper about retries.
       const { message } = isEngineError(error.cause) ? error.cause : error;
       const silent = { address, report: undefined, reason: message };
       this.#silent.set(address, silent);
@@ -122,28 +121,30 @@ export class ClusterPoller implements AsyncDisposable {
     }
   }
 
-  /** Once at a time. A bug in it ends the process, as one of `poll` would. */
-  #beside(what: string, { signal }: AskOptions, ask: () => Promise<unknown>): void {
-    if (this.#besides.has(what)) return;
-    this.#besides.add(what);
+  /**
+   * Runs `ask` in the background, once per key at a time. A bug crashes the process, as in `poll`.
+   */
+  #runInBackground(what: string, { signal }: AskOptions, ask: () => Promise<unknown>): void {
+    if (this.#inBackground.has(what)) return;
+    this.#inBackground.add(what);
     ask().then(
-      () => this.#besides.delete(what),
+      () => this.#inBackground.delete(what),
       (error: unknown) => {
         if (!signal.aborted) throw error;
       },
     );
   }
 
-  #standings(answers: readonly Answer[]): readonly NodeStanding[] {
+  #polledNodes(answers: readonly PollResult[]): readonly PolledNode[] {
     const members = this.#members?.members ?? [];
-    const at = (wanted: string): Answer | undefined =>
+    const at = (wanted: string): PollResult | undefined =>
       answers.find(({ address }) => address === wanted);
     const ofMembers = members.map((member) => {
       const own = answers.filter(({ report }) => report?.nodeId === member.id);
       const answer = own.find(({ address }) => address === member.address) ?? own[0];
-      return this.#standingOf(member.id, member, answer ?? at(member.address), member.address);
+      return this.#polledNode(member.id, member, answer ?? at(member.address), member.address);
     });
-    // A node that was removed, or is of another cluster, at an endpoint that was given.
+    // A configured endpoint may lead to a removed node or to another cluster.
     const others = answers.filter(({ address, report }) => {
       if (members.some((member) => member.address === address)) return false;
       if (report === undefined) return members.length === 0;
@@ -152,17 +153,17 @@ export class ClusterPoller implements AsyncDisposable {
     return [
       ...ofMembers,
       ...others.map((answer) =>
-        this.#standingOf(answer.address, undefined, answer, answer.address),
+        this.#polledNode(answer.address, undefined, answer, answer.address),
       ),
     ];
   }
 
-  #standingOf(
+  #polledNode(
     key: number | string,
     member: MemberInfo | undefined,
-    answer: Answer | undefined,
+    answer: PollResult | undefined,
     address: string,
-  ): NodeStanding {
+  ): PolledNode {
     const nowMs = this.#setup.nowMs();
     const isOwn = member === undefined || answer?.report?.nodeId === member.id;
     if (answer?.report !== undefined && isOwn) {
@@ -191,7 +192,7 @@ export class ClusterPoller implements AsyncDisposable {
   }
 }
 
-function whySilent(answer: Answer | undefined): string {
+function whySilent(answer: PollResult | undefined): string {
   if (answer === undefined) return "it has not been asked yet";
   if (answer.report === undefined) return answer.reason;
   return `${answer.address}: node ${answer.report.nodeId} answers there`;

@@ -6,18 +6,18 @@ import {
 } from "@d-engine/client";
 import { NO_CLUSTER_SECRET_WARNING } from "@d-engine/client/internal";
 
-/** Problems that need an operator, although the cluster serves. */
+/** Returns problems that need an operator's attention even though the cluster is available. */
 export function clusterWarnings(reports: readonly NodeReport[]): readonly string[] {
   const isExposed = reports.some((report) => report.authEnabled && report.lacksClusterSecret);
   return isExposed ? [NO_CLUSTER_SECRET_WARNING] : [];
 }
 
-/** JSON output has the field `warnings` only if there are any. */
+/** Returns the `warnings` field for JSON output, omitted if there are none. */
 export function jsonWarnings(warnings: readonly string[]): { warnings?: readonly string[] } {
   return warnings.length === 0 ? {} : { warnings };
 }
 
-/** The reports of those endpoints that provide one. */
+/** Fetches the status report of each endpoint that provides one. */
 export async function nodeReports(
   endpoints: readonly string[],
   options: ConnectOptions,

@@ -1,17 +1,17 @@
 import type { CliIo, TerminalSize } from "../cli-io.js";
 
 const ESC = "\u001b[";
-/** The other screen, without a cursor; what was there before comes back afterwards. */
+/** Switches to the alternate screen and hides the cursor. Leaving restores the old content. */
 const enter = `${ESC}?1049h${ESC}?25l`;
 const leave = `${ESC}?25h${ESC}?1049l`;
 const home = `${ESC}H`;
 const clearLine = `${ESC}K`;
 const clearBelow = `${ESC}J`;
 
-/** Shows lines at one place of a terminal, each time over those before. */
+/** Redraws lines in place on a terminal. */
 export class LiveScreen {
   readonly #io: CliIo;
-  /** Also when a second Ctrl-C ends the process at once. */
+  /** Also runs on `exit`, in case a second Ctrl-C ends the process immediately. */
   readonly #leave = (): void => this.#io.out(leave);
 
   constructor(io: CliIo) {
@@ -20,7 +20,7 @@ export class LiveScreen {
     process.once("exit", this.#leave);
   }
 
-  /** What does not fit is left out, and said so. */
+  /** Replaces the lines that do not fit with a count. */
   draw(lines: readonly string[], { rows }: TerminalSize): void {
     const fits = lines.length <= rows;
     const shown = fits ? lines : [...lines.slice(0, rows - 1), `… ${lines.length - rows + 1} more`];

@@ -1,11 +1,11 @@
 import type { MemberInfo, NodeReport } from "@d-engine/client";
 import { describe, expect, it } from "vitest";
 import { capture } from "../../../test/captured-io.js";
-import type { NodeStanding } from "./cluster-poller.js";
+import type { PolledNode } from "./cluster-poller.js";
 import { LiveScreen } from "./live-screen.js";
 import { statusTable } from "./status-table.js";
 
-function answers(id: number, report: Partial<NodeReport>): NodeStanding {
+function answers(id: number, report: Partial<NodeReport>): PolledNode {
   const address = `10.0.0.${id}:9081`;
   const member = { id, address, status: "active", role: undefined } as MemberInfo;
   const usual = {
@@ -20,7 +20,7 @@ function answers(id: number, report: Partial<NodeReport>): NodeStanding {
 
 const leader = answers(1, { role: "leader", leaderReady: true });
 const late = answers(2, { commitIndex: 90, appliedIndex: 80 });
-const away: NodeStanding = {
+const away: PolledNode = {
   kind: "silent",
   address: "10.0.0.3:9081",
   member: { id: 3, address: "10.0.0.3:9081", status: "active" } as MemberInfo,
@@ -29,7 +29,7 @@ const away: NodeStanding = {
 };
 
 describe("statusTable", () => {
-  it("has a line for each node, and of one that is away only for how long, and why", () => {
+  it("shows one row per node, with only the duration and reason for an unreachable node", () => {
     expect(statusTable([leader, late, away], 200)).toEqual([
       "node 1 leads in term 7, 2 of 3 answer",
       "NODE  ADDRESS        ROLE      VOTES  TERM  COMMIT  APPLIED  LAG  LOG      SNAPSHOT  KEYS  WATCHES  LEASES  UP     VERSION  ANSWER",
@@ -39,7 +39,7 @@ describe("statusTable", () => {
     ]);
   });
 
-  it("leaves columns out until it fits", () => {
+  it("drops columns until the table fits", () => {
     expect(statusTable([leader, late, away], 40)).toEqual([
       "node 1 leads in term 7, 2 of 3 answer",
       "NODE  ROLE      TERM  LAG  ANSWER",
@@ -49,7 +49,7 @@ describe("statusTable", () => {
     ]);
   });
 
-  it("says when nobody leads who can serve", () => {
+  it("reports that no leader is ready", () => {
     const waiting = answers(1, { role: "leader", leaderReady: false });
     expect(statusTable([waiting, away], 80)[0]).toBe("no leader that can serve, 1 of 2 answer");
     expect(statusTable([away], 80)).toHaveLength(2);
@@ -57,7 +57,7 @@ describe("statusTable", () => {
 });
 
 describe("LiveScreen", () => {
-  it("draws over what was there, leaves out what does not fit, and gives the terminal back", () => {
+  it("redraws in place, truncates extra lines and restores the terminal", () => {
     const { io, result } = capture();
     const screen = new LiveScreen(io);
     screen.draw(["a", "b", "c", "d"], { columns: 80, rows: 3 });

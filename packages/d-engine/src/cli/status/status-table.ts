@@ -1,12 +1,12 @@
 import type { MemberInfo } from "@d-engine/client";
 import { escaped } from "../printable.js";
-import type { NodeStanding } from "./cluster-poller.js";
+import type { PolledNode } from "./cluster-poller.js";
 
-type Answering = Extract<NodeStanding, { kind: "answers" }>;
+type Answering = Extract<PolledNode, { kind: "answers" }>;
 
 interface Column {
   readonly title: string;
-  /** On a narrow terminal columns with higher numbers go first. */
+  /** On a narrow terminal, columns with a higher rank are dropped first. */
   readonly rank: number;
   readonly cell: (node: Answering, newestCommit: number) => string;
 }
@@ -38,10 +38,10 @@ const COLUMNS: readonly Column[] = [
 const gap = "  ";
 
 /**
- * A line that sums up, then one for each node. Of a node that does not answer nothing is shown but
- * since when: what it last said is no news. No line is longer than `width`, and no column is empty.
+ * Formats a summary line and one row per node, at most `width` wide and without empty columns. An
+ * unreachable node shows no figures, since they would be stale.
  */
-export function statusTable(nodes: readonly NodeStanding[], width: number): readonly string[] {
+export function statusTable(nodes: readonly PolledNode[], width: number): readonly string[] {
   const answering = nodes.filter((node) => node.kind === "answers");
   const newestCommit = Math.max(0, ...answering.map(({ report }) => report.commitIndex));
   const cells = answering.map((node) => COLUMNS.map(({ cell }) => cell(node, newestCommit)));
@@ -59,8 +59,8 @@ export function statusTable(nodes: readonly NodeStanding[], width: number): read
   return [summary(nodes, answering), ...head, ...lines].map((text) => cut(text.trimEnd(), width));
 }
 
-/** Who leads is what a leader says of itself; of two the one of the later term. */
-function summary(nodes: readonly NodeStanding[], answering: readonly Answering[]): string {
+/** Trusts only a node's own claim to be leader. If two nodes claim it, the higher term wins. */
+function summary(nodes: readonly PolledNode[], answering: readonly Answering[]): string {
   const [leader] = answering
     .filter(({ report }) => report.role === "leader" && report.leaderReady)
     .sort((a, b) => b.report.term - a.report.term);
@@ -71,13 +71,13 @@ function summary(nodes: readonly NodeStanding[], answering: readonly Answering[]
   return `${leads}, ${answering.length} of ${nodes.length} answer`;
 }
 
-function silent({ member, address, silentMs, reason }: Extract<NodeStanding, { kind: "silent" }>) {
+function silent({ member, address, silentMs, reason }: Extract<PolledNode, { kind: "silent" }>) {
   const who = member === undefined ? escaped(Buffer.from(address)) : String(member.id);
   const why = escaped(Buffer.from(reason));
   return `${who.padEnd("NODE".length)}${gap}no answer for ${duration(silentMs)}: ${why}`;
 }
 
-/** Places of the columns that fit, in their order. */
+/** Returns the indexes of the columns that fit, in display order. */
 function fittingColumns(widths: readonly number[], width: number): readonly number[] {
   const byRank = COLUMNS.map((_, at) => at).sort(
     (a, b) => (COLUMNS[a]?.rank ?? 0) - (COLUMNS[b]?.rank ?? 0),
@@ -108,7 +108,7 @@ function bytes(count: number): string {
   return `${value < 10 && at > 0 ? value.toFixed(1) : Math.round(value)} ${units[at]}`;
 }
 
-/** In its two largest units. */
+/** Formats a duration using its two largest units. */
 function duration(ms: number): string {
   const seconds = Math.floor(ms / 1_000);
   const parts = [

@@ -6,23 +6,25 @@ import { EXIT, type ExitCode } from "../exit-codes.js";
 import type { RemoteOptions } from "../remote-options.js";
 import { readTls } from "../tls-options.js";
 import { untilStopped } from "../until-stopped.js";
-import { ClusterPoller, type NodeStanding } from "./cluster-poller.js";
+import { ClusterPoller, type PolledNode } from "./cluster-poller.js";
 import { clusterWarnings, jsonWarnings } from "./cluster-warnings.js";
 import { LiveScreen } from "./live-screen.js";
 import { statusTable } from "./status-table.js";
 
-/** Who does not answer within this time is shown as silent, so that a table is never far from now. */
-const answerMsMin = 1_000;
+/**
+ * Lower bound of the poll timeout. Slower nodes show as unreachable, which keeps the table fresh.
+ */
+const pollTimeoutMsMin = 1_000;
 
 export interface WatchStatusOptions extends RemoteOptions {
-  /** Milliseconds from one table to the next. */
+  /** Refresh interval in milliseconds. */
   readonly interval: number;
 }
 
-/** Shows how all nodes stand, again and again, until somebody stops it. */
+/** Shows the status of all nodes repeatedly until stopped. */
 export async function watchStatus(options: WatchStatusOptions, io: CliIo): Promise<ExitCode> {
   const { endpoints, interval } = options;
-  const timeoutMs = Math.min(options.timeout, Math.max(interval, answerMsMin));
+  const timeoutMs = Math.min(options.timeout, Math.max(interval, pollTimeoutMsMin));
   const tls = await readTls(options);
   return await untilStopped(io, async (signal) => {
     await using poller = new ClusterPoller({
@@ -46,7 +48,7 @@ export async function watchStatus(options: WatchStatusOptions, io: CliIo): Promi
 }
 
 function show(
-  nodes: readonly NodeStanding[],
+  nodes: readonly PolledNode[],
   { json }: WatchStatusOptions,
   io: CliIo,
   screen: LiveScreen | undefined,
@@ -70,7 +72,7 @@ function show(
   }
 }
 
-function jsonNode(node: NodeStanding): object {
+function jsonNode(node: PolledNode): object {
   const { address, member } = node;
   const status = member?.status ?? null;
   if (node.kind === "silent") {

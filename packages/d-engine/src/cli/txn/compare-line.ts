@@ -14,18 +14,18 @@ const numbers = {
 
 const shown = 'value("key") = "x", mod("key") > 5, exists("key")';
 
-/** One comparison, as `value("key") = "x"`. */
+/** Parses one comparison, such as `value("key") = "x"`. */
 export function compareOfLine(text: string, line: number): TxnCondition {
   const match = form.exec(text.trim());
-  if (match === null) throw scriptError(line, `no comparison; they look like ${shown}`);
+  if (match === null) throw scriptError(line, `expected a comparison such as ${shown}`);
   const [, target = "", quotedKey = "", sign, quotedOperand] = match;
   const key = wordsOf(quotedKey, line)[0] ?? "";
   if (target === "exists" || target === "missing") {
     if (sign === undefined) return { key, exists: target === "exists" };
-    throw scriptError(line, `${target}(…) is compared with nothing`);
+    throw scriptError(line, `${target}(…) does not take an operator`);
   }
   if (sign === undefined || quotedOperand === undefined) {
-    throw scriptError(line, `${target}(…) must be compared by =, !=, < or >`);
+    throw scriptError(line, `${target}(…) needs an operator: =, !=, < or >`);
   }
   const test = tests[sign as keyof typeof tests];
   const operand = onlyWord(quotedOperand, line);
@@ -36,17 +36,17 @@ export function compareOfLine(text: string, line: number): TxnCondition {
     return { key, [name]: number } as unknown as TxnCondition;
   }
   const known = `value, ${Object.keys(numbers).join(", ")}, exists, missing`;
-  throw scriptError(line, `cannot compare ${target}; there are ${known}`);
+  throw scriptError(line, `cannot compare ${target}; use one of ${known}`);
 }
 
 function onlyWord(text: string, line: number): string {
   const words = wordsOf(text, line);
   if (words.length === 1) return words[0] ?? "";
-  throw scriptError(line, `one value is compared with, got ${words.length}; quote it`);
+  throw scriptError(line, `expected one value, got ${words.length}; put it in quotes`);
 }
 
 function numberOf(text: string, line: number): number {
   const value = Number(text);
   if (/^\d+$/.test(text) && Number.isSafeInteger(value)) return value;
-  throw scriptError(line, `a whole number is compared with, got ${JSON.stringify(text)}`);
+  throw scriptError(line, `expected an integer, got ${JSON.stringify(text)}`);
 }

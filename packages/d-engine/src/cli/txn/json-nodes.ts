@@ -1,6 +1,6 @@
 import { scriptError } from "./script.js";
 
-/** A JSON value that knows the line which it begins in, so that whatever is wrong can be found. */
+/** A JSON value with the line on which it starts, for error messages. */
 export type JsonNode = { readonly line: number } & (
   | { readonly kind: "object"; readonly members: ReadonlyMap<string, JsonNode> }
   | { readonly kind: "array"; readonly items: readonly JsonNode[] }
@@ -11,7 +11,7 @@ const token =
   /\s*(?:([{}[\],:])|("(?:[^"\\\p{Cc}]|\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4}))*"|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null)|(\S))/uy;
 const depthMax = 64;
 
-/** @throws EngineError `INVALID_REQUEST` naming the line that is no JSON */
+/** @throws EngineError `INVALID_REQUEST` with the line number of the invalid JSON */
 export function readJsonNodes(text: string): JsonNode {
   const reader = new JsonReader(text);
   const node = reader.value(0);
@@ -34,16 +34,16 @@ class JsonReader {
 
   value(depth: number): JsonNode {
     const { line, text, kind } = this.#take("a value");
-    if (depth > depthMax) throw scriptError(line, `nested more than ${depthMax} deep`);
+    if (depth > depthMax) throw scriptError(line, `nested more than ${depthMax} levels deep`);
     if (kind === "scalar") return { line, kind, value: JSON.parse(text) };
     if (text === "[") return { line, kind: "array", items: this.#items(depth) };
     if (text === "{") return { line, kind: "object", members: this.#members(depth) };
-    throw scriptError(line, `a value was expected, got ${text}`);
+    throw scriptError(line, `expected a value, got ${text}`);
   }
 
   end(): void {
     if (this.#next === undefined) return;
-    throw scriptError(this.#next.line, `more after the end of the transaction: ${this.#next.text}`);
+    throw scriptError(this.#next.line, `unexpected text after the transaction: ${this.#next.text}`);
   }
 
   #items(depth: number): JsonNode[] {
@@ -61,10 +61,10 @@ class JsonReader {
     do {
       const { line, text, kind } = this.#take("a name");
       if (kind !== "scalar" || !text.startsWith('"')) {
-        throw scriptError(line, `a name in quotes was expected, got ${text}`);
+        throw scriptError(line, `expected a quoted field name, got ${text}`);
       }
       const name: string = JSON.parse(text);
-      if (members.has(name)) throw scriptError(line, `${name} stands here twice`);
+      if (members.has(name)) throw scriptError(line, `duplicate field ${name}`);
       this.#expect(":", `a colon after ${text}`);
       members.set(name, this.value(depth + 1));
     } while (this.#skip(","));
@@ -80,12 +80,12 @@ class JsonReader {
 
   #expect(mark: string, what: string): void {
     const { line, text } = this.#take(what);
-    if (text !== mark) throw scriptError(line, `${what} was expected, got ${text}`);
+    if (text !== mark) throw scriptError(line, `expected ${what}, got ${text}`);
   }
 
   #take(what: string): Token {
     const taken = this.#next;
-    if (taken === undefined) throw scriptError(this.#line, `it ends where ${what} was expected`);
+    if (taken === undefined) throw scriptError(this.#line, `expected ${what}, got end of input`);
     this.#next = this.#read();
     return taken;
   }
@@ -98,7 +98,8 @@ class JsonReader {
     const text = mark ?? scalar ?? other ?? "";
     this.#line += whole.split("\n").length - 1;
     this.#at = token.lastIndex;
-    if (other !== undefined) throw scriptError(this.#line, `${this.#rest(other)} is no JSON`);
+    if (other !== undefined)
+      throw scriptError(this.#line, `${this.#rest(other)} is not valid JSON`);
     return { line: this.#line, text, kind: mark === undefined ? "scalar" : "mark" };
   }
 

@@ -5,7 +5,7 @@ import { type ScriptPart, scriptError } from "./script.js";
 type Members = ReadonlyMap<string, JsonNode>;
 
 const sections = ["if", "then", "else"] as const;
-/** What each kind of step has besides its kind. */
+/** The fields that each kind of step allows in addition to `kind`. */
 const stepMembers: Readonly<Record<string, readonly string[]>> = {
   put: ["key", "value", "lease", "ttlMs", "keepLease"],
   delete: ["keys"],
@@ -15,8 +15,8 @@ const stepMembers: Readonly<Record<string, readonly string[]>> = {
 const testNames = ["equal", "notEqual", "greater", "less"] as const;
 
 /**
- * A transaction as the API has it, in JSON: `{"if": […], "then": […], "else": […]}`. What is not
- * text is written `{"base64": "…"}`.
+ * Parses a transaction in the API's JSON form: `{"if": […], "then": […], "else": […]}`. Binary data
+ * is written as `{"base64": "…"}`.
  */
 export function readJsonScript(text: string): ScriptPart[] {
   const node = readJsonNodes(text);
@@ -35,11 +35,11 @@ function partsOf(node: JsonNode, members: Members): ScriptPart[] {
 
 function conditionOf(node: JsonNode): TxnCondition {
   const members = [...objectOf(node, "a condition")];
-  // Not by assignment, which would treat a member named `__proto__` as the prototype.
+  // Avoid assignment, which would treat a field named `__proto__` as the prototype.
   const condition = Object.fromEntries(
     members.map(([name, member]) => [name, name === "key" ? selectionOf(member) : testOf(member)]),
   );
-  // Which tests there are is for the transaction's builder to say.
+  // The transaction builder validates the condition's fields.
   return condition as unknown as TxnCondition;
 }
 
@@ -49,7 +49,7 @@ function testOf(node: JsonNode): unknown {
   if (name !== undefined && operand !== undefined && node.members.size === 1) {
     return { [name]: plainOf(operand) };
   }
-  throw scriptError(node.line, `a test has exactly one of ${testNames.join(", ")}`);
+  throw scriptError(node.line, `a test must have exactly one of ${testNames.join(", ")}`);
 }
 
 function stepOf(node: JsonNode): TxnStep {
@@ -58,7 +58,10 @@ function stepOf(node: JsonNode): TxnStep {
   const known =
     kind !== undefined && Object.hasOwn(stepMembers, kind) ? stepMembers[kind] : undefined;
   if (known === undefined) {
-    throw scriptError(node.line, `a step's kind is one of ${Object.keys(stepMembers).join(", ")}`);
+    throw scriptError(
+      node.line,
+      `a step's kind must be one of ${Object.keys(stepMembers).join(", ")}`,
+    );
   }
   const members = objectOf(node, `a ${kind}`, ["kind", ...known]);
   if (kind === "txn") return nestedOf(node, members);
@@ -96,7 +99,7 @@ function checkType(name: string, node: JsonNode): void {
   const type = types[name];
   if (type === undefined) return;
   if (node.kind === "scalar" && typeof node.value === type) return;
-  throw scriptError(node.line, `${name} is a ${type}`);
+  throw scriptError(node.line, `${name} must be a ${type}`);
 }
 
 function selectionOf(node: JsonNode): KeySelection {
@@ -106,33 +109,33 @@ function selectionOf(node: JsonNode): KeySelection {
   return Object.fromEntries(selection) as KeySelection;
 }
 
-/** Text, bytes, a number or a truth value. */
+/** Converts a node to a string, bytes, a number or a boolean. */
 function plainOf(node: JsonNode): unknown {
   if (node.kind === "scalar") return node.value;
   const bytes = node.kind === "object" ? node.members.get("base64") : undefined;
   if (bytes?.kind === "scalar" && typeof bytes.value === "string") {
     return bytesOf(bytes.value, bytes.line);
   }
-  throw scriptError(node.line, `text, a number or {"base64": "…"} was expected`);
+  throw scriptError(node.line, 'expected a string, a number or {"base64": "…"}');
 }
 
 function bytesOf(base64: string, line: number): Uint8Array {
   const bytes = Buffer.from(base64, "base64");
   if (bytes.toString("base64") === base64) return bytes;
-  throw scriptError(line, `${JSON.stringify(base64)} is no base64`);
+  throw scriptError(line, `${JSON.stringify(base64)} is not valid base64`);
 }
 
 function itemsOf(node: JsonNode | undefined, name: string, parent: JsonNode): readonly JsonNode[] {
   if (node === undefined) return [];
   if (node.kind === "array") return node.items;
-  throw scriptError(node.line ?? parent.line, `${name} is a list`);
+  throw scriptError(node.line ?? parent.line, `${name} must be an array`);
 }
 
 function objectOf(node: JsonNode, what: string, names?: readonly string[]): Members {
-  if (node.kind !== "object") throw scriptError(node.line, `${what} is an object`);
+  if (node.kind !== "object") throw scriptError(node.line, `${what} must be an object`);
   for (const [name, { line }] of node.members) {
     if (names === undefined || names.includes(name)) continue;
-    throw scriptError(line, `${what} has no ${name}; there are ${names.join(", ")}`);
+    throw scriptError(line, `unknown field ${name} in ${what}; expected ${names.join(", ")}`);
   }
   return node.members;
 }

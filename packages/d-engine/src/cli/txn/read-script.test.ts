@@ -2,8 +2,8 @@ import { isEngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { readScript } from "./read-script.js";
 
-describe("a script of lines", () => {
-  it("has comparisons, then, else, with an empty line between", () => {
+describe("a text script", () => {
+  it("parses comparisons, then-steps and else-steps separated by blank lines", () => {
     const text = [
       "# who has it?",
       'value("owner") = "me and you"',
@@ -39,7 +39,7 @@ describe("a script of lines", () => {
     ]);
   });
 
-  it("has puts that keep the lease of their key, in either form", () => {
+  it("supports puts that keep the lease, in both text and JSON", () => {
     const step = { kind: "put", key: "a", value: "1", keepLease: true };
     const json = JSON.stringify({ else: [step] });
     for (const text of ["\n\nput a 1 --keep-lease", json]) {
@@ -47,30 +47,27 @@ describe("a script of lines", () => {
     }
   });
 
-  it("may leave a part empty, as etcdctl's may", () => {
+  it("allows an empty section, as etcdctl does", () => {
     expect(readScript("\nput a 1\n")).toMatchObject([{ part: "then" }]);
     expect(readScript("\n\nput a 1\n\n")).toMatchObject([{ part: "else" }]);
   });
 
-  it("takes a value that begins with a dash behind --, and says so", () => {
+  it("accepts a value with a leading dash after --, and suggests -- otherwise", () => {
     expect(readScript("\nput -- java -Xmx2g")).toMatchObject([
       { step: { key: "java", value: "-Xmx2g" } },
     ]);
     expect(() => readScript("\nput java -Xmx2g")).toThrow("put -- KEY -Xmx2g");
   });
 
-  it("names a character that looks like another when it cannot be read", () => {
+  it("points out a look-alike character in a script that fails to parse", () => {
     expect(() => readScript("value(\u201ck\u201d) = 1 2")).toThrow(
       "a typographic quote (U+201C) in line 1",
     );
   });
 
-  it.each(["", "\n", "# put a 1", "{}", '{"then": []}'])(
-    "is refused when it does nothing: %j",
-    (text) => {
-      expect(() => readScript(text)).toThrow("no steps");
-    },
-  );
+  it.each(["", "\n", "# put a 1", "{}", '{"then": []}'])("rejects an empty script: %j", (text) => {
+    expect(() => readScript(text)).toThrow("no steps");
+  });
 
   it.each([
     ['exists("k")', { key: "k", exists: true }],
@@ -85,31 +82,31 @@ describe("a script of lines", () => {
   });
 
   it.each([
-    { text: "\nvalue(k) = x", says: /^line 2: a step is one of put, get, del$/ },
-    { text: "mod(k) = x", says: /^line 1: a whole number is compared with, got "x"$/ },
-    { text: "colour(k) = x", says: /^line 1: cannot compare colour; there are value, version/ },
-    { text: "exists(k) = 1", says: /^line 1: exists\(…\) is compared with nothing$/ },
-    { text: "value(k)", says: /^line 1: value\(…\) must be compared by =, !=, < or >$/ },
-    { text: "value(k) = a b", says: /^line 1: one value is compared with, got 2; quote it$/ },
-    { text: "k = x", says: /^line 1: no comparison; they look like value\("key"\) = "x"/ },
-    { text: "\n# a\nput a 'b", says: /^line 3: cannot read 'b; is a quote missing\?$/ },
-    { text: '\nput a "\\q"', says: /^line 2: there is no escape \\q$/ },
-    { text: '\nput a "\\xff"', says: /^line 2: \\xff is no text; the JSON form takes/ },
+    { text: "\nvalue(k) = x", says: /^line 2: a step must start with put, get or del$/ },
+    { text: "mod(k) = x", says: /^line 1: expected an integer, got "x"$/ },
+    { text: "colour(k) = x", says: /^line 1: cannot compare colour; use one of value, version/ },
+    { text: "exists(k) = 1", says: /^line 1: exists\(…\) does not take an operator$/ },
+    { text: "value(k)", says: /^line 1: value\(…\) needs an operator: =, !=, < or >$/ },
+    { text: "value(k) = a b", says: /^line 1: expected one value, got 2; put it in quotes$/ },
+    { text: "k = x", says: /^line 1: expected a comparison such as value\("key"\) = "x"/ },
+    { text: "\n# a\nput a 'b", says: /^line 3: cannot parse 'b; is a quote missing\?$/ },
+    { text: '\nput a "\\q"', says: /^line 2: unknown escape sequence \\q$/ },
+    { text: '\nput a "\\xff"', says: /^line 2: \\xff is not text; use a JSON script/ },
     { text: "\nput a", says: /^line 2: missing required argument 'value'$/ },
     { text: "\nput a b c", says: /^line 2: too many arguments for 'put'/ },
-    { text: "\nput a b --ttl 30", says: /^line 2: .*time with its unit/ },
+    { text: "\nput a b --ttl 30", says: /^line 2: .*duration with a unit/ },
     { text: "\nput a b --ttl 3s --lease 4", says: /^line 2: .*cannot be used with/ },
     { text: "\nput a b --keep-lease --ttl 3s", says: /^line 2: .*cannot be used with/ },
-    { text: "\nget b --range-end a", says: /^line 2: --range-end "a" must lie above "b"$/ },
+    { text: "\nget b --range-end a", says: /^line 2: --range-end "a" must be greater than "b"$/ },
     { text: "\nget a --rev 3", says: /^line 2: unknown option '--rev'/ },
     { text: "\n\n\nput a b", says: /^line 4: a transaction has three parts/ },
-  ])("is refused with its line: $text", ({ text, says }) => {
+  ])("rejects invalid input with its line number: $text", ({ text, says }) => {
     expect(refusal(text)).toMatch(says);
   });
 });
 
-describe("a script in JSON", () => {
-  it("is a transaction as the API has it", () => {
+describe("a JSON script", () => {
+  it("parses a transaction in the API's format", () => {
     const script = `{
       "if": [
         {"key": "owner", "value": {"notEqual": "me"}},
@@ -151,29 +148,35 @@ describe("a script in JSON", () => {
   it.each([
     {
       text: '{"if": [],\n "then" [] }',
-      says: /^line 2: a colon after "then" was expected, got \[$/,
+      says: /^line 2: expected a colon after "then", got \[$/,
     },
-    { text: '{"if": [\n}', says: /^line 2: a value was expected, got \}$/ },
-    { text: '{"then": []\n"else": []}', says: /^line 2: a comma or \} was expected, got "else"$/ },
-    { text: '{"then":\n [tru]}', says: /^line 2: tru\]\} is no JSON$/ },
-    { text: '{"then": [\n', says: /^line 1: it ends where a value was expected$/ },
-    { text: '{"then": []}\n{', says: /^line 2: more after the end/ },
-    { text: '{"then": [],\n"then": []}', says: /^line 2: then stands here twice$/ },
+    { text: '{"if": [\n}', says: /^line 2: expected a value, got \}$/ },
+    { text: '{"then": []\n"else": []}', says: /^line 2: expected a comma or \}, got "else"$/ },
+    { text: '{"then":\n [tru]}', says: /^line 2: tru\]\} is not valid JSON$/ },
+    { text: '{"then": [\n', says: /^line 1: expected a value, got end of input$/ },
+    { text: '{"then": []}\n{', says: /^line 2: unexpected text after the transaction/ },
+    { text: '{"then": [],\n"then": []}', says: /^line 2: duplicate field then$/ },
     {
       text: '{\n"when": []}',
-      says: /^line 2: a transaction has no when; there are if, then, else$/,
+      says: /^line 2: unknown field when in a transaction; expected if, then, else$/,
     },
-    { text: '{"then": [{"kind": "constructor"}]}', says: /^line 1: a step's kind is one of/ },
-    { text: '{"then": {}}', says: /^line 1: then is a list$/ },
-    { text: '{"then": [\n{"kind": "pot"}]}', says: /^line 2: a step's kind is one of put, delete/ },
+    { text: '{"then": [{"kind": "constructor"}]}', says: /^line 1: a step's kind must be one of/ },
+    { text: '{"then": {}}', says: /^line 1: then must be an array$/ },
+    {
+      text: '{"then": [\n{"kind": "pot"}]}',
+      says: /^line 2: a step's kind must be one of put, delete/,
+    },
     {
       text: '{"then": [{"kind": "put",\n"ttl": 5}]}',
-      says: /^line 2: a put has no ttl; there are/,
+      says: /^line 2: unknown field ttl in a put; expected/,
     },
-    { text: '{"then": [{"kind": "put",\n"lease": "5"}]}', says: /^line 2: lease is a number$/ },
+    {
+      text: '{"then": [{"kind": "put",\n"lease": "5"}]}',
+      says: /^line 2: lease must be a number$/,
+    },
     {
       text: '{"then": [{"kind": "delete",\n"keys": {"from": "a"}}]}',
-      says: /^line 2: keys has no from/,
+      says: /^line 2: unknown field from in keys/,
     },
     {
       text: '{"if": [{"key": "k",\n"value": {"greater": 1, "less": 5}}]}',
@@ -181,10 +184,10 @@ describe("a script in JSON", () => {
     },
     {
       text: '{"then": [{"kind": "put",\n"value": {"base64": "*"}}]}',
-      says: /^line 2: "\*" is no b/,
+      says: /^line 2: "\*" is not valid b/,
     },
-    { text: `{"if": ${"[".repeat(70)}`, says: /^line 1: nested more than 64 deep$/ },
-  ])("is refused with its line: $text", ({ text, says }) => {
+    { text: `{"if": ${"[".repeat(70)}`, says: /^line 1: nested more than 64 levels deep$/ },
+  ])("rejects invalid input with its line number: $text", ({ text, says }) => {
     expect(refusal(text)).toMatch(says);
   });
 });
@@ -196,5 +199,5 @@ function refusal(text: string): string {
     if (isEngineError(error, "INVALID_REQUEST")) return error.message;
     throw error;
   }
-  throw new Error("nothing was refused");
+  throw new Error("expected the script to be rejected");
 }

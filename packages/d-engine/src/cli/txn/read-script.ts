@@ -5,10 +5,10 @@ import type { ScriptPart } from "./script.js";
 import { readTextScript } from "./text-script.js";
 
 /**
- * A transaction in either of its forms: what begins with a brace is JSON.
+ * Parses a transaction script, as JSON if it starts with a brace and as text otherwise.
  *
- * @throws EngineError `INVALID_REQUEST` naming the line that cannot be read, or for a script without
- *   anything to do, which would succeed
+ * @throws EngineError `INVALID_REQUEST` with the number of the invalid line, or if the script is
+ *   empty, since it would otherwise succeed silently
  */
 export function readScript(text: string): readonly ScriptPart[] {
   const parts = partsOf(text);
@@ -22,7 +22,7 @@ function partsOf(text: string): readonly ScriptPart[] {
   } catch (error) {
     const strange = strangeCharacter(text);
     if (!isEngineError(error) || strange === undefined) throw error;
-    const message = `${error.message}; there is ${strange}`;
+    const message = `${error.message}; the script contains ${strange}`;
     throw new EngineError(error.code, message, { cause: error });
   }
 }

@@ -1,19 +1,19 @@
 import type { TxnCondition, TxnStep } from "@d-engine/client";
 import { EngineError, isEngineError } from "@d-engine/core";
 
-/** One condition or step of a transaction, and the line of the script that it stands in. */
+/** A condition or step of a transaction, with its line number in the script. */
 export type ScriptPart = { readonly line: number } & (
   | { readonly part: "if"; readonly condition: TxnCondition }
   | { readonly part: "then" | "else"; readonly step: TxnStep }
 );
 
-/** Says of a script what is wrong and where. */
+/** Creates an error that names a line of the script. */
 export function scriptError(line: number, what: string, cause?: unknown): EngineError {
   const options = cause === undefined ? {} : { cause };
   return new EngineError("INVALID_REQUEST", `line ${line}: ${what}`, options);
 }
 
-/** Runs what belongs to one line; a refusal of it names the line. */
+/** Runs `work` and prefixes any `EngineError` with the line number. */
 export function inLine<Result>(line: number, work: () => Result): Result {
   try {
     return work();

@@ -8,7 +8,7 @@ import { addRangeShapeOptions, type RangeShapeOptions, rangeShapeOf } from "../r
 import { inLine, scriptError } from "./script.js";
 import { wordsOf } from "./words.js";
 
-/** One step, written as the command that does the same: put, get or del. */
+/** Parses one step, which uses the syntax of the `put`, `get` or `del` command. */
 export function stepOfLine(text: string, line: number): TxnStep {
   const words = wordsOf(text, line);
   let step: TxnStep | undefined;
@@ -28,7 +28,7 @@ export function stepOfLine(text: string, line: number): TxnStep {
 }
 
 function noStep(line: number): EngineError {
-  return scriptError(line, "a step is one of put, get, del");
+  return scriptError(line, "a step must start with put, get or del");
 }
 
 function stepParser(take: (step: TxnStep) => void): Command {
@@ -47,7 +47,7 @@ function stepParser(take: (step: TxnStep) => void): Command {
   return parser;
 }
 
-/** Throws what it has to say, instead of writing it and ending the process. */
+/** Makes `command` throw its errors instead of printing them and exiting. */
 function quiet(command: Command): Command {
   return command
     .exitOverride()

@@ -5,8 +5,8 @@ import { stepOfLine } from "./step-line.js";
 const sections = ["if", "then", "else"] as const;
 
 /**
- * The script that etcdctl's txn takes: comparisons, an empty line, steps for when all of them hold,
- * an empty line, steps for when not. Lines that begin with `#` say nothing.
+ * Parses the script format of `etcdctl txn`: comparisons, success steps and failure steps,
+ * separated by blank lines. Lines that start with `#` are comments.
  */
 export function readTextScript(text: string): ScriptPart[] {
   const parts: ScriptPart[] = [];
@@ -31,7 +31,7 @@ function partOf(text: string, line: number, part: (typeof sections)[number] | un
     default:
       throw scriptError(
         line,
-        "a transaction has three parts with an empty line between: comparisons, then, else",
+        "a transaction has three parts separated by blank lines: comparisons, then, else",
       );
   }
 }

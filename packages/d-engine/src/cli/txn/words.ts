@@ -5,11 +5,11 @@ const escapes = /\\(?:x([0-9a-fA-F]{2})|(.))/g;
 const short: Readonly<Record<string, string>> = { n: "\n", t: "\t", "\\": "\\", '"': '"' };
 
 /**
- * The words of one line: bare ones, what stands between single quotes as it is, and between double
- * quotes with the escapes that this command line prints.
+ * Splits a line into words. Single quotes are literal; double quotes support the escapes that the
+ * CLI prints.
  *
- * @throws EngineError `INVALID_REQUEST` naming the line, for quotes without an end and bytes that
- *   are not text
+ * @throws EngineError `INVALID_REQUEST` with the line number, for an unclosed quote or a non-text
+ *   byte
  */
 export function wordsOf(text: string, line: number): string[] {
   const words: string[] = [];
@@ -19,7 +19,7 @@ export function wordsOf(text: string, line: number): string[] {
     const at = word.lastIndex;
     const match = word.exec(rest);
     if (match === null) {
-      throw scriptError(line, `cannot read ${rest.slice(at).trim()}; is a quote missing?`);
+      throw scriptError(line, `cannot parse ${rest.slice(at).trim()}; is a quote missing?`);
     }
     const [, double, single, bare] = match;
     words.push(double === undefined ? (single ?? bare ?? "") : unescaped(double, line));
@@ -32,8 +32,8 @@ function unescaped(text: string, line: number): string {
     const code = hex === undefined ? undefined : Number.parseInt(hex, 16);
     const meant = code === undefined ? short[char] : asciiOf(code);
     if (meant !== undefined) return meant;
-    if (code === undefined) throw scriptError(line, `there is no escape ${whole}`);
-    throw scriptError(line, `${whole} is no text; the JSON form takes {"base64": "…"}`);
+    if (code === undefined) throw scriptError(line, `unknown escape sequence ${whole}`);
+    throw scriptError(line, `${whole} is not text; use a JSON script with {"base64": "…"}`);
   });
 }
 

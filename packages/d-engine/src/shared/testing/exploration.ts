@@ -1,33 +1,27 @@
 import { isEngineError } from "@d-engine/core";
 import { localPortName } from "@d-engine/server/internal";
 import { HostElection } from "../host-election.js";
-import {
-  type Counter,
-  type ModelEngine,
-  ModelGuest,
-  ModelLog,
-  modelPorts,
-} from "./model-engine.js";
+import { type Counter, type ModelEngine, ModelGuest, ModelLog, modelDeps } from "./model-engine.js";
 import { ModelMachine } from "./model-machine.js";
 import { ModelProcess } from "./model-process.js";
 
 const dataDir = "/data";
 const lockDirectory = `${dataDir}/lock`;
 const pauseMs = 100;
-/** Somebody who takes so many has no pause in what he repeats. */
+/** More steps than this indicate a retry loop without a delay. */
 const stepsMax = 20_000;
 
-/** What happens to a process, besides its turns. */
+/** A fault that can be injected into a process. */
 export type Fault = "kill" | "freeze" | "continue" | "close" | "fail" | "exhaust" | "free";
 
-/** The kind of machine. */
+/** The properties of the model machine. */
 export interface World {
   readonly holdsSockets?: boolean;
   readonly hasKernelLock?: boolean;
   readonly platform?: "linux" | "darwin";
 }
 
-/** A user of the shared directory: it adds to the counter for as long as it is wanted. */
+/** A process that uses the shared directory and increments the counter until stopped. */
 interface User {
   readonly process: ModelProcess;
   readonly guest: ModelGuest;
@@ -36,7 +30,7 @@ interface User {
   isOver: boolean;
 }
 
-/** Processes that share a directory on a model machine, whose turns and faults a schedule decides. */
+/** Runs processes that share a directory on a model machine, under a given schedule and faults. */
 export class Exploration {
   readonly machine = new ModelMachine();
   readonly log = new ModelLog();
@@ -45,7 +39,7 @@ export class Exploration {
   #isStopped = false;
   #drawn = 0;
 
-  /** `next`: numbers from 0 to 1, for the names that processes draw. */
+  /** `next` returns random numbers in [0, 1), from which processes generate names. */
   constructor(next: () => number, world: World = {}) {
     const { holdsSockets = true, hasKernelLock = false, platform = "linux" } = world;
     this.#next = next;
@@ -75,35 +69,35 @@ export class Exploration {
     if (fault === "fail") void (place?.engine as unknown as ModelEngine | undefined)?.fail();
   }
 
-  /** One step of some process; time passes when nobody has anything else to do. */
+  /** Runs one step of one process. Time advances only when no process is runnable. */
   async step(choose: (choices: number) => number = () => 0): Promise<boolean> {
-    // All that the code does before it waits again.
+    // Let the code run until it blocks again.
     await new Promise((resolve) => setImmediate(resolve));
-    const goesOn = this.machine.step(choose);
+    const canContinue = this.machine.step(choose);
     if (this.log.broken !== undefined) throw new Error(this.log.broken);
-    return goesOn;
+    return canContinue;
   }
 
-  /** Lets everybody go on in turn until `isDone`; throws when that takes more than so much time. */
+  /** Runs steps in FIFO order until `isDone`. Throws if that takes longer than `withinMs`. */
   async settle(what: string, isDone: () => boolean, withinMs: number): Promise<number> {
     const sinceMs = this.machine.nowMs;
     for (let steps = 0; !isDone(); steps++) {
-      const goesOn = (await this.step()) && steps < stepsMax;
-      if (isDone() || (goesOn && this.machine.nowMs - sinceMs <= withinMs)) continue;
+      const canContinue = (await this.step()) && steps < stepsMax;
+      if (isDone() || (canContinue && this.machine.nowMs - sinceMs <= withinMs)) continue;
       throw new Error(
-        `${what}: not within ${this.machine.nowMs - sinceMs} ms, ${steps} steps; left ${this.#waiting()}; there is ${this.#names().join(", ")}`,
+        `${what}: timed out after ${this.machine.nowMs - sinceMs} ms and ${steps} steps; processes: ${this.#waiting()}; files: ${this.#names().join(", ")}`,
       );
     }
     return this.machine.nowMs - sinceMs;
   }
 
-  /** Lets everybody go on in turn for so long. */
+  /** Runs steps in FIFO order for `durationMs`. */
   async watch(durationMs: number): Promise<void> {
     const untilMs = this.machine.nowMs + durationMs;
     while (this.machine.nowMs < untilMs && (await this.step()));
   }
 
-  /** Nothing more goes wrong: everybody who lives is served soon, and so is who comes after them. */
+  /** Clears all faults and checks that every live process, plus a new one, is served in time. */
   async recover(withinMs: number): Promise<number> {
     for (const user of this.users) {
       this.inflict("continue", user);
@@ -114,9 +108,9 @@ export class Exploration {
     const before = living.map(({ added }) => added);
     const isServed = (): boolean =>
       living.every(({ added, isOver }, at) => isOver || added > before[at]!);
-    const tookMs = await this.settle("everybody adds", isServed, withinMs);
+    const tookMs = await this.settle("all processes increment", isServed, withinMs);
     this.#isStopped = true;
-    await this.settle("everybody leaves", () => living.every(({ isOver }) => isOver), withinMs);
+    await this.settle("all processes close", () => living.every(({ isOver }) => isOver), withinMs);
     const { stored, acknowledged } = this.log;
     if (stored < acknowledged) throw new Error(`${acknowledged} acknowledged, ${stored} stored`);
     return tookMs;
@@ -143,7 +137,7 @@ export class Exploration {
   async #use(user: User): Promise<void> {
     const { process } = user;
     try {
-      const place = await HostElection.open({ dataDir }, modelPorts(process, this.log));
+      const place = await HostElection.open({ dataDir }, modelDeps(process, this.log));
       user.place = place;
       while (!this.#isStopped && !place.isClosed) {
         await this.#add(user, place);
@@ -152,9 +146,10 @@ export class Exploration {
       await user.guest.close();
       await place.close();
     } catch (error) {
-      // Whoever finds a host that is frozen is told so, and may give up.
-      const isTold = isEngineError(error, "DATA_DIR_LOCKED") || isEngineError(error, "CLOSED");
-      if (!isTold) this.log.broken ??= `process ${process.pid} failed: ${(error as Error).stack}`;
+      // A process that finds a frozen host is allowed to fail with these errors.
+      const isExpected = isEngineError(error, "DATA_DIR_LOCKED") || isEngineError(error, "CLOSED");
+      if (!isExpected)
+        this.log.broken ??= `process ${process.pid} failed: ${(error as Error).stack}`;
     }
     user.isOver = true;
   }

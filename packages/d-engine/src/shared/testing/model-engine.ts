@@ -8,23 +8,23 @@ import {
 } from "@d-engine/server/internal";
 import { socketBehind } from "../../../../storage/src/index.js";
 import { lockDirectory } from "../../../../storage/src/internal.js";
-import type { PlacePorts } from "../place-ports.js";
+import type { ElectionDeps } from "../place-ports.js";
 import type { ModelProcess } from "./model-process.js";
 
 const againMs = 20;
 
-type Engine = Awaited<ReturnType<PlacePorts["startEngine"]>>;
+type Engine = Awaited<ReturnType<ElectionDeps["startEngine"]>>;
 
-/** A log that holds a number, and what is wrong if two processes write to it. */
+/** A log that stores one counter and detects concurrent writers. */
 export class ModelLog {
   stored = 0;
   acknowledged = 0;
-  /** What the exploration watches over, and has found broken. */
+  /** The first invariant violation found, if any. */
   broken: string | undefined;
   readonly #answers = new Set<number>();
   readonly #openIn = new Set<ModelProcess>();
 
-  /** The processes that could write, be they frozen or not. */
+  /** The live processes that have the log open, including frozen ones. */
   get hosts(): readonly ModelProcess[] {
     return [...this.#openIn].filter(({ state }) => state !== "dead");
   }
@@ -32,7 +32,7 @@ export class ModelLog {
   open(process: ModelProcess): number {
     const [other] = this.hosts;
     if (other !== undefined) {
-      this.#break(`${process.pid} opens the log that ${other.pid} has open`);
+      this.#break(`process ${process.pid} opened the log while process ${other.pid} had it open`);
     }
     this.#openIn.add(process);
     return this.stored;
@@ -48,14 +48,15 @@ export class ModelLog {
   }
 
   acknowledge(count: number): void {
-    if (this.#answers.has(count)) this.#break(`two callers were told ${count}`);
-    if (count > this.stored) this.#break(`${count} was acknowledged, and is not in the log`);
+    if (this.#answers.has(count)) this.#break(`two callers received the count ${count}`);
+    if (count > this.stored) this.#break(`count ${count} was acknowledged but is not in the log`);
     this.#answers.add(count);
     this.acknowledged += 1;
   }
 
   mustHost(process: ModelProcess): void {
-    if (!this.#openIn.has(process)) this.#break(`${process.pid} answers and does not host`);
+    if (!this.#openIn.has(process))
+      this.#break(`process ${process.pid} responded without being the host`);
   }
 
   #break(rule: string): void {
@@ -63,14 +64,14 @@ export class ModelLog {
   }
 }
 
-/** What the test needs of a started engine: it adds one, and says what came out. */
+/** The model engine's only operation: increments a counter and returns the new value. */
 export interface Counter {
   add(): Promise<number>;
 }
 
 /**
- * The start and the end of an engine in the order of `EmbeddedEngine`: lock, log, socket; and back. Of the
- * node itself there is nothing but a counter.
+ * A counter that starts up in the order of `EmbeddedEngine` (lock, log, socket) and shuts down in
+ * reverse.
  */
 export class ModelEngine implements Counter {
   readonly closed: Promise<Error | undefined>;
@@ -120,7 +121,7 @@ export class ModelEngine implements Counter {
     return this;
   }
 
-  /** One write after the other; what it was is known when the log has it. */
+  /** Serializes increments and resolves once the new value is in the log. */
   add(): Promise<number> {
     if (this.#isClosing) return Promise.reject(new EngineError("CLOSED", "the engine is closed"));
     const count = ++this.#count;
@@ -150,7 +151,7 @@ export class ModelEngine implements Counter {
     this.#onClosed!();
   }
 
-  /** As when the disk fails: first the directory is given up, and the socket closes behind it. */
+  /** Simulates a disk failure: releases the directory first, then closes the socket. */
   async fail(): Promise<void> {
     if (this.#closing !== undefined || this.#socket === undefined) return;
     this.#isClosing = true;
@@ -192,8 +193,8 @@ export class ModelEngine implements Counter {
   }
 }
 
-/** The ways of a process into a directory, with the model in the place of engine and gRPC. */
-export function modelPorts(process: ModelProcess, log: ModelLog): PlacePorts {
+/** Creates a process's dependencies, with the model replacing the engine and gRPC. */
+export function modelDeps(process: ModelProcess, log: ModelLog): ElectionDeps {
   return {
     clock: process.system.clock,
     startEngine: async (config, signal) => {
@@ -219,7 +220,7 @@ export function modelPorts(process: ModelProcess, log: ModelLog): PlacePorts {
   };
 }
 
-/** A client of whoever hosts. It keeps its connection, and makes one call after the other. */
+/** A client of the current host that reuses its connection and makes one call at a time. */
 export class ModelGuest implements Counter {
   readonly #process: ModelProcess;
   readonly #path: string;
@@ -233,12 +234,12 @@ export class ModelGuest implements Counter {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Whether it was done is not known when this rejects. */
+  /** If this rejects, the outcome is unknown. */
   add(): Promise<number> {
     return this.#ask("add", this.#timeoutMs);
   }
 
-  /** Tries again for as long as it may. */
+  /** Retries until the host responds or the timeout expires. */
   async refresh(): Promise<number> {
     const { clock } = this.#process.system;
     const untilMs = clock.nowMs() + this.#timeoutMs;
@@ -263,7 +264,7 @@ export class ModelGuest implements Counter {
       const timer = clock.setTimer(timeoutMs, () => socket.destroy());
       this.#onAnswer = (answer) => {
         timer.cancel();
-        if (answer === undefined) reject(new Error("nobody has answered"));
+        if (answer === undefined) reject(new Error("no response from the host"));
         else resolve(Number(answer));
       };
       socket.write(request);

@@ -1,14 +1,14 @@
 import type { ModelListener } from "./model-sockets.js";
 
-/** What a name in the model's file system stands for. */
+/** An entry in the model's file system. */
 export type Entry =
   | { readonly kind: "directory" }
   | { readonly kind: "file"; text: string; mtimeMs: number }
   | { readonly kind: "socket"; readonly mtimeMs: number; listener: ModelListener | undefined };
 
-/** Something that a process does next: a call into the system, or the arrival of what the system tells. */
+/** A process's next action: a system call or the delivery of a system event. */
 interface Step {
-  readonly process: Life;
+  readonly process: ProcessState;
   readonly run: () => void;
 }
 
@@ -16,11 +16,11 @@ interface Alarm extends Step {
   readonly atMs: number;
 }
 
-/** Whether a process gets its turns. */
-export interface Life {
+/** The scheduling state of a process. */
+export interface ProcessState {
   readonly pid: number;
   state: "runs" | "frozen" | "dead";
-  /** It accepts and closes new connections without seeing them, as libuv does at EMFILE. */
+  /** If true, the process drops new connections unseen, as libuv does on EMFILE. */
   readonly isOutOfDescriptors: boolean;
 }
 
@@ -34,29 +34,29 @@ export class SystemError extends Error {
 }
 
 /**
- * One machine with its files, Unix sockets and time. Each call of a process into it is a step, which
- * takes effect when the schedule says so; between two steps only the code of one process runs.
+ * A model of one machine's files, Unix sockets and clock. Each system call is a step that takes
+ * effect when it is scheduled. Only one process runs between two steps.
  */
 export class ModelMachine {
   nowMs = 0;
   readonly entries = new Map<string, Entry>([["/tmp", { kind: "directory" }]]);
-  /** Directories on a file system without sockets. */
+  /** Directories whose file system does not support sockets. */
   readonly socketless = new Set<string>();
   /** On macOS, a frozen process refuses connections, as it does once its backlog is full. */
   platform: "linux" | "darwin" = "linux";
   hasKernelLock = false;
-  kernelLockHolder: Life | undefined;
-  readonly processes = new Map<number, Life>();
+  kernelLockHolder: ProcessState | undefined;
+  readonly processes = new Map<number, ProcessState>();
   #steps: Step[] = [];
   #alarms: Alarm[] = [];
 
-  /** Queues a step of a process. One that is dead takes none. */
-  next(process: Life, run: () => void): void {
+  /** Queues a step for a process, unless it is dead. */
+  next(process: ProcessState, run: () => void): void {
     if (process.state !== "dead") this.#steps.push({ process, run });
   }
 
-  /** A call into the system: takes effect in one step, with its answer. */
-  call<T>(process: Life, effect: () => T): Promise<T> {
+  /** Models a system call, which takes effect and returns in one step. */
+  call<T>(process: ProcessState, effect: () => T): Promise<T> {
     return new Promise((resolve, reject) => {
       this.next(process, () => {
         try {
@@ -68,7 +68,7 @@ export class ModelMachine {
     });
   }
 
-  alarm(process: Life, delayMs: number, run: () => void): () => void {
+  alarm(process: ProcessState, delayMs: number, run: () => void): () => void {
     const alarm = { process, atMs: this.nowMs + delayMs, run };
     this.#alarms.push(alarm);
     return () => {
@@ -77,8 +77,8 @@ export class ModelMachine {
   }
 
   /**
-   * Takes one of the steps that could be next; `choose` gets their number, and 0 is the one that waits
-   * longest. Time passes only when there is none. False: nothing will ever happen again.
+   * Runs one ready step. `choose` picks its index, where 0 is the oldest. Time advances only if no
+   * step is ready. Returns false if nothing can ever run again.
    */
   step(choose: (choices: number) => number): boolean {
     const ready = this.#steps.filter(({ process }) => process.state === "runs");
@@ -89,7 +89,7 @@ export class ModelMachine {
     return true;
   }
 
-  /** Lets time pass until the next timer of a process that gets its turns; false when there is none. */
+  /** Advances time to the next timer of a running process. Returns false if there is none. */
   pass(): boolean {
     const alarms = this.#alarms.filter(({ process }) => process.state === "runs");
     const atMs = Math.min(...alarms.map((alarm) => alarm.atMs));
@@ -101,8 +101,8 @@ export class ModelMachine {
     return true;
   }
 
-  /** Takes back what a process has under way, and lets go of its sockets. */
-  forget(process: Life): void {
+  /** Drops a process's pending steps and timers and releases its kernel lock. */
+  forget(process: ProcessState): void {
     if (this.kernelLockHolder === process) this.kernelLockHolder = undefined;
     this.#steps = this.#steps.filter((step) => step.process !== process);
     this.#alarms = this.#alarms.filter((alarm) => alarm.process !== process);

@@ -1,12 +1,12 @@
 import type { LocalSystem } from "@d-engine/server";
-import { type Entry, type Life, type ModelMachine, SystemError } from "./model-machine.js";
+import { type Entry, type ModelMachine, type ProcessState, SystemError } from "./model-machine.js";
 import { ModelListener, ModelSocket } from "./model-sockets.js";
 
-/** One process of a model machine: its turns, its open files, and how its code sees the system. */
-export class ModelProcess implements Life {
+/** A process on the model machine, with its open files and its view of the system. */
+export class ModelProcess implements ProcessState {
   readonly pid: number;
   readonly system: LocalSystem;
-  state: Life["state"] = "runs";
+  state: ProcessState["state"] = "runs";
   isOutOfDescriptors = false;
   readonly #machine: ModelMachine;
   readonly #descriptors = new Map<number, string>();
@@ -28,13 +28,13 @@ export class ModelProcess implements Life {
         setTimer: (delayMs, run) => ({ cancel: machine.alarm(this, delayMs, run) }),
         defer: (run) => machine.next(this, run),
       },
-      // The parts of Node.js that the code under test uses, and not the rest of their types.
+      // The model implements only the Node.js APIs that the code under test uses.
       files: this.#files() as unknown as LocalSystem["files"],
       net: this.#net() as unknown as LocalSystem["net"],
     };
   }
 
-  /** As by SIGKILL: the system closes what it had open, and its names stay. */
+  /** Simulates SIGKILL: open sockets close, but their files remain. */
   kill(): void {
     this.state = "dead";
     this.#machine.forget(this);
@@ -59,12 +59,12 @@ export class ModelProcess implements Life {
     });
   }
 
-  /** A call that takes one step. */
+  /** Runs `effect` as a single-step system call. */
   call<T>(effect: () => T): Promise<T> {
     return this.#machine.call(this, effect);
   }
 
-  /** The path behind one that goes through a descriptor of this process. */
+  /** Resolves a `/proc/self/fd/N/…` path to the real path. */
   #pathOf(path: string): string {
     const [, descriptor, rest] = /^\/proc\/self\/fd\/(\d+)(.*)$/.exec(path) ?? [];
     if (descriptor === undefined) return path;
@@ -118,7 +118,7 @@ export class ModelProcess implements Life {
     };
   }
 
-  /** It is emptied first, and a reader may see it so. */
+  /** Truncates and writes in separate steps, so a reader may see an empty file. */
   async #write(path: string, text: string): Promise<void> {
     const { entries } = this.#machine;
     const file = await this.call(() => {

@@ -1,17 +1,17 @@
 import { EventEmitter } from "node:events";
-import { type Life, type ModelMachine, SystemError } from "./model-machine.js";
+import { type ModelMachine, type ProcessState, SystemError } from "./model-machine.js";
 
-/** One end of a connection, as `net.Socket` shows it to the code that is explored. */
+/** One end of a connection, imitating `net.Socket`. */
 export class ModelSocket extends EventEmitter {
   readonly #machine: ModelMachine;
-  readonly #process: Life;
-  /** What the system has for this end, in order. */
+  readonly #process: ProcessState;
+  /** Events waiting to be delivered to this end, in order. */
   readonly #arriving: (() => void)[] = [];
   peer: ModelSocket | undefined;
   isOver = false;
   isAccepted = false;
 
-  constructor(machine: ModelMachine, process: Life) {
+  constructor(machine: ModelMachine, process: ProcessState) {
     super();
     this.#machine = machine;
     this.#process = process;
@@ -36,7 +36,7 @@ export class ModelSocket extends EventEmitter {
     else peer.arrive(() => peer.emit("data", text));
   }
 
-  /** Closes this end: the other one learns of it, and this one a moment later. */
+  /** Closes this end and notifies the peer. The local `close` event follows in a later step. */
   destroy(): this {
     if (this.isOver) return this;
     this.isOver = true;
@@ -53,7 +53,9 @@ export class ModelSocket extends EventEmitter {
     });
   }
 
-  /** The other end is gone. `isAbrupt`: before anybody had accepted the connection there. */
+  /**
+   * Signals that the peer is gone. `isAbrupt` means that it had not yet accepted the connection.
+   */
   hangUp(isAbrupt: boolean): void {
     if (isAbrupt) this.fail("ECONNRESET");
     else {
@@ -66,7 +68,7 @@ export class ModelSocket extends EventEmitter {
     }
   }
 
-  /** One thing after the other: nothing overtakes on a connection. */
+  /** Queues an event. Events on one connection are delivered in order. */
   arrive(what: () => void): void {
     this.#arriving.push(what);
     if (this.#arriving.length === 1) this.#machine.next(this.#process, () => this.#take());
@@ -80,17 +82,17 @@ export class ModelSocket extends EventEmitter {
   }
 }
 
-/** A listening socket, as `net.Server` shows it to the code that is explored. */
+/** A listening socket, imitating `net.Server`. */
 export class ModelListener extends EventEmitter {
   readonly #machine: ModelMachine;
-  readonly #process: Life;
+  readonly #process: ProcessState;
   readonly #pathOf: (path: string) => string;
   readonly #sockets = new Set<ModelSocket>();
   #path: string | undefined;
   #onClosed: (() => void) | undefined;
   listening = false;
 
-  constructor(machine: ModelMachine, process: Life, pathOf: (path: string) => string) {
+  constructor(machine: ModelMachine, process: ProcessState, pathOf: (path: string) => string) {
     super();
     this.#machine = machine;
     this.#process = process;
@@ -101,7 +103,7 @@ export class ModelListener extends EventEmitter {
     return this;
   }
 
-  /** Two steps, as it is two calls of the system: in between the socket refuses. */
+  /** Binds and listens in separate steps; in between, the socket refuses connections. */
   listen({ path }: { readonly path: string }, done: () => void): void {
     const machine = this.#machine;
     const bound = machine.call(this.#process, () => {
@@ -126,7 +128,7 @@ export class ModelListener extends EventEmitter {
     );
   }
 
-  /** As libuv does, which also removes what is at the path that it has bound, whoever that is of. */
+  /** Like libuv, also unlinks the bound path, even if another process owns it by now. */
   close(done?: () => void): void {
     this.#onClosed = done;
     this.end();
@@ -134,7 +136,7 @@ export class ModelListener extends EventEmitter {
     this.#closeWhenLeft();
   }
 
-  /** Who connected and was not accepted yet is told so; nobody else can connect. */
+  /** Stops listening and resets connections that have not been accepted yet. */
   end(): void {
     this.listening = false;
     for (const socket of this.#sockets) {
@@ -145,13 +147,13 @@ export class ModelListener extends EventEmitter {
     }
   }
 
-  /** What the system does with the sockets of a process that has died. */
+  /** Closes all connections, as the kernel does when a process dies. */
   die(): void {
     this.end();
     for (const socket of this.#sockets) socket.peer?.hangUp(false);
   }
 
-  /** Only processes that have had the lock get so many connections. */
+  /** Only a lock holder receives enough connections to fill its backlog. */
   get isBacklogFull(): boolean {
     const { platform, entries } = this.#machine;
     const record = entries.get("/data/lock/holder");
@@ -159,7 +161,7 @@ export class ModelListener extends EventEmitter {
     return platform === "darwin" && this.#process.state === "frozen" && isHolder;
   }
 
-  /** The other end of a connection that the system has just made. */
+  /** Creates the server side of a new connection. */
   connect(from: ModelSocket): void {
     const socket = new ModelSocket(this.#machine, this.#process);
     socket.peer = from;
