@@ -1,13 +1,13 @@
 import { type ChildProcess, fork } from "node:child_process";
 
-/** What a child answers to each request; `failed` carries the stack. */
+/** The child's response to a request. `failed` carries the stack trace. */
 export type ChildAnswer<Answer> =
   | { readonly kind: "done"; readonly answer: Answer }
   | { readonly kind: "failed"; readonly reason: string };
 
 /**
- * A child process that answers one request at a time, so that what is measured in it does not pay
- * for the garbage of others. The other side is `answerRequests`.
+ * A child process that handles one request at a time. It isolates a measurement from the garbage of
+ * other measurements. The child calls `answerRequests`.
  */
 export class AskedProcess<Request, Answer> {
   readonly name: string;
@@ -20,14 +20,15 @@ export class AskedProcess<Request, Answer> {
   }
 
   get pid(): number {
-    if (this.#child.pid === undefined) throw new Error(`${this.name} was not started`);
+    if (this.#child.pid === undefined) throw new Error(`${this.name} failed to start`);
     return this.#child.pid;
   }
 
-  /** Rejects when the child fails or ends; a second request must wait for the first. */
+  /** Rejects if the child fails or exits. Only one request may be in flight. */
   ask(request: Request): Promise<Answer> {
     return new Promise((resolve, reject) => {
-      const ended = (code: number | null) => reject(new Error(`${this.name} ended: ${code}`));
+      const ended = (code: number | null) =>
+        reject(new Error(`${this.name} exited with code ${code}`));
       this.#child.once("exit", ended);
       this.#child.once("message", (answer: ChildAnswer<Answer>) => {
         this.#child.off("exit", ended);
@@ -38,7 +39,7 @@ export class AskedProcess<Request, Answer> {
     });
   }
 
-  /** Closes the channel to the child, which ends once it has nothing else to do. */
+  /** Closes the IPC channel and waits for the child to exit. */
   async end(): Promise<void> {
     if (this.#child.exitCode !== null || this.#child.signalCode !== null) return;
     const exited = new Promise((resolve) => this.#child.once("exit", resolve));
@@ -46,13 +47,12 @@ export class AskedProcess<Request, Answer> {
     await exited;
   }
 
-  /** At once, and whatever it does. */
   kill(): void {
     this.#child.kill("SIGKILL");
   }
 }
 
-/** In the child: answers each request with what `handle` resolves to, until the parent lets go. */
+/** Runs in the child: responds with the result of `handle` until the parent disconnects. */
 export function answerRequests<Request, Answer>(
   handle: (request: Request) => Promise<Answer>,
 ): void {

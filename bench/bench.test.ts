@@ -6,7 +6,7 @@ import { readBenchResult } from "./bench-result.js";
 
 const root = join(import.meta.dirname, "..");
 
-it("npm run bench -- single-node events --quick measures all subjects, and cleans up", () => {
+it("measures all subjects of single-node and events with --quick, and cleans up", () => {
   mkdirSync(join(root, ".tmp"), { recursive: true });
   const folder = mkdtempSync(join(root, ".tmp", "bench-"));
   try {

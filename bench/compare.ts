@@ -10,11 +10,11 @@ import type { Subject, SubjectName, System, SystemOptions } from "./systems/syst
 const failuresMax = 10;
 
 export interface ComparisonOptions {
-  /** Which of the loads that a subject can take are put on it; all without it. */
+  /** Selects the loads to run on each subject. Default: all that it supports. */
   readonly takes?: (subject: SubjectName, load: Load) => boolean;
-  /** Whether the node that is asked tells its wake-ups, reads and writes for each operation, and the nodes their CPU time. */
+  /** Also count wake-ups, reads, writes and the nodes' CPU time per operation. */
   readonly isCounted?: boolean;
-  /** Whether loads of one caller are warmed up in full, which takes 20 measurements' time for each subject. */
+  /** Fully warm up single-caller loads, which takes 20 measurement periods per subject. */
   readonly warmsLoneCalls?: boolean;
 }
 
@@ -24,22 +24,18 @@ interface Placed {
 }
 
 /**
- * Of the time of a measurement. What a node does once for each message, and not for each operation,
- * is compiled only after ten seconds of many callers: three nodes then take twice as much as in the
- * third second, and nodes run for months.
+ * Warm-up time, in measurement periods. V8 optimizes per-message code only after ten seconds of
+ * heavy load, when three nodes reach twice their throughput of the third second.
  */
 const warmUpShare = 10;
-/**
- * V8 compiles a function after some number of calls, which one caller takes long to make. New nodes reach their full
- * speed after 15,000 to 20,000 lone puts.
- */
+/** A single caller takes longer to trigger V8's optimizer: 15,000 to 20,000 puts. */
 const loneWarmUpShare = 20;
-/** Likewise right before each: what another subject did to heaps and caches is made good. */
+/** Ramp-up before each measurement, so heaps and caches recover from the previous subject. */
 const rampShare = 0.5;
 
 /**
- * Puts the same loads on all subjects in turns, in alternating order, so that whatever else the
- * machine does meets all of them alike. Each load runs before, to warm up.
+ * Warms up, then runs the same loads on all subjects in alternating order, so that background noise
+ * affects them equally.
  */
 export async function compareLoads(
   systems: readonly System[],
@@ -112,7 +108,7 @@ class Comparison {
     });
   }
 
-  /** One load of every subject that takes it. */
+  /** Runs the load once on every subject that supports it. */
   async #repetition(load: Load, reversed: boolean): Promise<Map<SubjectName, Figures>> {
     const placed = this.#placed.filter(({ subject }) => subject.takes(load));
     const measured = new Map<SubjectName, Figures>();
@@ -137,15 +133,15 @@ class Comparison {
         const nodes = Number.isNaN(ofNodes) ? {} : { nodeCpuMicros: ofNodes / operations };
         return { ...figures, cpuMicros: (after - before) / operations, ...nodes, ...counts };
       } catch (error) {
-        // On a busy machine the leader may move: such a load measured an election.
+        // The leader may change on a busy machine. Discard that measurement and retry.
         this.#failures += 1;
         if (this.#failures > failuresMax) throw error;
-        this.#context.progress(`once more: ${error instanceof Error ? error.message : error}`);
+        this.#context.progress(`retrying: ${error instanceof Error ? error.message : error}`);
       }
     }
   }
 
-  /** Not a number where that is not counted, or not known. */
+  /** Returns NaN if counting is off or unavailable. */
   #nodeCpuMicros({ nodePids }: System): number {
     return (this.#isCounted && nodePids ? cpuMicros(nodePids) : undefined) ?? Number.NaN;
   }
@@ -155,7 +151,7 @@ class Comparison {
   }
 }
 
-/** What a system of the scenario is started with; `name` is that of its folder. */
+/** Builds the start options for a system and creates its folder, `name`. */
 export function systemOptions(
   { folder, scale, valueBytes, profileDir, progress }: ScenarioContext,
   { name, ...size }: { readonly name: string; readonly nodes: 1 | 3; readonly keys: number },

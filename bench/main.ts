@@ -15,44 +15,43 @@ const list = (named: readonly ScenarioName[]) =>
   named
     .map(
       (name) =>
-        `  ${name.padEnd(20)} ${SCENARIOS[name].title}\n${" ".repeat(23)}beside ${SCENARIOS[name].beside}`,
+        `  ${name.padEnd(20)} ${SCENARIOS[name].title}\n${" ".repeat(23)}baseline: ${SCENARIOS[name].beside}`,
     )
     .join("\n");
 
-const help = `Measures on this machine, beside a reference in the same run: figures of different runs do not
-compare, their ratios do.
+const help = `Runs benchmarks on this machine, each alongside a reference. Compare ratios between runs, not
+absolute figures.
 
 Usage: npm run bench -- [SCENARIO]… [options]
        npm run bench -- regress [SCENARIO… | NEW.json] [--against FILE] [options]
        npm run bench -- scale [--keys 10000,100000,1000000] [--repetitions N] [--dir PATH]
        npm run bench -- report FILE
 
-Scenarios, all of them in 35 minutes, or more while others use the machine:
+Default scenarios (35 minutes in total, longer on a busy machine):
 ${list(names.filter((name) => !ON_REQUEST.includes(name)))}
 
-Only when they are named:
+Run only when named:
 ${list(ON_REQUEST)}
 
-  --compare etcd       beside the etcd in the PATH (Debian: etcd-server), through the npm client
-                       etcd3 and, where golang-go and golang-etcd-server-dev are installed, its own
-  --compare antietcd   beside the npm package of that name; both may be given
-  --etcd-load PROGRAM  bench/systems/etcd-load, compiled, instead of building it
-  --quick              as little of everything as shows that it works; measures nothing
-  --json FILE          everything that was measured
-  --repetitions N      of each measurement, in turns with its references (default 5)
-  --seconds S          of one repetition (default 1)
-  --callers 1,10,…     operations under way at a time (default 1,10,100,1000)
-  --value-bytes N      (default 256)
-  --profile DIR        writes a CPU profile of each process of ours there
-  --dir PATH           on the disk to be measured (default ./.bench); removed at the end
+  --compare etcd       also measure the etcd in PATH (Debian: etcd-server), through the npm client
+                       etcd3 and, with golang-go and golang-etcd-server-dev, through its own client
+  --compare antietcd   also measure that npm package; can be combined with etcd
+  --etcd-load PROGRAM  use a prebuilt bench/systems/etcd-load
+  --quick              run a smoke test, whose figures are meaningless
+  --json FILE          write all results to FILE
+  --repetitions N      repetitions per measurement (default 5)
+  --seconds S          duration of one repetition (default 1)
+  --callers 1,10,…     numbers of concurrent callers (default 1,10,100,1000)
+  --value-bytes N      value size (default 256)
+  --profile DIR        write a CPU profile of each d-engine process to DIR
+  --dir PATH           scratch folder on the disk under test (default ./.bench)
   --help
 
-regress   measures what the last release has in bench/results and compares the ratios to the limits
-          of the machine. Exit codes: 0 nothing is slower, 1 something is, 2 nothing to compare with,
-          3 undecided, as others used the machine.
-scale     measures what calls cost in stores of these sizes, in turns. Exit code 1: a cost that must not
-          follow the size of the store does, or one grew faster than the keys.
-report    writes tables and plots of a run into docs/benchmarks.md.`;
+regress   reruns the last release's scenarios from bench/results and compares the ratios. Exit codes:
+          0 not slower, 1 slower, 2 nothing to compare with, 3 undecided because the machine was busy.
+scale     measures the cost of calls in stores of these sizes. Exits with 1 if a cost that should be
+          constant grows with the store, or any cost grows faster than the number of keys.
+report    writes a run's tables and plots into docs/benchmarks.md.`;
 
 async function main(args: readonly string[]): Promise<number> {
   const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
@@ -65,18 +64,19 @@ async function main(args: readonly string[]): Promise<number> {
   if (command === "scale") return await scale(rest);
   if (command === "report") {
     const [file] = rest;
-    if (file === undefined || rest.length > 1) throw new RangeError("report takes one file");
+    if (file === undefined || rest.length > 1)
+      throw new RangeError("report takes exactly one file");
     for (const path of writePage(root, readBenchResult(file))) console.log(path);
     return 0;
   }
   const result = await run(parseRun(args), printScenario);
   if (!result.isQuick) printJudgements(judge(result));
   const failed = Object.keys(result.failures);
-  if (failed.length > 0) console.log(`\nFAILED: ${failed.join(", ")}; the reason is told above`);
+  if (failed.length > 0) console.log(`\nFAILED: ${failed.join(", ")}; see the errors above`);
   return failed.length === 0 ? 0 : 1;
 }
 
-/** Wrong arguments end the process with one line; a bug keeps its stack. */
+/** Usage errors print one line. Other errors keep their stack trace. */
 try {
   process.exitCode = await main(process.argv.slice(2));
 } catch (error) {

@@ -11,13 +11,13 @@ import { parseRun, RUN_OPTIONS } from "./settings.js";
 
 const releases = "bench/results";
 
-const howToGetOne = `There is no release to compare with: ${releases} has no file. On a machine that nobody else uses, run
+const howToGetOne = `No baseline found in ${releases}. On an otherwise idle machine, run
 
   npm run bench -- --compare etcd --json ${releases}/VERSION.json
 
-and commit the file with the release; or name another with --against FILE.`;
+and commit the file with the release, or pass a baseline with --against FILE.`;
 
-/** Compares a run with that of the last release; returns the exit code. */
+/** Compares a run with the last release's results, and returns the exit code. */
 export async function regress(root: string, args: readonly string[]): Promise<number> {
   const { values, positionals } = parseArgs({
     args: [...args],
@@ -34,18 +34,19 @@ export async function regress(root: string, args: readonly string[]): Promise<nu
   const after =
     measured?.endsWith(".json") === true
       ? readBenchResult(measured)
-      : await measureAnew(before, withoutAgainst(args), positionals.length > 0);
+      : await measureNow(before, withoutAgainst(args), positionals.length > 0);
   const changes = compareResults(before, after);
-  if (changes.length === 0) throw new RangeError(`${path} has none of what was measured`);
+  if (changes.length === 0)
+    throw new RangeError(`${path} has no measurements in common with this run`);
   if (before.isQuick || after.isQuick) {
-    console.log("UNDECIDED: a run of --quick shows that all works, and measures nothing");
+    console.log("UNDECIDED: a --quick run is only a smoke test");
     return 3;
   }
-  return tell(path, changes);
+  return report(path, changes);
 }
 
-/** The scenarios that are named, or those of the release. */
-async function measureAnew(
+/** Runs the named scenarios, or by default those in the release's results. */
+async function measureNow(
   before: BenchResult,
   args: readonly string[],
   areNamed: boolean,
@@ -63,7 +64,7 @@ function withoutAgainst(args: readonly string[]): string[] {
   return rest.filter((arg) => !arg.startsWith("--against="));
 }
 
-function tell(path: string, changes: readonly Change[]): number {
+function report(path: string, changes: readonly Change[]): number {
   const changed = changes.filter(({ verdict }) => verdict !== "same");
   if (changed.length > 0) printTable(changeTable(changed));
   const slower = changed.filter(({ verdict }) => verdict === "slower");
@@ -75,14 +76,14 @@ function tell(path: string, changes: readonly Change[]): number {
   }
   if (changes.some(({ isDisturbed }) => isDisturbed)) {
     const seen = `${slower.length} slower`;
-    console.log(`\nUNDECIDED: others used the machine in one of both runs; ${seen} ${counted}`);
+    console.log(`\nUNDECIDED: the machine was busy during one of the runs; ${seen} ${counted}`);
     return 3;
   }
   console.log(`\nNOT SLOWER: none ${counted}`);
   return 0;
 }
 
-/** By version: `0.10.0.json` is newer than `0.9.0.json`. */
+/** Sorts by version, so that `0.10.0.json` is newer than `0.9.0.json`. */
 function newestRelease(folder: string): string | undefined {
   if (!existsSync(folder)) return undefined;
   const files = readdirSync(folder).filter((name) => name.endsWith(".json"));

@@ -8,8 +8,8 @@ import type { RunSettings } from "./settings.js";
 import { createWorkspace } from "./workspace.js";
 
 /**
- * Runs the scenarios one after the other, and tells on standard error how far it is. One that fails
- * does not keep the others from running; it stands in `failures`.
+ * Runs the scenarios in order and reports progress on stderr. A failed scenario is recorded in
+ * `failures` and does not stop the run.
  */
 export async function run(
   settings: RunSettings,
@@ -38,12 +38,12 @@ export async function run(
       scenarios[name] = measured;
       onScenario(measured);
     } catch (error) {
-      // The others are worth their half hour all the same.
+      // Continue, so that one failure does not waste a half-hour run.
       const reason = error instanceof Error ? (error.stack ?? error.message) : String(error);
       failures[name] = reason;
       progress(`FAILED: ${reason}`);
     }
-    // After each, so that a run that breaks off leaves what it has.
+    // Save after each scenario, so that an interrupted run keeps its results.
     if (settings.json !== undefined) {
       writeFileSync(settings.json, `${JSON.stringify(result, undefined, 1)}\n`);
     }

@@ -2,7 +2,6 @@ import { parseArgs } from "node:util";
 import { ON_REQUEST, SCENARIOS, type ScenarioName } from "./scenarios/index.js";
 import type { Comparisons, Scale } from "./scenarios/scenario.js";
 
-/** What a run measures, and how much. */
 export interface RunSettings {
   readonly scenarios: readonly ScenarioName[];
   readonly isQuick: boolean;
@@ -14,7 +13,7 @@ export interface RunSettings {
   readonly compare: Comparisons;
   readonly profileDir: string | undefined;
   readonly dir: string;
-  /** Where the result goes as JSON. */
+  /** The path of the JSON result file. */
   readonly json: string | undefined;
 }
 
@@ -53,7 +52,7 @@ const quickScale: Scale = {
 const full = { scale: fullScale, repetitions: 5, seconds: 1, callers: [1, 10, 100, 1000] } as const;
 const quick = { scale: quickScale, repetitions: 1, seconds: 0.05, callers: [1, 10] } as const;
 
-/** What both `run` and `regress` take. */
+/** The options shared by `run` and `regress`. */
 export const RUN_OPTIONS = {
   compare: { type: "string", multiple: true, default: [] as string[] },
   "etcd-load": { type: "string" },
@@ -68,7 +67,7 @@ export const RUN_OPTIONS = {
   help: { type: "boolean", default: false },
 } as const;
 
-/** Throws a `RangeError` that names the argument and its bound. */
+/** Parses the command line. Throws a `RangeError` for an invalid argument. */
 export function parseRun(args: readonly string[]): RunSettings {
   const { values, positionals } = parseArgs({
     args: [...args],
@@ -79,7 +78,7 @@ export function parseRun(args: readonly string[]): RunSettings {
   const compared = values.compare.flatMap((names) => names.split(","));
   const unknown = compared.find((name) => name !== "etcd" && name !== "antietcd");
   if (unknown !== undefined) {
-    throw new RangeError(`--compare knows etcd and antietcd, got "${unknown}"`);
+    throw new RangeError(`--compare must be etcd or antietcd, got "${unknown}"`);
   }
   const number = (name: "repetitions" | "seconds") =>
     values[name] === undefined ? defaults[name] : positive(name, values[name]);
@@ -104,14 +103,14 @@ export function parseRun(args: readonly string[]): RunSettings {
   };
 }
 
-/** All that run by themselves, when none is named. */
+/** Validates the names. With none given, returns the default scenarios. */
 function scenarioNames(names: readonly string[]): readonly ScenarioName[] {
   const all = Object.keys(SCENARIOS) as ScenarioName[];
   if (names.length === 0) return all.filter((name) => !ON_REQUEST.includes(name));
   return names.map((name) => {
     const known = all.find((scenario) => scenario === name);
     if (known === undefined) {
-      throw new RangeError(`no such scenario: ${name}; there are ${all.join(", ")}`);
+      throw new RangeError(`unknown scenario ${name}; choose from ${all.join(", ")}`);
     }
     return known;
   });

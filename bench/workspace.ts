@@ -3,12 +3,12 @@ import { join, resolve } from "node:path";
 
 const signals = ["SIGINT", "SIGTERM"] as const;
 
-/** A folder for one run, removed when it ends, by Ctrl-C and SIGTERM too. */
+/** A temporary folder for one run. It is also removed on SIGINT and SIGTERM. */
 export interface Workspace extends Disposable {
   readonly path: string;
 }
 
-/** Makes a fresh folder in `parent`, which must be on the disk that is to be measured. */
+/** Creates a fresh folder in `parent`, which must be on the disk under test. */
 export function createWorkspace(parent: string): Workspace {
   mkdirSync(parent, { recursive: true });
   const path = mkdtempSync(join(resolve(parent), "run-"));

@@ -5,13 +5,13 @@ import type { PutLoad } from "../load/put-load.js";
 import type { Expiry } from "./node-requests.js";
 
 const prefix = new TextEncoder().encode("expires/");
-const atOnce = 1000;
-/** Puts per second that filling counts on: a slower machine lets the last keys live longer. */
+const batchSize = 1000;
+/** Assumed fill rate. On a slower machine the last keys expire later. */
 const putsPerSecond = 10_000;
 const quietMs = 2000;
 const aheadMs = 200;
 
-/** Lets many keys end at the same moment, while the load goes on. */
+/** Measures a put load while many keys expire at the same moment. */
 export async function expire(
   client: EngineClient,
   expiries: number,
@@ -33,11 +33,11 @@ export async function expire(
   }
 }
 
-/** All of them due at `dueMs`; returns the last moment at which the deadline of one may be. */
+/** Puts keys that expire at `dueMs`. Returns the latest possible deadline. */
 async function putAll(client: EngineClient, count: number, dueMs: number): Promise<number> {
   let lastMs = dueMs;
-  for (let from = 0; from < count; from += atOnce) {
-    const length = Math.min(atOnce, count - from);
+  for (let from = 0; from < count; from += batchSize) {
+    const length = Math.min(batchSize, count - from);
     const ttlMs = Math.max(quietMs, Math.round(dueMs - performance.now()));
     const put = (_: unknown, n: number) => client.put(keyOf(from + n), "", { ttlMs });
     await Promise.all(Array.from({ length }, put));

@@ -7,7 +7,7 @@ const rounds = 20;
 const warmUpRounds = 5;
 const pauseMs = 20;
 
-/** Puts to one key that many watch, one after the other: how long until all have it. */
+/** Measures how long each put takes to reach all watchers of its key. */
 export async function fanOut(
   writer: EngineClient,
   reader: EngineClient,

@@ -7,23 +7,23 @@ const lockPrefix = "lock-";
 const encoder = new TextEncoder();
 
 /**
- * Takes and gives up a lock that nobody else wants, and puts twice, in turns. Both are two durable
- * round trips, so what a lock takes longer is what it has to think.
+ * Alternates between an uncontended lock and unlock, and two puts. Both take two durable round
+ * trips, so the difference is the lock's overhead.
  */
 export async function lockRounds(client: EngineClient, rounds: number): Promise<LockRounds> {
   const lockMs: number[] = [];
   const putsMs: number[] = [];
   for (let round = -warmUpRounds; round < rounds; round++) {
-    // Of a few locks in turns, as nobody has just one.
+    // Rotate through a few locks, as a real application would.
     const name = `${lockPrefix}${round & 7}`;
     const key = encoder.encode(name);
     const steps = [
       async () => {
-        const ms = await taken(() => withLock(client, name, () => undefined));
+        const ms = await timed(() => withLock(client, name, () => undefined));
         if (round >= 0) lockMs.push(ms);
       },
       async () => {
-        const ms = await taken(async () => {
+        const ms = await timed(async () => {
           await client.put(key, "");
           await client.put(key, "");
         });
@@ -36,7 +36,7 @@ export async function lockRounds(client: EngineClient, rounds: number): Promise<
   return { lockMs, putsMs };
 }
 
-async function taken(work: () => Promise<unknown>): Promise<number> {
+async function timed(work: () => Promise<unknown>): Promise<number> {
   const beganMs = performance.now();
   await work();
   return performance.now() - beganMs;

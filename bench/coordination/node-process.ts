@@ -1,4 +1,4 @@
-/** The process of one node of which watches and leases are measured. */
+/** The child process that runs a node for the watch and lease benchmarks. */
 import { setTimeout as pause } from "node:timers/promises";
 import { connect } from "@d-engine/client";
 import { EmbeddedEngine, type EngineClient } from "d-engine";
@@ -21,9 +21,9 @@ import type {
 import { Watchers } from "./watchers.js";
 
 const readyTimeoutMs = 30_000;
-/** A busy machine is slow; it must not turn into failed calls. */
+/** Generous, so that calls do not time out on a busy machine. */
 const requestTimeoutMs = 30_000;
-const fillAtOnce = 1000;
+const fillBatchSize = 1000;
 const heldTtlMs = 30_000;
 
 class MeasuredNode {
@@ -47,7 +47,7 @@ class MeasuredNode {
       dataDir,
       listen,
       requestTimeoutMs,
-      // None is taken meanwhile: what a snapshot costs has a suite of its own.
+      // Disable snapshots, which have their own benchmark.
       snapshotEntries: 2 ** 40,
       snapshotLogBytes: 2 ** 40,
       logBytesMax: 2 ** 50,
@@ -89,8 +89,8 @@ class MeasuredNode {
 
   async #fill(): Promise<void> {
     const value = new Uint8Array(this.#valueBytes).fill(0x76);
-    for (let from = 0; from < this.#keys.length; from += fillAtOnce) {
-      const length = Math.min(fillAtOnce, this.#keys.length - from);
+    for (let from = 0; from < this.#keys.length; from += fillBatchSize) {
+      const length = Math.min(fillBatchSize, this.#keys.length - from);
       const put = (_: unknown, n: number) => this.#client.put(this.#keys.at(from + n), value);
       await Promise.all(Array.from({ length }, put));
     }
@@ -130,19 +130,19 @@ class MeasuredNode {
     return this.#through(remote, (client) => lockRounds(client, rounds));
   }
 
-  /** With the client in the process, or one that is connected over loopback. */
+  /** Calls `use` with the embedded client, or with a remote client over loopback. */
   async #through<T>(remote: boolean, use: (client: EngineClient) => Promise<T>): Promise<T> {
     if (!remote) return await use(this.#client);
     const { address } = this.#engine;
-    if (address === undefined) throw new Error("the node does not listen");
+    if (address === undefined) throw new Error("the node is not listening");
     await using client = await connect([address], { readyTimeoutMs });
     return await use(client);
   }
 
-  /** Leases that the client keeps alive until the process ends. */
+  /** Grants leases that the client keeps alive until the process exits. */
   async #hold(leases: number): Promise<void> {
-    for (let held = 0; held < leases; held += fillAtOnce) {
-      const length = Math.min(fillAtOnce, leases - held);
+    for (let held = 0; held < leases; held += fillBatchSize) {
+      const length = Math.min(fillBatchSize, leases - held);
       await Promise.all(Array.from({ length }, () => this.#client.grantLease(heldTtlMs)));
     }
   }
@@ -155,6 +155,6 @@ answerRequests<NodeRequest, NodeAnswer>(async (request) => {
     node = await MeasuredNode.start(request);
     return {};
   }
-  if (node === undefined) throw new Error("asked before it was started");
+  if (node === undefined) throw new Error("received a request before the node was started");
   return await node.handle(request);
 });

@@ -2,7 +2,7 @@ import { fileURLToPath } from "node:url";
 import { AskedProcess } from "../asked-process.js";
 import type { LoadWindow } from "../load/put-load.js";
 
-/** What the process of one node is told; each is answered with one `NodeAnswer`. */
+/** Requests to the node's process. Each gets one `NodeAnswer`. */
 export type NodeRequest =
   | ({ readonly kind: "start" } & NodeSetup)
   | ({ readonly kind: "puts" } & PutOptions)
@@ -16,7 +16,7 @@ export type NodeRequest =
 
 export interface NodeSetup {
   readonly dataDir: string;
-  /** Keys that puts draw from, each written once. */
+  /** The number of keys to prefill and then put to. */
   readonly keys: number;
   readonly valueBytes: number;
 }
@@ -26,7 +26,7 @@ export interface PutOptions {
   readonly durationMs: number;
 }
 
-/** One watcher for each of so many keys: those that puts draw from, or others. */
+/** Opens `count` watchers, one per key, on either the written keys or unrelated ones. */
 export interface WatchersWanted {
   readonly count: number;
   readonly keys?: WatchedKeys;
@@ -36,45 +36,45 @@ export type WatchedKeys = "put" | "others";
 
 export interface ExpiryOptions {
   readonly callers: number;
-  /** Keys with a time to live, all of which end at about the same moment. */
+  /** The number of keys that expire at about the same moment. */
   readonly expiries: number;
 }
 
-/** One put to a key that many watch, in milliseconds from its beginning. */
+/** Timings of one put to a watched key, in milliseconds from its start. */
 export interface FanOutRound {
-  /** Until the caller knew that it is durable. */
+  /** Time until the put resolved. */
   readonly putMs: number;
-  /** Until the last of the readers had its event. */
+  /** Time until the last watcher received the event. */
   readonly reachedMs: number;
 }
 
 export interface FanOut {
   readonly rounds: readonly FanOutRound[];
-  /** What it takes to settle as many promises that somebody awaits, and no more. */
+  /** Baseline: the time to settle the same number of awaited promises. */
   readonly promisesMs: number;
 }
 
-/** How long each round took, in milliseconds; both kinds in turns. */
+/** The duration of each round, in milliseconds. */
 export interface LockRounds {
-  /** Taking a lock that nobody else wants, and giving it up. */
+  /** Acquiring and releasing an uncontended lock. */
   readonly lockMs: readonly number[];
-  /** Two puts, one after the other. */
+  /** Two sequential puts. */
   readonly putsMs: readonly number[];
 }
 
 export interface Expiry {
-  /** Puts of other keys before, and from the deadline until the last key was gone. */
+  /** The put load before the deadline (`quiet`) and while keys expire (`during`). */
   readonly quiet: LoadWindow;
   readonly during: LoadWindow;
-  /** From the first delete to the last, as a watcher saw them. */
+  /** Time from the first delete event to the last. */
   readonly spanMs: number;
-  /** The last delete after the last deadline, counted from when that put returned. */
+  /** Time from the last deadline to the last delete event. */
   readonly lateMs: number;
 }
 
 export interface NodeAnswer {
   readonly load?: LoadWindow;
-  /** Of `watch`: memory in use that each watcher adds. */
+  /** Memory per watcher, in response to `watch`. */
   readonly bytesPerWatcher?: number;
   readonly fanOut?: FanOut;
   readonly locks?: LockRounds;
@@ -83,7 +83,7 @@ export interface NodeAnswer {
 
 export type NodeProcess = AskedProcess<NodeRequest, NodeAnswer>;
 
-/** Lets `use` have a node of its own, and ends its process whatever came of it. */
+/** Runs `use` with a fresh node, and always kills its process afterwards. */
 export async function withNode<T>(
   setup: NodeSetup,
   use: (node: NodeProcess) => Promise<T>,

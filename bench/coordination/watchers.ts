@@ -1,14 +1,14 @@
 import type { EngineClient, Watch } from "d-engine";
 
-/** Watchers of single keys, each read by a loop of its own. */
+/** Single-key watchers, each with its own read loop. */
 export class Watchers {
-  /** Events that were read by all of them. */
+  /** Total events received by all watchers. */
   seen = 0;
   readonly #watches: Watch[] = [];
   readonly #loops: Promise<void>[] = [];
   #onSeen: { readonly count: number; readonly resolve: () => void } | undefined;
 
-  /** Opens them, and waits until all are there. */
+  /** Opens one watcher per key and waits until all are ready. */
   async open(client: EngineClient, keys: readonly Uint8Array[]): Promise<void> {
     const opened = keys.map((key) => client.watch(key));
     this.#watches.push(...opened);
@@ -16,7 +16,7 @@ export class Watchers {
     await Promise.all(opened.map((watch) => watch.ready()));
   }
 
-  /** Resolves when so many events were read since the watchers are there. */
+  /** Resolves once `count` events have been received in total. */
   reached(count: number): Promise<void> {
     if (this.seen >= count) return Promise.resolve();
     return new Promise((resolve) => {

@@ -1,16 +1,16 @@
 import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
 
-/** A way over TCP that is long and not narrow: bytes arrive after a while, at any rate. */
-export interface FarWay extends AsyncDisposable {
-  /** Where it begins. */
+/** A TCP proxy that adds latency without limiting bandwidth. */
+export interface DelayProxy extends AsyncDisposable {
+  /** The address that clients connect to. */
   readonly address: string;
-  /** Milliseconds that there and back takes longer than without it. Changed while nothing is on the way. */
+  /** Added round-trip time. Change it only while no data is in flight. */
   roundTripMs: number;
 }
 
-/** Leads to `target`, `host:port`; at first as if it were not there. */
-export async function farWay(target: string): Promise<FarWay> {
+/** Starts a proxy to `target` (`host:port`), initially with no delay. */
+export async function delayProxy(target: string): Promise<DelayProxy> {
   const sockets = new Set<Socket>();
   const [host = "", port] = target.split(":");
   const server = createServer({ allowHalfOpen: true, noDelay: true }, (near) => {
@@ -28,8 +28,9 @@ export async function farWay(target: string): Promise<FarWay> {
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const bound = server.address();
-  if (bound === null || typeof bound === "string") throw new Error("no port was given");
-  const way: FarWay = {
+  if (bound === null || typeof bound === "string")
+    throw new Error("the proxy did not get a TCP port");
+  const way: DelayProxy = {
     address: `127.0.0.1:${bound.port}`,
     roundTripMs: 0,
     async [Symbol.asyncDispose]() {
@@ -40,8 +41,8 @@ export async function farWay(target: string): Promise<FarWay> {
   return way;
 }
 
-function delayed(from: Socket, to: Socket, way: FarWay): void {
-  // In order, as all wait for the same time; without any there is no timer that could add to it.
+function delayed(from: Socket, to: Socket, way: DelayProxy): void {
+  // Equal delays preserve order. With no delay, skip the timer and its overhead.
   const later = (pass: () => void): void => {
     if (way.roundTripMs === 0) pass();
     else setTimeout(pass, way.roundTripMs / 2);

@@ -1,4 +1,4 @@
-/** The process of one store, apart from any node: what is measured is `apply` alone. */
+/** The child process that measures a store's `apply` alone, without a node. */
 import { encodeKvWrite, encodePut, Slab } from "@d-engine/codec";
 import type { LogIndex } from "@d-engine/core";
 import { KV_LIMITS_DEFAULTS, KvStateMachine } from "@d-engine/kv";
@@ -13,8 +13,8 @@ import type {
   StoreSetup,
 } from "./store-requests.js";
 
-/** How often a leader looks whether the history is to be compacted, in puts. */
-const lookEvery = 1000;
+/** The number of puts between compaction checks. */
+const compactionCheckEvery = 1000;
 const stride = 7919; // prime, so that every key is visited
 
 class MeasuredStore {
@@ -46,19 +46,20 @@ class MeasuredStore {
     return { nanos: (elapsedMs * 1e6) / count, cpuNanos: ((user + system) * 1e3) / count };
   }
 
-  /** Of a history that is filled from nothing to nearly its limit. */
+  /** Measures memory per event while the history fills from empty to nearly its limit. */
   async memory(): Promise<EventMemory> {
     const { historyEventsMax: events } = KV_LIMITS_DEFAULTS;
     this.puts(events);
     this.#compact(this.#machine.revision);
-    // Memory is given back by the next commands.
-    this.puts(lookEvery);
+    // Compaction frees memory during the following commands.
+    this.puts(compactionCheckEvery);
     this.#compact(this.#machine.revision);
     const before = await memoryInUse();
     const { revision } = this.#machine;
-    const counted = events - lookEvery;
+    const counted = events - compactionCheckEvery;
     for (let i = 0; i < counted; i++) this.#apply(this.#encoded(i % this.#keys.length));
-    if (this.#machine.revision !== revision + counted) throw new Error("a put made no revision");
+    if (this.#machine.revision !== revision + counted)
+      throw new Error("a put did not advance the revision");
     const after = await memoryInUse();
     return {
       events: counted,
@@ -69,7 +70,7 @@ class MeasuredStore {
 
   #put(n: number): void {
     this.#apply(this.#encoded(n));
-    if (this.#index % lookEvery !== 0) return;
+    if (this.#index % compactionCheckEvery !== 0) return;
     const due = this.#history ? this.#machine.compactionDue() : this.#machine.revision;
     if (due !== undefined) this.#compact(due);
   }
@@ -95,7 +96,7 @@ answerRequests<StoreRequest, StoreAnswer>(async (request) => {
     store = new MeasuredStore(request.setup);
     return {};
   }
-  if (store === undefined) throw new Error("asked before it was filled");
+  if (store === undefined) throw new Error("received a request before the store was filled");
   if (request.kind === "puts") return { cost: store.puts(request.count) };
   return { memory: await store.memory() };
 });

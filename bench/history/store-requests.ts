@@ -1,7 +1,7 @@
 import { fileURLToPath } from "node:url";
 import { AskedProcess } from "../asked-process.js";
 
-/** What the process of one store is told; each is answered with one `StoreAnswer`. */
+/** Requests to the store's process. Each gets one `StoreAnswer`. */
 export type StoreRequest =
   | { readonly kind: "fill"; readonly setup: StoreSetup }
   | { readonly kind: "puts"; readonly count: number }
@@ -10,21 +10,21 @@ export type StoreRequest =
 export interface StoreSetup {
   readonly keys: number;
   readonly valueBytes: number;
-  /** Whether the history is kept to its limits, or given up again and again. */
+  /** True keeps history up to its limits; false compacts it away regularly. */
   readonly history: boolean;
 }
 
-/** What applying one put takes, the collector's threads included. */
+/** The cost of applying one put, including garbage collector threads. */
 export interface ApplyCost {
   readonly nanos: number;
   readonly cpuNanos: number;
 }
 
-/** What one event of the history takes, its key and value included. */
+/** Memory per history event, including its key and value. */
 export interface EventMemory {
   readonly events: number;
   readonly heapBytes: number;
-  /** Outside of the heap. */
+  /** Off-heap memory. */
   readonly arrayBytes: number;
 }
 

@@ -1,4 +1,4 @@
-/** A process that has a node and nothing to do, or in its place a timer that wakes it up. */
+/** The child process that runs an idle node, or just a timer as the baseline. */
 import { EmbeddedEngine } from "d-engine";
 import { answerRequests } from "../asked-process.js";
 import type { IdleAnswer, IdleRequest } from "./idle-requests.js";

@@ -4,7 +4,7 @@ import { AskedProcess } from "../asked-process.js";
 export type IdleRequest =
   | {
       readonly kind: "start";
-      /** Of a node; without it there is only a timer. */
+      /** The node's options. Omit them to run only a timer. */
       readonly setup?: {
         readonly dataDir: string;
         readonly nodeId: number;

@@ -4,11 +4,11 @@ interface FigureKind {
   readonly title: string;
   readonly better: "more" | "less";
   readonly text: (value: number) => string;
-  /** For plots alone: a table would grow too wide. */
+  /** Shown only in plots, to keep tables narrow. */
   readonly isPlotted?: true;
 }
 
-/** What a repetition can tell. The first of these that it has is its main figure. */
+/** The figures that a repetition can report. The first one present is its main figure. */
 export const FIGURES = {
   perSecond: { title: "per s", better: "more", text: rate },
   timeouts: { title: "election timeouts", better: "less", text: times },
@@ -18,15 +18,15 @@ export const FIGURES = {
   p99Ms: { title: "p99 ms", better: "less", text: millis },
   p999Ms: { title: "p99.9 ms", better: "less", text: millis },
   maxMs: { title: "max ms", better: "less", text: millis, isPlotted: true },
-  /** Of one operation, all processes and threads that take part. */
+  /** CPU time per operation, across all processes and threads involved. */
   cpuMicros: { title: "CPU µs", better: "less", text: millis },
-  /** The same of the nodes alone, where their callers are other processes. */
+  /** CPU time per operation of the nodes alone, when the callers run in other processes. */
   nodeCpuMicros: { title: "of it nodes", better: "less", text: millis },
   cpuMs: { title: "CPU ms", better: "less", text: millis },
-  /** The longest time that the event loop had no turn, and how much of it the thread worked. */
+  /** The longest event-loop stall, and how much of it was CPU time. */
   blockMs: { title: "block ms", better: "less", text: millis },
   blockCpuMs: { title: "of it CPU", better: "less", text: millis },
-  /** Of the event loop of the node that is asked: for each operation, or each idle second. */
+  /** Counted on the serving node's event loop, per operation or per idle second. */
   wakeUps: { title: "wake-ups", better: "less", text: millis },
   reads: { title: "reads", better: "less", text: millis },
   writes: { title: "writes", better: "less", text: millis },
@@ -37,28 +37,28 @@ export type FigureName = keyof typeof FIGURES;
 
 export const FIGURE_NAMES = Object.keys(FIGURES) as readonly FigureName[];
 
-/** Those that tables show. */
+/** The figures shown in tables. */
 export const TABLE_FIGURES = FIGURE_NAMES.filter((name) => !("isPlotted" in FIGURES[name]));
 
-/** Of one repetition. */
+/** The figures of one repetition. */
 export type Figures = Readonly<Partial<Record<FigureName, number>>>;
 
-/** What one subject did, over all repetitions; the n-th ran beside the n-th of the others. */
+/** All repetitions of one subject. Repetition n ran alongside repetition n of the others. */
 export interface Measurement {
-  /** The same words for every subject that it is compared with: `put, 1000 callers`. */
+  /** The label shared by all compared subjects, such as `put, 1000 callers`. */
   readonly what: string;
   readonly subject: string;
   readonly repetitions: readonly Figures[];
 }
 
-/** The values of one figure, without the repetitions that do not have it. */
+/** Returns a figure's values, skipping repetitions that lack it. */
 export function valuesOf({ repetitions }: Measurement, figure: FigureName): number[] {
   return repetitions.flatMap((figures) => figures[figure] ?? []);
 }
 
-/** The figure that a measurement is about. */
 export function mainFigure(measurement: Measurement): FigureName {
   const main = FIGURE_NAMES.find((name) => valuesOf(measurement, name).length > 0);
-  if (main === undefined) throw new Error(`${measurement.what}, ${measurement.subject}: no figure`);
+  if (main === undefined)
+    throw new Error(`${measurement.what}, ${measurement.subject}: no figures were recorded`);
   return main;
 }

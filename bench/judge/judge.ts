@@ -4,21 +4,21 @@ import { type Estimate, estimate, findMeasurement, ratios } from "./ratios.js";
 import { quantile } from "./statistics.js";
 import { TARGETS, type Target } from "./targets.js";
 
-/** `unclear`: the median misses the bound by less than the repetitions differ. */
+/** `unclear` means that the median misses the target, but within the measurement noise. */
 export type Verdict = "reached" | "unclear" | "missed" | "not measured";
 
 export interface Judgement {
   readonly target: Target;
   readonly verdict: Verdict;
-  /** Absent when nothing was measured. */
+  /** Absent if the target was not measured. */
   readonly value?: Estimate;
-  /** The target that this one counts as reached by. */
+  /** The other target whose success makes this one count as reached. */
   readonly by?: string;
-  /** Whether others used the machine meanwhile. */
+  /** Whether other processes used the machine during the run. */
   readonly isDisturbed: boolean;
 }
 
-/** Holds the figures of a run to the numbers to reach. */
+/** Compares the figures of a run with the targets. */
 export function judge(
   { scenarios }: Pick<BenchResult, "scenarios">,
   targets: readonly Target[] = TARGETS,

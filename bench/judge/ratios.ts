@@ -1,7 +1,7 @@
 import { type FigureName, type Measurement, valuesOf } from "./figures.js";
 import { type Interval, median, medianInterval } from "./statistics.js";
 
-/** A median, and where the true one lies. */
+/** A sample median with its confidence interval. */
 export interface Estimate extends Interval {
   readonly median: number;
 }
@@ -10,7 +10,7 @@ export function estimate(values: readonly number[]): Estimate {
   return { median: median(values), ...medianInterval(values) };
 }
 
-/** One subject to another in each repetition that ran side by side. */
+/** Returns the ratio of a measurement to its reference for each repetition. */
 export function ratios(
   measurement: Measurement,
   reference: Measurement,
@@ -21,7 +21,6 @@ export function ratios(
   return values.slice(0, others.length).map((value, at) => value / others[at]!);
 }
 
-/** What `subject` did of the same thing. */
 export function findMeasurement(
   measurements: readonly Measurement[],
   what: string,

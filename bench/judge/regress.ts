@@ -3,7 +3,7 @@ import { SCENARIOS, type ScenarioName } from "../scenarios/index.js";
 import { FIGURES, type FigureName, type Measurement, mainFigure, valuesOf } from "./figures.js";
 import { type Estimate, estimate, findMeasurement, ratios } from "./ratios.js";
 
-/** Smaller differences are no news, however sure they are. */
+/** Smaller changes are ignored, even if statistically significant. */
 const changeMin = 0.1;
 
 export interface Change {
@@ -11,19 +11,18 @@ export interface Change {
   readonly what: string;
   readonly subject: string;
   readonly figure: FigureName;
-  /** Ratios to the limit of the machine, or to what the subject is compared with. */
+  /** Ratios to the raw limit, or to the subject's other reference. */
   readonly before: Estimate;
   readonly after: Estimate;
   readonly verdict: "slower" | "faster" | "same";
-  /** Whether others used the machine in one of both runs. */
+  /** Whether other processes used the machine during either run. */
   readonly isDisturbed: boolean;
 }
 
 /**
- * What changed from one run to another, on whatever machines: every figure of ours is taken as a
- * ratio to the limit that was measured beside it. It changed when the intervals of both medians do
- * not meet and the medians are a tenth apart; with five repetitions chance alone does that to one
- * ratio of two hundred.
+ * Compares two runs, possibly from different machines, by each figure's ratio to its reference. A
+ * figure has changed if the confidence intervals do not overlap and the medians differ by 10%. With
+ * five repetitions, about one ratio in 200 is a false positive.
  */
 export function compareResults(before: BenchResult, after: BenchResult): readonly Change[] {
   return (Object.keys(SCENARIOS) as ScenarioName[]).flatMap((scenario) => {
@@ -55,7 +54,7 @@ function figuresToCompare(measured: Measurement): readonly FigureName[] {
   return hasCpu ? [main, "cpuMicros"] : [main];
 }
 
-/** To the same thing done by the first reference, or else to whatever that one did. */
+/** Returns ratios to the first reference, preferring its measurement of the same load. */
 function relative(
   { references, measurements }: ScenarioResult,
   measured: Measurement,

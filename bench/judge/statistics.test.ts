@@ -6,13 +6,13 @@ describe("median and spread", () => {
     { values: [3], middle: 3, width: 0 },
     { values: [4, 1, 2], middle: 2, width: 1.5 },
     { values: [1, 10, 2, 4], middle: 3, width: 3 },
-  ])("of $values are $middle and $width", ({ values, middle, width }) => {
+  ])("returns $middle and $width for $values", ({ values, middle, width }) => {
     expect(median(values)).toBe(middle);
     expect(spread(values)).toBe(width);
   });
 });
 
-it("a quantile is the smallest value that as many do not exceed", () => {
+it("quantile returns the smallest value that covers the given share", () => {
   const values = Array.from({ length: 200 }, (_, n) => 200 - n);
   expect([0, 0.5, 0.99, 1].map((share) => quantile(values, share))).toEqual([1, 100, 198, 200]);
 });
@@ -20,7 +20,7 @@ it("a quantile is the smallest value that as many do not exceed", () => {
 describe("medianInterval", () => {
   const upTo = (count: number) => Array.from({ length: count }, (_, n) => n + 1);
 
-  // The usual table of the sign test at 0.05, a little wider: five values are to be enough.
+  // The sign test table at 0.05, relaxed slightly so that five values suffice.
   it.each([
     { count: 1, low: 1, high: 1 },
     { count: 5, low: 1, high: 5 },
@@ -28,7 +28,7 @@ describe("medianInterval", () => {
     { count: 9, low: 2, high: 8 },
     { count: 20, low: 6, high: 15 },
     { count: 200, low: 87, high: 114 },
-  ])("of $count values reaches from number $low to $high", ({ count, low, high }) => {
+  ])("spans ranks $low to $high of $count values", ({ count, low, high }) => {
     expect(medianInterval(upTo(count).reverse())).toEqual({ low, high });
   });
 });

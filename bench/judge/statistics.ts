@@ -1,4 +1,3 @@
-/** The middle value, or the mean of the two in the middle. */
 export function median(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b);
   const middle = sorted.length >> 1;
@@ -12,7 +11,7 @@ export function quantile(values: readonly number[], share: number): number {
   return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? Number.NaN;
 }
 
-/** Distance from smallest to largest as a fraction of the median. */
+/** The range of the values as a fraction of their median. */
 export function spread(values: readonly number[]): number {
   return (Math.max(...values) - Math.min(...values)) / median(values);
 }
@@ -22,18 +21,18 @@ export interface Interval {
   readonly high: number;
 }
 
-/** Five values, the fewest that are measured, span the median in fifteen of sixteen cases. */
+/** Five values, the minimum that we measure, span the true median in 15 of 16 cases. */
 const missedMax = 1 / 16;
 
 /**
- * Where the true median lies in 94 of 100 cases or more, whatever the distribution: between two of
- * the sorted values. Each value is below the median with a chance of one half, so the chance that
- * fewer than `k` are is that of tossing a coin. Fewer than five values cannot promise as much.
+ * Returns a distribution-free confidence interval of about 94% or more for the median (sign test).
+ * Each value lies below the true median with probability 1/2, so their count is binomial. Fewer
+ * than five values give less confidence.
  */
 export function medianInterval(values: readonly number[]): Interval {
   const sorted = [...values].sort((a, b) => a - b);
   const count = sorted.length;
-  let exactly = 0.5 ** count; // that none is below the median, then one, two …
+  let exactly = 0.5 ** count; // P(exactly `cut` values are below the median)
   let missed = 2 * exactly;
   let cut = 0;
   while (2 * (cut + 1) < count) {

@@ -2,20 +2,20 @@ import type { ScenarioName } from "../scenarios/index.js";
 import { ETCD_TARGETS } from "./etcd-targets.js";
 import type { FigureName } from "./figures.js";
 
-/** A number to reach, as a ratio to a reference of the same run where there is one. */
+/** A performance target, usually a ratio to a reference in the same run. */
 export interface Target {
   readonly id: string;
-  /** For people. */
+  /** The label in reports. */
   readonly row: string;
   readonly scenario: ScenarioName;
   readonly what: string;
   readonly subject: string;
   readonly to?: string;
   readonly figure: FigureName;
-  /** Of all repetitions; the median unless it says otherwise. */
+  /** How to aggregate the repetitions. Default: the median. */
   readonly over?: "p99" | "highest";
   readonly bound: { readonly atLeast: number } | { readonly below: number };
-  /** Reached as well when this one is: the machine allows no more. */
+  /** The id of a raw-limit target that, if reached, also satisfies this one. */
   readonly allowedBy?: string;
 }
 
@@ -156,7 +156,7 @@ const fewCallers: readonly Target[] = [
     ...oneCaller,
     what: oneRead,
     subject: "embedded",
-    // Three times the 1,900 reads a second of version 0.1.0, which was measured beside 1,541 of etcd.
+    // Three times the 1,900 reads/s of version 0.1.0, in a run where etcd did 1,541.
     bound: { atLeast: 3.7 },
   },
   {
@@ -279,7 +279,7 @@ const sharedDirectory: readonly Target[] = [
   },
 ];
 
-/** The numbers to reach, on two processors, with keys of 8 bytes and values of 256. */
+/** The targets, for two processors, 8-byte keys and 256-byte values. */
 export const TARGETS: readonly Target[] = [
   ...singleNode,
   ...threeNodes,

@@ -3,24 +3,24 @@ import type { Latencies } from "./latencies.js";
 import { type LoadFigures, mustExist, type Operate } from "./load.js";
 
 export interface ClosedLoop {
-  /** Operations under way at a time. */
+  /** The number of concurrent operations. */
   readonly callers: number;
   readonly durationMs: number;
   /**
-   * Whether operations may resolve without a turn of the event loop, as reads of memory do. They
-   * take so little that one in so many is timed, and that a turn has to be taken for others.
+   * True if operations can resolve without yielding to the event loop, like memory reads. Only a
+   * sample of them is timed, and the loop yields explicitly.
    */
   readonly inMemory: boolean;
-  /** Whether each operation must resolve with something. */
+  /** Fail if an operation resolves with `undefined`. */
   readonly mustFind: boolean;
 }
 
-const turnEachMs = 5;
+const yieldEveryMs = 5;
 const timedEachInMemory = 16;
 
 /**
- * Runs `callers` loops, each awaiting one operation after the other, for `durationMs`. Rejects
- * with the first failure, once all loops have ended: a load with failures measured nothing.
+ * Runs `callers` loops of sequential operations for `durationMs`. If any operation fails, rejects
+ * with the first error after all loops have stopped.
  */
 export async function runClosedLoop(
   operate: Operate,
@@ -49,7 +49,7 @@ export async function runClosedLoop(
         check(await operate(keys[at]!));
         continue;
       }
-      // Without untimed operations in between, one look at the clock is an end and a beginning.
+      // When every operation is timed, one clock reading ends one and starts the next.
       const beforeMs = inMemory ? performance.now() : lastMs;
       check(await operate(keys[at]!));
       const nowMs = performance.now();
@@ -57,7 +57,7 @@ export async function runClosedLoop(
       lastMs = nowMs;
       if (nowMs >= untilMs) over = true;
       if (!inMemory) continue;
-      if (nowMs - turnedMs >= turnEachMs) {
+      if (nowMs - turnedMs >= yieldEveryMs) {
         turnedMs = nowMs;
         turn = new Promise((resolve) => setImmediate(resolve));
       }

@@ -3,16 +3,16 @@ import { Watchers } from "../coordination/watchers.js";
 import type { LoadFigures } from "./load.js";
 
 export interface EventLoad {
-  /** Each of the same key; so many events come of every put. */
+  /** All watch the same key, so each put yields this many events. */
   readonly watchers: number;
   readonly durationMs: number;
   readonly valueBytes: number;
 }
 
-/** Enough that no side ever waits, and too few for a buffer to be full. */
+/** Enough to keep both sides busy, but too few to fill a buffer. */
 const putsAheadMax = 16;
 
-/** Puts a key that many watch as fast as they have its events, and ends when all were read. */
+/** Puts to a watched key as fast as the watchers keep up, then waits for the last events. */
 export async function runEvents(
   client: EngineClient,
   { watchers, durationMs, valueBytes }: EventLoad,

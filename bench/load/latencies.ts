@@ -5,8 +5,8 @@ const nanosPerMilli = 1e6;
 const highestNanos = 3600e9;
 
 /**
- * Latencies of one load in an HDR histogram: all of them, however many, within a thousandth of
- * their size. Node has one built in, which takes 30 ns a value, a quarter of `hdr-histogram-js`.
+ * Records latencies with 0.1% precision in Node's built-in HDR histogram, which takes 30 ns per
+ * value, a quarter of the time of `hdr-histogram-js`.
  */
 export class Latencies {
   readonly #histogram: RecordableHistogram = createHistogram({
@@ -24,7 +24,7 @@ export class Latencies {
     this.#histogram.reset();
   }
 
-  /** Nothing when there are none. */
+  /** Returns the percentiles, or an empty object if nothing was recorded. */
   figures(): Figures {
     if (this.#histogram.count === 0) return {};
     const at = (percentile: number) => this.#histogram.percentile(percentile) / nanosPerMilli;

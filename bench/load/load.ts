@@ -1,17 +1,17 @@
-/** What callers do: a durable put, a read of one key at a level, or one without a promise. */
+/** A durable put, a read at one of three consistency levels, or a synchronous local read. */
 export const OPERATIONS = ["put", "linearizable", "lease", "eventual", "local"] as const;
 export type Operation = (typeof OPERATIONS)[number];
 
 /**
- * Closed: so many callers, each of which waits for an answer before it goes on. Open: so many
- * operations a second, whatever becomes of those before. Events: each is read by so many watchers.
+ * A closed loop (`callers` that each await their response), an open loop (a fixed rate
+ * `perSecond`), or events delivered to `watchers`.
  */
 export type Load =
   | { readonly operation: Operation; readonly callers: number }
   | { readonly operation: Operation; readonly perSecond: number }
   | { readonly operation: "event"; readonly watchers: number };
 
-/** `put, 1000 callers`; `put, 10000 each second`. */
+/** Returns a label such as `put, 1000 callers` or `put, 10000 each second`. */
 export function describeLoad(load: Load): string {
   if (load.operation === "event") return `events to ${load.watchers} watchers of a key`;
   if (load.operation === "local") return "local read";
@@ -20,10 +20,9 @@ export function describeLoad(load: Load): string {
   return `${read}, ${load.callers} caller${load.callers === 1 ? "" : "s"}`;
 }
 
-/** Does one operation; rejects when it fails. */
+/** Performs one operation. */
 export type Operate = (key: Uint8Array) => Promise<unknown>;
 
-/** What a load comes to. */
 export interface LoadFigures {
   readonly operations: number;
   readonly perSecond: number;
@@ -34,7 +33,7 @@ export interface LoadFigures {
   readonly maxMs?: number;
 }
 
-/** Throws for a read that did not find what was put: a load that misses keys measured nothing. */
+/** Throws if a read found nothing, because misses would invalidate the measurement. */
 export function mustExist(found: unknown): void {
-  if (found === undefined) throw new Error("a key that was put is missing");
+  if (found === undefined) throw new Error("a prefilled key is missing");
 }

@@ -1,12 +1,12 @@
 import { stride } from "./keys.js";
 import type { LoadFigures } from "./load.js";
 
-/** The time is looked at once in so many reads. */
+/** The number of reads between clock checks. */
 const burst = 256;
-/** A node that blocks its event loop for longer than an election timeout leads no more. */
-const turnEachMs = 5;
+/** Yield regularly: a node that blocks for an election timeout loses leadership. */
+const yieldEveryMs = 5;
 
-/** Reads without a promise, one after the other, for `durationMs`. */
+/** Runs synchronous reads back to back for `durationMs`. */
 export async function runLocalReads(
   read: (key: Uint8Array) => Uint8Array | undefined,
   keys: readonly Uint8Array[],
@@ -17,7 +17,7 @@ export async function runLocalReads(
   let turnedMs = startedMs;
   let at = 0;
   let operations = 0;
-  let bytes = 0; // used, so that no read can be left out as useless
+  let bytes = 0; // keeps the compiler from optimizing the reads away
   while (nowMs - startedMs < durationMs) {
     for (let n = 0; n < burst; n++) {
       at = (at + stride) % keys.length;
@@ -25,10 +25,10 @@ export async function runLocalReads(
     }
     operations += burst;
     nowMs = performance.now();
-    if (nowMs - turnedMs < turnEachMs) continue;
+    if (nowMs - turnedMs < yieldEveryMs) continue;
     await new Promise((resolve) => setImmediate(resolve));
     turnedMs = performance.now();
   }
-  if (bytes === 0) throw new Error("nothing was read");
+  if (bytes === 0) throw new Error("the local reads returned no data");
   return { operations, perSecond: (operations * 1000) / (performance.now() - startedMs) };
 }

@@ -7,7 +7,7 @@ import { Schedule } from "./schedule.js";
 const keys = [new Uint8Array(8)];
 
 describe("Schedule", () => {
-  it("begins operations at a fixed rate, whatever time it is asked", () => {
+  it("schedules operations at a fixed rate, regardless of when it is polled", () => {
     const schedule = new Schedule(1000, 200, 100);
     expect(schedule.count).toBe(20);
     expect([1000, 1004, 1005, 1012, 5000].map((ms) => schedule.due(ms))).toEqual([1, 1, 2, 3, 20]);
@@ -16,8 +16,8 @@ describe("Schedule", () => {
 });
 
 describe("an open loop", () => {
-  it("counts from the moment that an operation was meant to begin", async () => {
-    // The first blocks for 100 ms, in which 50 others were meant to begin.
+  it("measures latency from an operation's scheduled start", async () => {
+    // The first operation blocks for 100 ms, during which 50 others become due.
     let calls = 0;
     const operate = async () => {
       calls += 1;
@@ -32,8 +32,8 @@ describe("an open loop", () => {
     expect(figures.maxMs).toBeGreaterThan(99);
   });
 
-  it("counts what had no room to begin with its age at the end", async () => {
-    // Nothing ends before the time is over: two thousand are under way, the others wait.
+  it("records operations that never started with their age at the end", async () => {
+    // No operation finishes in time: 2,000 are in flight and the rest wait.
     let calls = 0;
     let end: () => void = () => undefined;
     const ended = new Promise<void>((resolve) => {
@@ -51,7 +51,7 @@ describe("an open loop", () => {
     expect(figures.p50Ms).toBeGreaterThan(20);
   });
 
-  it("with a failure is no measurement", async () => {
+  it("rejects if an operation fails", async () => {
     const operate = async () => {
       throw new Error("refused");
     };
@@ -61,18 +61,18 @@ describe("an open loop", () => {
 });
 
 describe("a closed loop", () => {
-  it.each([true, false])("with a failure is no measurement (in memory: %s)", async (inMemory) => {
+  it.each([true, false])("rejects if an operation fails (in memory: %s)", async (inMemory) => {
     let calls = 0;
     const operate = async () => {
       calls += 1;
-      if (calls === 50) throw new Error("the fiftieth fails");
+      if (calls === 50) throw new Error("the fiftieth call fails");
     };
     const loop = { callers: 7, durationMs: 60_000, inMemory, mustFind: false };
     await expect(runClosedLoop(operate, keys, new Latencies(), loop)).rejects.toThrow("fiftieth");
   });
 
   it.each([true, false])(
-    "that must find a key fails without it (in memory: %s)",
+    "rejects if a required key is missing (in memory: %s)",
     async (inMemory) => {
       const loop = { callers: 7, durationMs: 60_000, inMemory, mustFind: true };
       const read = async () => undefined;
@@ -80,7 +80,7 @@ describe("a closed loop", () => {
     },
   );
 
-  it("of reads that need no message lets timers run", async () => {
+  it("lets timers run during in-memory reads", async () => {
     let ticks = 0;
     const timer = setInterval(() => {
       ticks += 1;

@@ -1,15 +1,14 @@
-/** Memory of this process that is in use. */
 export interface Memory {
   readonly heapBytes: number;
-  /** Outside of the heap. */
+  /** Off-heap memory. */
   readonly arrayBytes: number;
 }
 
-/** After all garbage is gone; the process runs with `--expose-gc`. */
+/** Returns this process's memory use after full garbage collection. Needs `--expose-gc`. */
 export async function memoryInUse(): Promise<Memory> {
   const { gc } = globalThis;
-  if (gc === undefined) throw new Error("memory is measured with --expose-gc");
-  // Memory outside of the heap is given back in a turn after the collection that frees it.
+  if (gc === undefined) throw new Error("measuring memory requires --expose-gc");
+  // Off-heap memory is released one event-loop iteration after the collection.
   for (let turn = 0; turn < 3; turn++) {
     gc();
     await new Promise((resolve) => setImmediate(resolve));

@@ -7,21 +7,20 @@ export interface OpenLoop {
   readonly perSecond: number;
   readonly durationMs: number;
   /**
-   * How what is due is noticed. `turn`: in every turn of the event loop, at once, which takes a
-   * processor while nothing is due. `timer`: within about a millisecond, for a process whose
-   * servers need the processor; the latencies hold that millisecond.
+   * How to wait for the next due operation. `turn` polls on every event-loop iteration, which
+   * occupies a processor. `timer` leaves the processor to the servers, but adds up to about 1 ms to
+   * the latencies.
    */
   readonly wait: "turn" | "timer";
 }
 
-/** More do not begin before one ends; they are late from then on, and it shows. */
-const underWayMax = 2000;
+/** The limit on operations in flight. Further ones wait, which adds to their latency. */
+const inFlightMax = 2000;
 
 /**
- * Begins operations at a fixed rate, however long they take, and counts each from the moment that
- * it was meant to begin: a subject that stops for a second has a thousand late ones to tell of, not
- * one (no coordinated omission). What has not begun when the time is over counts with its age, so
- * that the percentiles of an overloaded subject are lower bounds. Rejects with the first failure.
+ * Starts operations at a fixed rate and times each from its scheduled start, which avoids
+ * coordinated omission. Operations that never started are recorded with their age at the end, so an
+ * overloaded subject's percentiles are lower bounds. Rejects with the first failure.
  */
 export async function runOpenLoop(
   operate: Operate,
@@ -50,7 +49,7 @@ export async function runOpenLoop(
   for (;;) {
     const nowMs = performance.now();
     const due = schedule.due(nowMs);
-    while (begun < due && begun - ended < underWayMax) begin(begun++);
+    while (begun < due && begun - ended < inFlightMax) begin(begun++);
     const isOver = begun === schedule.count || nowMs - startedMs >= durationMs;
     if (isOver || failures.length > 0) break;
     await new Promise<void>((resolve) => {

@@ -2,20 +2,19 @@ import type { Figures } from "../judge/figures.js";
 import { type KeySource, type Put, stride } from "./keys.js";
 import { StallMeter, type Stalls } from "./stall-meter.js";
 
-/** What was seen while the load went on for a while. */
+/** Measurements over one time window of a running load. */
 export interface LoadWindow extends Stalls {
   readonly ms: number;
   readonly perSecond: number;
   readonly cpuMicrosPerPut: number;
 }
 
-/** What is reported of a stretch. */
 export function figuresOf(window: LoadWindow): Figures {
   const { perSecond, cpuMicrosPerPut: cpuMicros, blockMs, blockCpuMs } = window;
   return { perSecond, cpuMicros, blockMs, ...(blockCpuMs === undefined ? {} : { blockCpuMs }) };
 }
 
-/** Puts from some callers without a pause, of which stretches are measured one after the other. */
+/** A continuous put load that is measured in consecutive time windows. */
 export class PutLoad {
   #puts = 0;
   #stopped = false;

@@ -1,11 +1,11 @@
 /**
- * When the operations of an open loop are to begin: at a fixed rate from a first moment on. Times
- * are milliseconds of one clock. Nothing that happens to an operation moves those after it.
+ * The fixed-rate start times of an open loop, in milliseconds. A slow operation does not delay
+ * later ones.
  */
 export class Schedule {
   readonly #startMs: number;
   readonly #perMs: number;
-  /** All operations that there will be. */
+  /** The total number of operations. */
   readonly count: number;
 
   constructor(startMs: number, perSecond: number, durationMs: number) {
@@ -14,12 +14,12 @@ export class Schedule {
     this.count = Math.max(1, Math.floor(durationMs * this.#perMs));
   }
 
-  /** The moment that operation `n` is meant to begin, and that its latency counts from. */
+  /** The scheduled start of operation `n`, from which its latency is measured. */
   intendedMs(n: number): number {
     return this.#startMs + n / this.#perMs;
   }
 
-  /** How many operations are meant to have begun by now. */
+  /** The number of operations that should have started by `nowMs`. */
   due(nowMs: number): number {
     return Math.min(this.count, Math.floor((nowMs - this.#startMs) * this.#perMs) + 1);
   }

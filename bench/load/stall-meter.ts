@@ -1,18 +1,18 @@
 import { ThreadClock } from "../machine/thread-clock.js";
 
 export interface Stalls {
-  /** The longest time from one turn of the event loop to the next. */
+  /** The longest gap between two event-loop iterations. */
   readonly blockMs: number;
   /**
-   * The most that the thread worked from one turn to the next: what is left of it where others use
-   * the machine, in steps of the kernel's clock. `undefined` where the system does not tell.
+   * The most CPU time used between two iterations, at the kernel's clock resolution. Other
+   * processes do not inflate it. `undefined` if the OS does not report it.
    */
   readonly blockCpuMs: number | undefined;
 }
 
-const lookEveryMs = 1;
+const sampleEveryMs = 1;
 
-/** Looks every millisecond, as far as the event loop lets it, for how long it did not. */
+/** Measures event-loop stalls with a 1 ms timer. */
 export class StallMeter {
   readonly #clock = new ThreadClock();
   readonly #timer: NodeJS.Timeout;
@@ -22,20 +22,20 @@ export class StallMeter {
   #lastCpuMs = this.#clock.cpuMs();
 
   constructor() {
-    this.#timer = setInterval(() => this.#look(), lookEveryMs);
+    this.#timer = setInterval(() => this.#sample(), sampleEveryMs);
   }
 
   stop(): Stalls {
     clearInterval(this.#timer);
-    this.#look();
+    this.#sample();
     this.#clock.close();
     const blockCpuMs = this.#lastCpuMs === undefined ? undefined : this.#blockCpuMs;
     return { blockMs: this.#blockMs, blockCpuMs };
   }
 
-  #look(): void {
+  #sample(): void {
     const nowMs = performance.now();
-    this.#blockMs = Math.max(this.#blockMs, nowMs - this.#lastMs - lookEveryMs);
+    this.#blockMs = Math.max(this.#blockMs, nowMs - this.#lastMs - sampleEveryMs);
     this.#lastMs = nowMs;
     const cpuMs = this.#clock.cpuMs();
     if (cpuMs === undefined || this.#lastCpuMs === undefined) return;

@@ -4,8 +4,8 @@ const loops = 40;
 const additions = 2_000_000;
 
 /**
- * The same small work again and again, always as long on a machine of one's own: how much longer
- * nine of ten were at most, as a fraction of the shortest.
+ * Estimates machine noise by timing a small loop repeatedly. Returns how much slower the 90th
+ * percentile was than the fastest run, as a fraction.
  */
 export function calibrationSpread(): number {
   const millis: number[] = [];
@@ -15,8 +15,8 @@ export function calibrationSpread(): number {
     for (let n = 0; n < additions; n++) sum = (sum + n) | 0;
     millis.push(performance.now() - beganMs);
   }
-  if (Number.isNaN(sum)) throw new Error("the loop was not run");
-  // The first loops run before the compiler has made them fast.
+  if (Number.isNaN(sum)) throw new Error("the calibration loop did not run");
+  // Skip the first runs, before V8 has optimized the loop.
   const measured = millis.slice(loops / 4);
   const shortest = Math.min(...measured);
   return (quantile(measured, 0.9) - shortest) / shortest;

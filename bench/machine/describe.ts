@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { cpus, release, totalmem } from "node:os";
 
-/** What a figure depends on besides the code. */
+/** The hardware and software that a run used. */
 export interface MachineFacts {
   readonly node: string;
   readonly system: string;
@@ -20,7 +20,7 @@ export function describeMachine(): MachineFacts {
   };
 }
 
-/** The commit that is measured, with a `+` when files differ from it; absent outside of Git. */
+/** The current commit, with `+` if the tree is dirty. `undefined` outside a Git checkout. */
 export function describeCommit(): string | undefined {
   const { status, stdout } = spawnSync("git", ["describe", "--always", "--dirty=+"], {
     encoding: "utf8",

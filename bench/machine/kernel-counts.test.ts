@@ -5,7 +5,7 @@ import { countsPer, kernelCounts } from "./kernel-counts.js";
 
 const calls = 1_000;
 
-it.runIf(platform === "linux")("kernelCounts tells the reads and writes of a process", () => {
+it.runIf(platform === "linux")("kernelCounts counts the reads and writes of a process", () => {
   const counted = { pid: process.pid, threads: "all" } as const;
   const zeros = openSync("/dev/zero", "r");
   const nothing = openSync("/dev/null", "w");
@@ -20,7 +20,7 @@ it.runIf(platform === "linux")("kernelCounts tells the reads and writes of a pro
   expect(wakeUps).toBeGreaterThanOrEqual(0);
 });
 
-it("kernelCounts tells nothing of a process that is gone", () => {
+it("kernelCounts returns undefined for a process that does not exist", () => {
   expect(kernelCounts({ pid: 2 ** 30, threads: "event loop" })).toBeUndefined();
   expect(countsPer(1, undefined, undefined)).toEqual({});
 });

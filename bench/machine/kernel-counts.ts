@@ -1,21 +1,21 @@
 import { readdirSync, readFileSync } from "node:fs";
 
-/** What threads did so far, as the kernel counts it. */
+/** Cumulative kernel counters of a process's threads. */
 export interface KernelCounts {
-  /** Times that a thread slept and was woken. */
+  /** Voluntary context switches. */
   readonly wakeUps: number;
-  /** System calls that read or write: of sockets, of files, and of what wakes other threads. */
+  /** Read and write system calls, on sockets, files and thread wake-up descriptors. */
   readonly reads: number;
   readonly writes: number;
 }
 
-/** A process, and which of its threads are counted: its event loop, or all where it has none. */
+/** A process and the threads to count: its event loop, or all threads if it has none. */
 export interface CountedProcess {
   readonly pid: number;
   readonly threads: "event loop" | "all";
 }
 
-/** `undefined` where the system does not tell (Linux does). Costs the process nothing. */
+/** Reads the counters without disturbing the process. Returns `undefined` except on Linux. */
 export function kernelCounts({ pid, threads }: CountedProcess): KernelCounts | undefined {
   try {
     const counted = threads === "all" ? readdirSync(`/proc/${pid}/task`) : [String(pid)];
@@ -23,11 +23,11 @@ export function kernelCounts({ pid, threads }: CountedProcess): KernelCounts | u
     const sum = (name: keyof KernelCounts) => each.reduce((total, of) => total + of[name], 0);
     return { wakeUps: sum("wakeUps"), reads: sum("reads"), writes: sum("writes") };
   } catch {
-    return undefined; // no /proc, or a process that has ended: the load will say so
+    return undefined; // no /proc, or the process exited, which the load reports
   }
 }
 
-/** The difference, for each of so many operations or seconds. */
+/** Returns the change in each counter per operation or per second. */
 export function countsPer(
   divisor: number,
   before: KernelCounts | undefined,
@@ -50,6 +50,6 @@ function countsOf(thread: string): KernelCounts {
 
 function numberIn(text: string, pattern: RegExp): number {
   const found = pattern.exec(text)?.[1];
-  if (found === undefined) throw new Error(`no ${pattern} in what the kernel tells`);
+  if (found === undefined) throw new Error(`${pattern} not found in the /proc file`);
   return Number(found);
 }

@@ -5,28 +5,28 @@ import { parseProcessorTicks } from "./processor-use.js";
 const before = "cpu  100 10 50 1000 40 5 5 20 7 0\ncpu0 1 1 1 1 1 1 1 1\n";
 const after = "cpu  200 10 90 1040 40 5 15 30 7 0\ncpu0 1 1 1 1 1 1 1 1\n";
 
-it("what others used is what all did without us", () => {
+it("computes other processes' CPU use as the total minus our own", () => {
   const [from, to] = [before, after].map(parseProcessorTicks);
   expect(from).toEqual({ busy: 170, stolen: 20, all: 1230 });
-  // 150 busy ticks of 200, of which 130 were ours, and 10 stolen.
+  // Of 200 ticks, 150 were busy (130 of them ours) and 10 were stolen.
   expect(usedByOthers(from!, to!, 130)).toEqual({ others: 0.1, stolen: 0.05 });
 });
 
 describe("a run", () => {
   const quiet = { loadBefore: 0.1, loadAfter: 3, others: 0.01, stolen: 0, calibrationSpread: 0.02 };
 
-  it("on a machine of its own has nothing to tell, however busy it was itself", () => {
+  it("reports no disturbance on a quiet machine, however high its own load", () => {
     expect(disturbances(quiet, 2)).toEqual([]);
   });
 
-  it("knows by the load before it alone where the system tells no more", () => {
+  it("falls back to the initial load average if CPU use is unavailable", () => {
     const { others: _, stolen: __, ...unknown } = quiet;
     expect(disturbances({ ...unknown, loadBefore: 1.5 }, 2)).toHaveLength(1);
     expect(disturbances({ ...quiet, loadBefore: 1.5 }, 2)).toEqual([]);
   });
 
   it.each([{ others: 0.1 }, { stolen: 0.02 }, { calibrationSpread: 0.4 }])(
-    "that shared the machine says so: %o",
+    "reports a disturbance for %o",
     (use) => {
       expect(disturbances({ ...quiet, ...use }, 2)).toHaveLength(1);
     },

@@ -3,15 +3,15 @@ import { percent } from "../report/text.js";
 import { calibrationSpread } from "./calibrate.js";
 import { ownTicks, type ProcessorTicks, processorTicks } from "./processor-use.js";
 
-/** Who used the machine while something was measured. */
+/** How busy the machine was during a measurement. */
 export interface MachineUse {
-  /** Processes that ran or waited, on average over a minute; at the end our own are in it. */
+  /** One-minute load averages. `loadAfter` includes our own processes. */
   readonly loadBefore: number;
   readonly loadAfter: number;
-  /** Of all processors, as fractions; absent where the system does not tell. */
+  /** Fractions of total CPU time. Absent if the OS does not report them. */
   readonly others?: number;
   readonly stolen?: number;
-  /** How unlike the same small loop ran before and after, as a fraction of its time. */
+  /** The larger `calibrationSpread()` from before and after the measurement. */
   readonly calibrationSpread: number;
 }
 
@@ -20,7 +20,7 @@ const stolenMax = 0.01;
 const calibrationSpreadMax = 0.15;
 const loadPerProcessorMax = 0.5;
 
-/** Looks at the machine from its making until `end`. */
+/** Monitors the machine from construction until `end`. */
 export class MachineWatch {
   readonly #loadBefore = load();
   readonly #spreadBefore = calibrationSpread();
@@ -45,7 +45,7 @@ export class MachineWatch {
   }
 }
 
-/** Fractions of all processors between two looks, of which `own` ticks were ours. */
+/** Returns the CPU shares used by others between two samples, given our `own` ticks. */
 export function usedByOthers(
   before: ProcessorTicks,
   after: ProcessorTicks,
@@ -56,21 +56,21 @@ export function usedByOthers(
   return { others, stolen: (after.stolen - before.stolen) / all };
 }
 
-/** Why figures from then say little; empty for a machine of our own. */
+/** Lists reasons to distrust a run's figures. Empty on a quiet machine. */
 export function disturbances(use: MachineUse, processors: number): string[] {
   const found: string[] = [];
-  // It looks back on our own scenarios, too; so it is asked only where nothing better is known.
+  // The load average includes our earlier scenarios, so it is only a fallback.
   if (use.others === undefined && use.loadBefore > loadPerProcessorMax * processors) {
-    found.push(`a load average of ${use.loadBefore.toFixed(1)} before it began`);
+    found.push(`the load average was ${use.loadBefore.toFixed(1)} before the run`);
   }
   if (use.others !== undefined && use.others > othersMax) {
-    found.push(`others used ${percent(use.others)} of the processors`);
+    found.push(`other processes used ${percent(use.others)} of the CPU`);
   }
   if (use.stolen !== undefined && use.stolen > stolenMax) {
-    found.push(`${percent(use.stolen)} of the processors were taken by the host`);
+    found.push(`the hypervisor stole ${percent(use.stolen)} of the CPU`);
   }
   if (use.calibrationSpread > calibrationSpreadMax) {
-    found.push(`the same loop took up to ${percent(use.calibrationSpread)} longer`);
+    found.push(`the calibration loop took up to ${percent(use.calibrationSpread)} longer`);
   }
   return found;
 }
@@ -79,7 +79,6 @@ function load(): number {
   return loadavg()[0] ?? 0;
 }
 
-/** Of this machine. */
 export function processorCount(): number {
   return cpus().length;
 }

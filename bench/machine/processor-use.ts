@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync } from "node:fs";
 
-/** Processor time since the machine started, in hundredths of a second, of all processors. */
+/** CPU time of all processors since boot, in hundredths of a second. */
 export interface ProcessorTicks {
-  /** That anybody worked. */
+  /** Time spent running any process. */
   readonly busy: number;
-  /** That the host of a virtual machine gave to others. */
+  /** Time that the hypervisor gave to other virtual machines. */
   readonly stolen: number;
   readonly all: number;
 }
@@ -18,7 +18,7 @@ export function parseProcessorTicks(stat: string): ProcessorTicks {
   return { busy, stolen, all: busy + stolen + idle + waiting };
 }
 
-/** `undefined` where the system does not tell. */
+/** Returns `undefined` if `/proc/stat` is unavailable. */
 export function processorTicks(): ProcessorTicks | undefined {
   try {
     return parseProcessorTicks(readFileSync("/proc/stat", "latin1"));
@@ -29,11 +29,11 @@ export function processorTicks(): ProcessorTicks | undefined {
 
 interface ProcessTicks {
   readonly parent: number;
-  /** Its own, and that of its children that have ended. */
+  /** CPU ticks of the process and its exited children. */
   readonly ticks: number;
 }
 
-/** Of this process, its descendants, and those of them that have ended and were waited for. */
+/** CPU ticks of this process and its descendants, including reaped ones. */
 export function ownTicks(): number {
   const processes = new Map<number, ProcessTicks>();
   for (const name of readdirSync("/proc")) {
@@ -54,9 +54,9 @@ function ticksOf(pid: number): ProcessTicks | undefined {
   try {
     stat = readFileSync(`/proc/${pid}/stat`, "latin1");
   } catch {
-    return undefined; // it ended while the list was read
+    return undefined; // the process exited during the scan
   }
-  // The name in parentheses may hold anything; the fields begin behind it.
+  // The name in parentheses may contain spaces, so split only the text after it.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   const [user, system, endedUser, endedSystem] = fields.slice(11, 15).map(Number);
   return { parent: Number(fields[1]), ticks: user! + system! + endedUser! + endedSystem! };

@@ -1,8 +1,7 @@
 import { closeSync, openSync, readSync } from "node:fs";
 
 /**
- * The CPU time of the main thread alone, in milliseconds, in steps of the kernel's clock. Silent
- * where the system does not tell (Linux does).
+ * Reads the main thread's CPU time in milliseconds, at the kernel's clock resolution. Linux only.
  */
 export class ThreadClock {
   readonly #file: number | undefined = openSchedule();

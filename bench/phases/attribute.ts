@@ -1,4 +1,4 @@
-/** The part of a CPU profile that is read here; times are in microseconds. */
+/** The subset of a V8 CPU profile that we read. Times are in microseconds. */
 export interface Profile {
   readonly nodes: readonly ProfileNode[];
   readonly samples?: readonly number[] | undefined;
@@ -11,7 +11,7 @@ interface ProfileNode {
   readonly children?: readonly number[] | undefined;
 }
 
-/** What a put goes through, in this order, and what is beside it; the last two cost it nothing. */
+/** The phases of a put in order, then overhead. Idle and profiler time is not charged to it. */
 export const PHASES = [
   "callers",
   "client: limits, encode",
@@ -28,29 +28,29 @@ export const PHASES = [
 ] as const;
 export type Phase = (typeof PHASES)[number];
 
-/** By the file that a function stands in; the first that matches. */
-const places: readonly (readonly [RegExp, Phase])[] = [
+/** Maps a function's file to its phase. The first match wins. */
+const phaseByFile: readonly (readonly [RegExp, Phase])[] = [
   [/\/core\/dist\//, "core: step"],
   [/\/kv\/dist\//, "apply to the store"],
   [/\/sorted-btree\//, "apply to the store"],
   [/\/storage\/dist\/node\//, "log: hand over to write"],
   [/\/storage\/dist\//, "log: encode, checksum"],
-  [/\/server\/dist\/driver\/(?:apply-pipeline|waiter|latenc)/, "reply"],
-  [/\/server\/dist\/(?:driver|system)\//, "intake: queues, mailbox"],
-  [/\/(?:server|client|d-engine)\/dist\//, "client: limits, encode"],
+  [/\/node\/dist\/driver\/(?:apply-pipeline|waiter|metrics\/latenc)/, "reply"],
+  [/\/node\/dist\/(?:driver|members)\//, "intake: queues, mailbox"],
+  [/\/(?:node|server|client|d-engine)\/dist\//, "client: limits, encode"],
   [/\/bench\/dist\//, "callers"],
   [/^node:(?:internal\/)?inspector/, "profiler"],
 ];
 
-/** Of the engine of JavaScript itself. */
+/** V8's pseudo-functions. */
 const ownNames: Readonly<Record<string, Phase>> = {
   "(garbage collector)": "garbage collector",
   "(idle)": "idle",
 };
 
 /**
- * How the time of a profile is divided. Time in a function counts for the phase of its file; where
- * the file serves several phases, as codecs and Node's own modules do, for that of the caller.
+ * Splits a profile's time by phase. A function counts toward the phase of its file, or toward its
+ * caller's phase if the file is shared, like codecs and Node's own modules.
  */
 export function attribute({
   nodes,
@@ -75,5 +75,5 @@ export function attribute({
 }
 
 function phaseOf({ callFrame: { functionName, url } }: ProfileNode, caller: Phase): Phase {
-  return ownNames[functionName] ?? places.find(([place]) => place.test(url))?.[1] ?? caller;
+  return ownNames[functionName] ?? phaseByFile.find(([place]) => place.test(url))?.[1] ?? caller;
 }

@@ -9,9 +9,9 @@ import { timeWrites } from "./timed-writes.js";
 const sampleEveryMicros = 200;
 
 /**
- * Runs a load once for its writes and once under the profiler, and says where the time of an
- * operation went. The profile tells the shares, the kernel how much CPU there was to share: on a
- * machine that others use, the time between two samples is not all ours.
+ * Runs a load twice, to time its writes and then to profile it, and returns the cost of each phase.
+ * Shares come from the profile, but the total is kernel CPU time, because samples on a busy machine
+ * include other processes' time.
  */
 export async function measurePhases(run: () => Promise<LoadFigures>): Promise<PhaseCosts> {
   const writes = await timeWrites(run);
@@ -30,7 +30,7 @@ export async function measurePhases(run: () => Promise<LoadFigures>): Promise<Ph
     const { user, system } = process.cpuUsage(processBefore);
     const { profile } = await session.post("Profiler.stop");
     const micros = attribute(profile);
-    const busy = [...micros].filter(([phase]) => isPaid(phase));
+    const busy = [...micros].filter(([phase]) => isCharged(phase));
     const sampled = busy.reduce((sum, [, each]) => sum + each, 0);
     const thread =
       threadBeforeMs === undefined || threadAfterMs === undefined
@@ -38,7 +38,7 @@ export async function measurePhases(run: () => Promise<LoadFigures>): Promise<Ph
         : (threadAfterMs - threadBeforeMs) * 1000;
     const share = thread / sampled / operations;
     return {
-      phases: PHASES.filter(isPaid).map((phase) => ({
+      phases: PHASES.filter(isCharged).map((phase) => ({
         phase,
         cpuMicros: (micros.get(phase) ?? 0) * share,
       })),
@@ -52,7 +52,7 @@ export async function measurePhases(run: () => Promise<LoadFigures>): Promise<Ph
   }
 }
 
-/** Whether an operation takes the time of this phase. */
-function isPaid(phase: Phase): boolean {
+/** Whether this phase's time is charged to operations. */
+function isCharged(phase: Phase): boolean {
   return phase !== "idle" && phase !== "profiler";
 }

@@ -1,12 +1,12 @@
 import type { Phase } from "./attribute.js";
 
-/** Where the time of a load went, for one operation. */
+/** The cost breakdown of one operation. */
 export interface PhaseCosts {
-  /** CPU of the main thread, in microseconds. */
+  /** Main-thread CPU time, in microseconds. */
   readonly phases: readonly { readonly phase: Phase; readonly cpuMicros: number }[];
-  /** CPU of all other threads: writes with their syncs, and the collector's helpers. */
+  /** CPU time of all other threads: synced writes and garbage collector helpers. */
   readonly otherThreadsCpuMicros: number;
-  /** How long the median write of the log took until it was durable, and how many it was for. */
+  /** The median time for a log write to become durable, and the operations per write. */
   readonly writeMs: number;
   readonly operationsPerWrite: number;
 }

@@ -5,8 +5,8 @@ type Callback = (...result: unknown[]) => void;
 type Write = (...args: unknown[]) => void;
 
 /**
- * Times every asynchronous `fs.write` of this process, from the call to its callback, while `run`
- * runs. The log opens its files so that a write returns when it is durable.
+ * Times every asynchronous `fs.write` in this process during `run`. The log uses synchronous I/O
+ * flags, so a completed write is durable.
  */
 export async function timeWrites<T>(
   run: () => Promise<T>,

@@ -2,12 +2,12 @@ import sortedBTree from "sorted-btree";
 import { batchHeaderBytes, paddedEnd, type RawLog, sectorBytes } from "./raw-log.js";
 
 const slabBytes = 1024 * 1024;
-/** Copies are cut from pieces of this: more than a value that is measured. */
+/** The size of the buffers that copies are allocated from. Exceeds any measured value. */
 const copiesBytes = 8192;
-/** A burst is cut here, so that one part is on its way to the disk while the next is taken in. */
+/** Split bursts at this size, so that writing overlaps with collecting the next batch. */
 const cutBytes = 16 * 1024;
 
-/** The value is `slab[start, start + valueBytes)`: a view of its own would cost more than the rest. */
+/** The value is `slab[start, start + valueBytes)`. A view per value would be too expensive. */
 interface Stored {
   slab: Buffer;
   start: number;
@@ -25,29 +25,26 @@ interface Batch {
 }
 
 export interface RawLimitOptions {
-  /** Of every key. */
   readonly keyBytes: number;
-  /** Of every value. */
   readonly valueBytes: number;
   /**
-   * Overwrites the record that map and tree share, where a key exists already, instead of setting
-   * both. Less work still, and right as long as no snapshot shares the records.
+   * Update an existing record in place instead of replacing it in both map and tree. This is
+   * cheaper, and correct as long as no snapshot shares the records.
    */
   readonly inPlace?: boolean;
 }
 
 /**
- * What this machine can do without an engine: the least that a durable, ordered key-value store
- * has to do for a put, and nothing else. It is the reference that the engine is measured against,
- * so it does that work on the same bytes:
+ * The baseline that the engine is measured against: the minimum work that a durable, ordered
+ * key-value store must do for a put, on the same bytes as the engine:
  *
- * - each put becomes a log entry as on the wire, with its length before it;
+ * - each put becomes a length-prefixed log entry in wire format;
  * - entries are collected in a batch with a header and CRC-32, padded to whole sectors;
  * - one asynchronous write per batch, the next batch being collected meanwhile (group commit);
  * - then every put is applied to a Map and a B+tree, and its promise is resolved.
  *
- * No term, roles, queues, limits, checks or errors: a bound, not a store. Values stay where they
- * were encoded, which a store that must give memory back could not always afford.
+ * It has no terms, roles, queues, limits, checks or errors, so it is only an upper bound. Values
+ * stay in their encoding buffers, which a store that frees memory cannot always afford.
  */
 export class RawLimit {
   readonly #log: RawLog;
@@ -64,7 +61,7 @@ export class RawLimit {
   #end = batchHeaderBytes;
   #index = 0;
   #keys: string[] = [];
-  /** Where each value begins, from the start of the batch. */
+  /** The offset of each value from the start of the batch. */
   #valueOffsets: number[] = [];
   #waiting: ((revision: number) => void)[] = [];
   #copies = new ArrayBuffer(0);
@@ -84,7 +81,7 @@ export class RawLimit {
     return stored?.slab.subarray(stored.start, stored.start + this.#valueBytes);
   }
 
-  /** Bytes of the caller's own, as a store must hand out that keeps its values to itself. */
+  /** Returns a copy of the value, as a real store must. */
   copyOf(key: string): Uint8Array | undefined {
     const value = this.get(key);
     if (value === undefined) return undefined;
@@ -98,7 +95,7 @@ export class RawLimit {
     return copy;
   }
 
-  /** Resolves with the revision once the put is durable and applied. Bytes are copied at once. */
+  /** Copies the bytes immediately. Resolves with the revision once durable and applied. */
   put(key: Uint8Array, value: Uint8Array): Promise<number> {
     if (this.#end + this.#encoder.entryBytesMax + sectorBytes > this.#slab.length) this.#renew();
     const slab = this.#slab;
@@ -123,7 +120,7 @@ export class RawLimit {
     });
   }
 
-  /** Continues the present batch in a new slab; records point into the old one for ever. */
+  /** Moves the current batch to a new slab. Existing records keep the old slab alive. */
   #renew(): void {
     const used = this.#end - this.#start;
     const slab = Buffer.allocUnsafeSlow(Math.max(slabBytes, 2 * used));
@@ -179,7 +176,7 @@ export class RawLimit {
 
 /**
  * Encodes `Entry { index, term, payload: { command: WriteCommand { insert: { key, value } } } }`
- * for puts of one size: all bytes but index, key and value are the same each time.
+ * for fixed-size puts, where only the index, key and value vary.
  */
 class EntryEncoder {
   readonly entryBytesMax: number;
@@ -205,7 +202,7 @@ class EntryEncoder {
     this.entryBytesMax = 4 + 1 + 10 + this.#afterIndexBytes;
   }
 
-  /** Writes length and entry to `slab` at `start`; returns where they end. */
+  /** Writes a length-prefixed entry to `slab` at `start`, and returns the end offset. */
   encode(slab: Buffer, start: number, index: number, key: Uint8Array, value: Uint8Array): number {
     let at = start + 4;
     slab[at++] = 0x08;
@@ -234,7 +231,7 @@ function copyShort(from: Uint8Array, to: Buffer, at: number): number {
   return at + from.length;
 }
 
-/** Bytes of a length-delimited field with a tag of one byte. */
+/** The size of a length-delimited field with a one-byte tag. */
 function field(length: number): number {
   return 1 + varint(length).length + length;
 }
@@ -243,7 +240,7 @@ function varint(value: number): number[] {
   return value < 128 ? [value] : [(value & 127) | 128, ...varint(value >> 7)];
 }
 
-/** One character a byte: comparing such strings compares the bytes. */
+/** Converts bytes to a Latin-1 string, which sorts in the same order. */
 export function oneByteString(key: Uint8Array): string {
   if (key.length !== 8) return String.fromCharCode(...key);
   return String.fromCharCode(

@@ -3,17 +3,17 @@ import { constants, type FileHandle, mkdir, open } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 
-/** Batches begin where disks promise to tear, if at all. */
+/** Batches are sector-aligned, because disks tear writes only between sectors. */
 export const sectorBytes = 512;
-/** Nonce, sequence number, length, commit index, two checksums: what a header has to hold. */
+/** Fits a nonce, sequence number, length, commit index and two checksums. */
 export const batchHeaderBytes = 40;
 
 const segmentCount = 4;
 const fillBytes = 1024 * 1024;
 
 /**
- * The durable half of the raw limit: four segments, zero-filled and synced before anything is
- * measured, then written in turn and over again, one batch at a time.
+ * The log of the raw limit: four zero-filled, presynced segments, overwritten in rotation one batch
+ * at a time.
  */
 export class RawLog {
   readonly #segments: readonly FileHandle[];
@@ -37,8 +37,8 @@ export class RawLog {
   }
 
   /**
-   * Fills in the header of the batch at `slab[start, end)`, pads it to a sector and writes it.
-   * The bytes up to the next sector boundary must exist. Calls back when the batch is durable.
+   * Adds a header to the batch at `slab[start, end)`, pads it to a sector and writes it. `slab`
+   * must extend to the next sector boundary. Calls `done` once the batch is durable.
    */
   write(slab: Buffer, start: number, end: number, done: () => void): void {
     this.#sequence += 1;
@@ -68,7 +68,7 @@ export class RawLog {
   }
 }
 
-/** Where a batch that begins at `start` ends when it is padded to whole sectors. */
+/** The end offset of a batch after padding to whole sectors. */
 export function paddedEnd(start: number, end: number): number {
   return start + Math.ceil((end - start) / sectorBytes) * sectorBytes;
 }
@@ -82,7 +82,7 @@ async function preallocated(path: string, segmentBytes: number): Promise<FileHan
   } finally {
     await plain.close();
   }
-  // Where O_DSYNC is missing (Windows) the figure would not be of durable writes.
-  if (constants.O_DSYNC === undefined) throw new Error("this system has no O_DSYNC");
+  // Without O_DSYNC (Windows), the measured writes would not be durable.
+  if (constants.O_DSYNC === undefined) throw new Error("O_DSYNC is not supported on this platform");
   return open(path, constants.O_WRONLY | constants.O_DSYNC);
 }

@@ -1,6 +1,6 @@
 /**
- * The least that a start has to do, in a process of its own: reads every file below a folder, checks
- * its bytes, and keeps them in memory, cut into values in a map. No order, no history, no decoding.
+ * The baseline for startup time: reads and checksums every file under a folder, and loads the bytes
+ * into a map. No ordering, history or decoding.
  *
  * Usage: raw-start.js FOLDER KEYS; prints figures as JSON.
  */
@@ -10,7 +10,7 @@ import { crc32 } from "node:zlib";
 import type { Figures } from "../judge/figures.js";
 
 const pieceBytes = 1024 * 1024;
-/** As large as the pieces in which a log hands out its values. */
+/** Matches the size of the buffers in which the log returns values. */
 const memoryBytes = 64 * 1024;
 
 function holdAll(folder: string, keys: number): Figures {
@@ -47,5 +47,6 @@ function holdAll(folder: string, keys: number): Figures {
 }
 
 const [folder, keys] = process.argv.slice(2);
-if (folder === undefined || keys === undefined) throw new RangeError("raw-start FOLDER KEYS");
+if (folder === undefined || keys === undefined)
+  throw new RangeError("usage: raw-start FOLDER KEYS");
 console.log(JSON.stringify(holdAll(folder, Number(keys))));

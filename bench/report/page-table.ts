@@ -1,13 +1,13 @@
 import type { Table } from "./scenario-table.js";
 
-/** A table for a page, which names each load once: above its columns, or in its first row. */
+/** Reshapes a table for the docs so that each load's name appears only once. */
 export function pageTable(table: Table): Table {
   return sideBySide(table) ?? withoutRepeats(table);
 }
 
 /**
- * Loads that were divided into the same parts, with their figures side by side; `undefined` where they
- * were not, or where that would make the table wider than long.
+ * Puts loads with the same subjects side by side. Returns `undefined` if their subjects differ or
+ * the table would become wider than it is long.
  */
 function sideBySide({ header, rows }: Table): Table | undefined {
   const names = [...new Set(rows.map(([what = ""]) => what))];

@@ -13,7 +13,7 @@ const plotFolder = "docs/benchmarks";
 const begin = "<!-- Written by npm run bench -- report FILE from here on; do not edit. -->";
 const end = "<!-- Until here. -->";
 
-/** Writes tables and plots of a run into the page, below `root`; returns the paths written. */
+/** Writes a run's tables and plots into the docs under `root`. Returns the paths written. */
 export function writePage(root: string, result: BenchResult): string[] {
   const path = join(root, pagePath);
   const page = readFileSync(path, "utf8");
@@ -25,56 +25,56 @@ export function writePage(root: string, result: BenchResult): string[] {
   return [pagePath, ...plots.map(({ name }) => `${plotFolder}/${name}.svg`)];
 }
 
-/** Puts new figures between the two marks of the page; the text around them stays. */
+/** Replaces the text between the page's two markers. */
 export function replaceFigures(page: string, figures: string): string {
   const from = page.indexOf(begin);
   const to = page.indexOf(end);
   if (from < 0 || to < from)
-    throw new Error(`${pagePath} lacks the marks of its figures: ${begin}`);
+    throw new Error(`${pagePath} is missing the markers around its figures: ${begin}`);
   return `${page.slice(0, from + begin.length)}\n\n${figures}\n\n${page.slice(to)}`;
 }
 
-/** Everything that a run measured, as a part of a page. */
+/** Renders all results of a run as Markdown. */
 export function figuresAsMarkdown(result: BenchResult, images: readonly string[]): string {
   const { machine, at, commit, isQuick, scenarios } = result;
   const measured = Object.values(scenarios);
   const disturbed = measured.filter(({ disturbances }) => disturbances.length > 0).length;
-  const told = sharedNotes(measured);
+  const commonNotes = sharedNotes(measured);
   const { processors, processor, memoryGiB, system, node } = machine;
   return [
     `Measured on ${at.slice(0, 10)}${commit === undefined ? "" : ` at ${commit}`}, on ${processors} processors (${processor}), ${memoryGiB} GiB, ${system}, Node.js ${node}.`,
-    ...(isQuick ? ["**This was a run of `--quick`, which measures nothing.**"] : []),
+    ...(isQuick ? ["**This was a `--quick` run, so its figures are meaningless.**"] : []),
     ...(disturbed === 0
       ? []
       : [
           `**Other programs disturbed ${disturbed} of ${measured.length} scenarios,** which are marked below.`,
         ]),
-    ...told,
+    ...commonNotes,
     "### Targets",
     markdownTable(targetTable(judge(result))),
     ...images,
-    ...measured.flatMap((scenario) => scenarioAsMarkdown(scenario, told)),
+    ...measured.flatMap((scenario) => scenarioAsMarkdown(scenario, commonNotes)),
   ].join("\n\n");
 }
 
-/** What is to be known of several scenarios is told once. */
+/** Returns the notes that several scenarios share, so that they are printed only once. */
 function sharedNotes(scenarios: readonly ScenarioResult[]): string[] {
   const notes = scenarios.flatMap((scenario) => scenario.notes);
   return [...new Set(notes.filter((note, at) => notes.indexOf(note) !== at))];
 }
 
-function scenarioAsMarkdown(scenario: ScenarioResult, told: readonly string[]): string[] {
+function scenarioAsMarkdown(scenario: ScenarioResult, commonNotes: readonly string[]): string[] {
   const { title, notes, disturbances } = scenario;
   const shared = disturbances.length === 0 ? [] : [`**Disturbed:** ${disturbances.join("; ")}.`];
   return [
     `### ${title}`,
     ...shared,
     markdownTable(pageTable(scenarioTable(scenario))),
-    ...notes.filter((note) => !told.includes(note)),
+    ...notes.filter((note) => !commonNotes.includes(note)),
   ];
 }
 
-/** Padded, so that the page reads well as text too; figures stand to the right. */
+/** Renders a padded Markdown table with right-aligned numbers. */
 export function markdownTable({ header, rows }: Table): string {
   const lines = [header, ...rows].map((line) => line.map((cell) => cell.replaceAll("|", "\\|")));
   const widths = header.map((_, column) =>

@@ -1,4 +1,4 @@
-/** One line of a plot; points without a value are left out. */
+/** One line of a plot. Undefined points are skipped. */
 export interface Series {
   readonly name: string;
   readonly points: readonly (number | undefined)[];
@@ -6,7 +6,7 @@ export interface Series {
 
 export interface Plot {
   readonly title: string;
-  /** Below the plot, at equal distances. */
+  /** Evenly spaced x-axis labels. */
   readonly ticks: readonly string[];
   readonly xTitle: string;
   readonly yTitle: string;
@@ -17,10 +17,10 @@ export interface Plot {
 const size = { width: 720, height: 400, left: 70, right: 190, top: 60, bottom: 50 } as const;
 const plotWidth = size.width - size.left - size.right;
 const plotHeight = size.height - size.top - size.bottom;
-/** Distinct for the colour-blind too (Okabe and Ito). */
-const colours = ["#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#000000"];
+/** The Okabe-Ito palette, which is safe for color-blind readers. */
+const colors = ["#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#000000"];
 
-/** An SVG with lines over a logarithmic scale, in which a step of ten is as high everywhere. */
+/** Draws an SVG line chart with a logarithmic y-axis. */
 export function drawPlot({ title, ticks, xTitle, yTitle, yText, series }: Plot): string {
   const values = series.flatMap(({ points }) => points.filter((value) => value !== undefined));
   const lowest = Math.floor(Math.log10(Math.min(...values)));
@@ -55,7 +55,7 @@ function drawSeries(
   x: (at: number) => number,
   y: (value: number) => number,
 ): string[] {
-  const colour = colours[number % colours.length]!;
+  const color = colors[number % colors.length]!;
   const places = points.flatMap((value, at) =>
     value === undefined ? [] : [[round(x(at)), round(y(value))] as const],
   );
@@ -63,9 +63,9 @@ function drawSeries(
   const legendY = size.top + 14 + number * 20;
   const legendX = size.width - size.right + 14;
   return [
-    `<polyline points="${line}" fill="none" stroke="${colour}" stroke-width="2"/>`,
-    ...places.map(([cx, cy]) => `<circle cx="${cx}" cy="${cy}" r="3.5" fill="${colour}"/>`),
-    `<rect x="${legendX}" y="${legendY - 9}" width="10" height="10" fill="${colour}"/>`,
+    `<polyline points="${line}" fill="none" stroke="${color}" stroke-width="2"/>`,
+    ...places.map(([cx, cy]) => `<circle cx="${cx}" cy="${cy}" r="3.5" fill="${color}"/>`),
+    `<rect x="${legendX}" y="${legendY - 9}" width="10" height="10" fill="${color}"/>`,
     text(legendX + 16, legendY, name, ""),
   ];
 }

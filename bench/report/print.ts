@@ -8,21 +8,24 @@ export function printTable({ header, rows }: Table): void {
   console.log(table(header, rows));
 }
 
-/** One scenario on the terminal, with what has to be known to read it. */
+/** Prints a scenario's table, warnings and notes. */
 export function printScenario(result: ScenarioResult): void {
   const { title, notes, disturbances, seconds } = result;
-  console.log(`\n${title} (medians; ± slowest to fastest; ${seconds} s)`);
+  console.log(`\n${title} (medians; ± range; ${seconds} s)`);
   if (disturbances.length > 0) console.log(`THE MACHINE WAS SHARED: ${disturbances.join("; ")}`);
   printTable(scenarioTable(result));
   for (const note of notes) console.log(note);
 }
 
-/** The numbers to reach, as far as they were measured. */
+/** Prints the targets that were measured. */
 export function printJudgements(judgements: readonly Judgement[]): void {
   const measured = judgements.filter(({ verdict }) => verdict !== "not measured");
   if (measured.length === 0) return;
-  console.log("\nnumbers to reach");
+  console.log("\ntargets");
   printTable(targetTable(measured));
   const left = judgements.length - measured.length;
-  if (left > 0) console.log(`${left} others were not measured; those to etcd need --compare etcd`);
+  if (left > 0)
+    console.log(
+      `${left} more targets were not measured; comparisons with etcd need --compare etcd`,
+    );
 }

@@ -19,17 +19,17 @@ describe("the report", () => {
     [1234, "1.2k"],
     [123_456, "123k"],
     [1_234_567, "1.23M"],
-  ])("writes a rate of %f as %s", (perSecond, text) => expect(rate(perSecond)).toBe(text));
+  ])("formats a rate of %f as %s", (perSecond, text) => expect(rate(perSecond)).toBe(text));
 
-  it("writes milliseconds with three digits", () => {
+  it("formats milliseconds with three digits", () => {
     expect([0.123, 12.34, 1234].map(millis)).toEqual(["0.12", "12.3", "1234"]);
   });
 
-  it("lines up columns", () => {
+  it("aligns columns", () => {
     expect(table(["a", "bbb"], [["cc", "1"]])).toBe("a   bbb\ncc    1");
   });
 
-  it("shows medians, and ratios of what ran side by side", () => {
+  it("shows medians and ratios to the references", () => {
     expect(scenarioTable({ references: ["raw limit", "etcd"], measurements })).toEqual({
       header: ["what", "subject", "per s", "p50 ms", "to raw limit"],
       rows: [
@@ -40,8 +40,8 @@ describe("the report", () => {
   });
 });
 
-describe("the page", () => {
-  it("has figures to the right", () => {
+describe("the benchmarks page", () => {
+  it("right-aligns numbers", () => {
     const rows = [
       ["a", "12.5"],
       ["b|c", "3"],
@@ -51,7 +51,7 @@ describe("the page", () => {
     );
   });
 
-  it("names a load in the first of its rows", () => {
+  it("names a load only in its first row", () => {
     const rows = [
       [what, "raw limit", "2"],
       [what, "embedded", "1"],
@@ -64,7 +64,7 @@ describe("the page", () => {
     ]);
   });
 
-  it("sets loads side by side that have the same many parts", () => {
+  it("puts loads with the same subjects side by side", () => {
     const load = (name: string, ms: string) =>
       ["encode", "write", "reply"].map((part) => [name, part, ms]);
     const header = ["what", "subject", "ms"];
@@ -78,7 +78,7 @@ describe("the page", () => {
     });
   });
 
-  it("tells once what concerns several scenarios", () => {
+  it("prints a note shared by several scenarios only once", () => {
     const scenario: ScenarioResult = {
       title: "Puts",
       references: [],
@@ -99,17 +99,17 @@ describe("the page", () => {
     expect(told).toEqual(["etcd 3.4", "### Targets", "### Puts", "### Puts", "of a client"]);
   });
 
-  it("keeps what stands around its figures, and refuses a page without marks", () => {
+  it("keeps the text around the markers, and rejects a page without them", () => {
     const page = replaceFigures(
       "Before\n<!-- Written by npm run bench -- report FILE from here on; do not edit. -->old" +
         "<!-- Until here. -->After",
       "new",
     );
     expect(page).toMatch(/^Before\n<!--.*-->\n\nnew\n\n<!-- Until here. -->After$/);
-    expect(() => replaceFigures("no marks", "new")).toThrow("lacks the marks");
+    expect(() => replaceFigures("no marks", "new")).toThrow("missing the markers");
   });
 
-  it("plots throughput by callers where there are several, each subject with its line", () => {
+  it("plots throughput against caller count, with one line per subject", () => {
     const one = measurements.map((each) => ({ ...each, what: "put, 1 caller" }));
     const scenario = { measurements: [...one, ...measurements] };
     const [plot, ...others] = resultPlots({ scenarios: { "single-node": scenario } });

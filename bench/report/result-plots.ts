@@ -5,7 +5,7 @@ import type { ScenarioName } from "../scenarios/index.js";
 import { drawPlot, type Series } from "./plot.js";
 import { millis, rate } from "./text.js";
 
-/** A picture of the page; `name` is its file without the ending. */
+/** A plot for the docs. `name` is its file name without the extension. */
 export interface ResultPlot {
   readonly name: string;
   readonly title: string;
@@ -30,7 +30,7 @@ const percentiles = [
   { tick: "100", figure: "maxMs" },
 ] as const satisfies readonly { readonly tick: string; readonly figure: FigureName }[];
 
-/** Throughput by callers, and latencies at a fixed rate, of each scenario that has puts. */
+/** Plots throughput by caller count, and latency at a fixed rate, for the put scenarios. */
 export function resultPlots({ scenarios }: Plotted): ResultPlot[] {
   return plotted.flatMap(({ scenario, where }) => {
     const measurements = scenarios[scenario]?.measurements ?? [];

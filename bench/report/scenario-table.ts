@@ -11,13 +11,12 @@ import { type Estimate, estimate, findMeasurement, ratios } from "../judge/ratio
 import { median, spread } from "../judge/statistics.js";
 import { percent, times } from "./text.js";
 
-/** Columns and rows for a terminal or a page. */
 export interface Table {
   readonly header: readonly string[];
   readonly rows: readonly (readonly string[])[];
 }
 
-/** Medians of all repetitions, the main figure with how far it moved, and its ratio to each reference. */
+/** Tabulates medians, the main figure's spread, and its ratio to each reference. */
 export function scenarioTable({
   references,
   measurements,
@@ -51,8 +50,8 @@ function cell(measurement: Measurement, name: FigureName): string {
   const values = valuesOf(measurement, name);
   if (values.length === 0) return "";
   const middle = FIGURES[name].text(median(values));
-  const isSpreadTold = name === mainFigure(measurement) && values.length > 1;
-  return isSpreadTold ? `${middle} ±${percent(spread(values))}` : middle;
+  const showsSpread = name === mainFigure(measurement) && values.length > 1;
+  return showsSpread ? `${middle} ±${percent(spread(values))}` : middle;
 }
 
 function ratioCell(
@@ -66,7 +65,7 @@ function ratioCell(
   return compared.length === 0 ? "" : withInterval(estimate(compared));
 }
 
-/** `0.61 (0.58-0.64)`; without the interval where there is none. */
+/** Formats an estimate as `0.61 (0.58-0.64)`, omitting an empty interval. */
 export function withInterval(
   { median: middle, low, high }: Estimate,
   text: (value: number) => string = times,

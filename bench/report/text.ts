@@ -1,9 +1,9 @@
-/** Whether a column holds words, which begin at the left; figures end at the right. */
+/** Whether a column holds text (left-aligned) rather than numbers (right-aligned). */
 export function isText(rows: readonly (readonly string[])[], column: number): boolean {
   return rows.every((row) => !/^\d/.test(row[column] ?? ""));
 }
 
-/** Lines up columns. */
+/** Renders a plain-text table with aligned columns. */
 export function table(header: readonly string[], rows: readonly (readonly string[])[]): string {
   const lines = [header, ...rows];
   const columns = header.map((_, column) => ({
@@ -17,7 +17,7 @@ export function table(header: readonly string[], rows: readonly (readonly string
   return lines.map((line) => line.map(align).join("  ").trimEnd()).join("\n");
 }
 
-/** 123456 -> "123k", 1234567 -> "1.23M": three digits say all that a measurement knows. */
+/** Formats a rate with about three significant digits: 123456 -> "123k", 1234567 -> "1.23M". */
 export function rate(perSecond: number): string {
   if (perSecond >= 1e6) return `${(perSecond / 1e6).toFixed(2)}M`;
   if (perSecond >= 1e5) return `${Math.round(perSecond / 1e3)}k`;

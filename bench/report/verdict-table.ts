@@ -5,7 +5,7 @@ import type { Target } from "../judge/targets.js";
 import { type Table, withInterval } from "./scenario-table.js";
 import { times } from "./text.js";
 
-/** The numbers to reach beside what was measured. */
+/** Tabulates the targets with their measured values. */
 export function targetTable(judgements: readonly Judgement[]): Table {
   return {
     header: ["what", "target", "measured", "result"],
@@ -29,12 +29,12 @@ function boundText(target: Target): string {
     : `below ${text(target.bound.below)}`;
 }
 
-/** Ratios have no unit; figures have that of their kind. */
+/** Picks the formatter for a ratio or for the figure's own unit. */
 function textOf({ to, figure }: Target): (value: number) => string {
   return to === undefined ? FIGURES[figure].text : times;
 }
 
-/** What changed between two runs, as ratios to the limits that were measured beside. */
+/** Tabulates the changes between two runs, as ratios to their references. */
 export function changeTable(changes: readonly Change[]): Table {
   return {
     header: ["scenario", "what", "subject", "figure", "before", "after", "verdict"],

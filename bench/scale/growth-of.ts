@@ -1,20 +1,20 @@
 import type { ScaleRow } from "./scale-rows.js";
 import type { Cost } from "./scale-store.js";
 
-/** What one kind of call costs in stores of several sizes, smallest first. */
+/** The cost of one kind of call at each store size, smallest first. */
 export interface RowCosts extends Pick<ScaleRow, "name" | "grows" | "isTimed"> {
   readonly sizes: readonly number[];
   readonly costs: readonly Cost[];
 }
 
 export interface RowGrowth extends RowCosts {
-  /** By what a cost was multiplied for ten times the keys, at the worst of all steps. */
+  /** The worst factor by which the cost grew per tenfold increase in keys. */
   readonly cpuGrowth: number;
   readonly stepGrowth: number;
   readonly isFine: boolean;
 }
 
-/** What ten times the keys may do to a cost. */
+/** The allowed cost growth per tenfold increase in keys. */
 export const GROWTH_MAX = { not: 1.3, "with the keys": 13 } as const satisfies Record<
   ScaleRow["grows"],
   number
@@ -22,7 +22,7 @@ export const GROWTH_MAX = { not: 1.3, "with the keys": 13 } as const satisfies R
 
 export function growthOf(row: RowCosts): RowGrowth {
   const cpuGrowth = worstGrowth(row, ({ cpuMicros }) => Math.max(cpuMicros, cheapMicros));
-  // One step more among a few is no growth.
+  // The allowance keeps a few extra steps from looking like growth.
   const stepGrowth = worstGrowth(row, ({ steps }) => steps + stepAllowance);
   const max = GROWTH_MAX[row.grows];
   const isFine = stepGrowth <= max && (row.isTimed === false || cpuGrowth <= max);
@@ -30,7 +30,7 @@ export function growthOf(row: RowCosts): RowGrowth {
 }
 
 const stepAllowance = 20;
-/** Below this it is the call itself that costs, and whether the processor has its memory at hand. */
+/** Below this, call overhead and CPU cache effects dominate. */
 const cheapMicros = 50;
 
 function worstGrowth({ sizes, costs }: RowCosts, of: (cost: Cost) => number): number {

@@ -5,22 +5,22 @@ import { connect, type EngineClient, type Watch } from "@d-engine/client";
 import { EmbeddedEngine } from "d-engine";
 import { freeAddresses } from "../systems/free-addresses.js";
 
-/** What a node is asked over the network. `address` is the node's. */
+/** An action to perform over the network on the node at `address`. */
 export type RemoteRequest =
-  /** Opens watches of a prefix. `beyond`: and one more, for which the node has no room. */
+  /** Opens prefix watches. `beyond` opens one more than the node's limit allows. */
   | Asked<"watch", { prefix: string; watches: number; beyond?: boolean }>
-  /** Waits until each of the open watches has had so many more events. */
+  /** Waits until each open watch has received `events` more events. */
   | Asked<"hear", { events: number }>
-  /** Asks for a key so many times, and reads no more than the headers of the answers. */
+  /** Requests a key `times` times, but reads only the response headers. */
   | Asked<"stall", { key: string; times: number }>
-  /** Starts an empty learner, and waits until it has all keys. */
+  /** Starts an empty learner and waits until it has caught up. */
   | Asked<"join", { nodeId: number; dataDir: string }>
-  /** Ends whatever the other requests have left open. */
+  /** Closes everything that earlier requests opened. */
   | Asked<"leave", unknown>;
 
 type Asked<Kind, Fields> = Readonly<{ kind: Kind; address: string } & Fields>;
 
-/** Whoever calls a node from outside. What it costs counts for the node only if it runs in the same process. */
+/** A remote caller of a node. Its cost is charged to the node only if they share a process. */
 export interface Remote {
   ask(request: RemoteRequest): Promise<unknown>;
 }
@@ -37,7 +37,7 @@ export class RemoteCallers implements Remote {
     else if (request.kind === "watch") await this.#watch(request);
     else if (request.kind === "stall") await this.#stall(request);
     else if (request.kind === "join") await this.#join(request);
-    else await Promise.all(this.#watches.map((watch) => hear(watch, request.events)));
+    else await Promise.all(this.#watches.map((watch) => receiveEvents(watch, request.events)));
     return undefined;
   }
 
@@ -61,7 +61,7 @@ export class RemoteCallers implements Remote {
     this.#ends.push(() => session.destroy());
     const path = "/d_engine.client.RaftClientService/HandleClientRead";
     const headers = { ":method": "POST", ":path": path, "content-type": "application/grpc" };
-    // The prefix of a gRPC message, and a request with one key in field 2.
+    // A gRPC message prefix, then a request with one key in field 2.
     const read = Buffer.from([0, 0, 0, 0, 2 + key.length, 0x12, key.length, ...Buffer.from(key)]);
     const begun = Array.from({ length: times }, () =>
       once(session.request(headers).end(read), "response"),
@@ -89,7 +89,7 @@ export class RemoteCallers implements Remote {
   }
 }
 
-async function hear(watch: Watch, events: number): Promise<void> {
+async function receiveEvents(watch: Watch, events: number): Promise<void> {
   for (let heard = 0; heard < events; ) {
     const { value: batch } = await watch.next();
     if (batch === undefined) throw new Error(`a watch ended after ${heard} of ${events} events`);

@@ -1,4 +1,4 @@
-/** The process of those who call a measured store over the network. */
+/** The child process that calls the measured store over the network. */
 import { answerRequests } from "../asked-process.js";
 import { RemoteCallers, type RemoteRequest } from "./remote-callers.js";
 

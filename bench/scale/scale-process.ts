@@ -1,4 +1,4 @@
-/** The process of one store of which costs are measured. */
+/** Requests to the child process that runs one measured store. */
 import { fileURLToPath } from "node:url";
 import { AskedProcess, answerRequests } from "../asked-process.js";
 import { SCALE_ROWS, type ScaleRow } from "./scale-rows.js";
@@ -16,16 +16,16 @@ answerRequests<ScaleRequest, Cost | undefined>(async (request) => {
     const program = fileURLToPath(new URL("./remote-process.js", import.meta.url));
     const remote = new AskedProcess("the remote callers", program, process.execArgv);
     store = await ScaleStore.open(request.dataDir, request.keys, remote);
-    // The snapshot that so many writes make due would be charged to the first rows.
+    // Take the snapshot that is now due, or the first rows would be charged for it.
     await store.engine.admin.saveSnapshot();
     return undefined;
   }
-  if (store === undefined) throw new Error("asked before it was opened");
+  if (store === undefined) throw new Error("received a request before the store was opened");
   if (request.kind === "measure") {
     const row = SCALE_ROWS[request.row]!;
     const cost = await measure(store, row);
     if (cost.hadSnapshot !== true) return cost;
-    // One was due, as after every few seconds of writing. The next is far away once it is saved.
+    // A snapshot skewed the result. Finish it, so that none is due soon, and measure again.
     await store.engine.admin.saveSnapshot();
     return await measure(store, row);
   }
@@ -34,6 +34,6 @@ answerRequests<ScaleRequest, Cost | undefined>(async (request) => {
 });
 
 async function measure(measured: ScaleStore, { calls, prepare }: ScaleRow): Promise<Cost> {
-  await measured.beAlone();
+  await measured.disconnectAll();
   return await costOf(calls, await prepare(measured));
 }

@@ -1,23 +1,23 @@
 import { withLock } from "@d-engine/coordination";
 import { type ScaleStore, WATCHES_MAX } from "./scale-store.js";
 
-/** A kind of call whose cost must follow from what it answers or changes, and not from the store. */
+/** A kind of call whose cost must depend on its result or effect, not on the store's size. */
 export interface ScaleRow {
   readonly name: string;
-  /** What ten times the keys may do to the cost of a call. */
+  /** How the cost may grow with the number of keys. */
   readonly grows: "not" | "with the keys";
-  /** Whether its processor time is held to that, besides its steps. @defaultValue true */
+  /** Whether CPU time is checked too, not only steps. @defaultValue true */
   readonly isTimed?: boolean | undefined;
-  /** Of a row that takes long, and is far from its limit. @defaultValue as many as of the others */
+  /** Caps the repetitions of a slow row that is far from its limit. @defaultValue no cap */
   readonly repetitionsMax?: number;
   readonly calls: number;
-  /** Makes ready what a repetition needs, at no charge, and returns the call. */
+  /** Sets up a repetition, unmeasured, and returns the call to measure. */
   prepare(store: ScaleStore): Promise<() => Promise<unknown>>;
 }
 
 const all = { prefix: "keys/" };
 
-/** Of all keys, those that a row deletes or changes. */
+/** The number of keys that a row deletes or changes. */
 const partOf = ({ keys }: ScaleStore): number => Math.max(10, Math.floor(keys / 20));
 
 function reading(name: string, call: (store: ScaleStore) => Promise<unknown>): ScaleRow {
@@ -27,18 +27,18 @@ function reading(name: string, call: (store: ScaleStore) => Promise<unknown>): S
 
 const embedded: readonly ScaleRow[] = [
   reading("get one key", ({ client }) => client.get("keys/000000007")),
-  reading("ten keys of a range", ({ client }) => client.range(all, { limit: 10 })),
-  reading("the last ten keys", ({ client }) => {
+  reading("read ten keys of a range", ({ client }) => client.range(all, { limit: 10 })),
+  reading("read the last ten keys", ({ client }) => {
     return client.range(all, { limit: 10, order: "descending" });
   }),
   reading("count all keys", ({ client }) => client.range(all, { countOnly: true })),
   reading("put one key", ({ client }) => client.put("other", "1")),
-  reading("ten keys in a transaction", ({ client }) => {
+  reading("read ten keys in a transaction", ({ client }) => {
     const read = { kind: "range", keys: all, limit: 10 } as const;
     return client.txn().then({ kind: "put", key: "other", value: "1" }, read).commit();
   }),
   {
-    name: "a lock passed along 20 waiters",
+    name: "pass a lock through 20 waiters",
     grows: "not",
     calls: 20,
     prepare: async ({ client }) => {
@@ -47,7 +47,7 @@ const embedded: readonly ScaleRow[] = [
     },
   },
   {
-    name: "ten keys of the past, deleted since",
+    name: "read ten deleted keys at a past revision",
     grows: "not",
     calls: 3_000,
     prepare: async (store) => {
@@ -56,13 +56,13 @@ const embedded: readonly ScaleRow[] = [
       const { revision } = await client.put("other", "2");
       await client.deleteRange({ prefix: "past/" });
       const read = () => client.range({ prefix: "past/" }, { limit: 10, revision });
-      // Whoever reads a revision first counts what has changed since, once for all that follow.
+      // The first read of a past revision indexes the later changes, so do not measure it.
       await read();
       return read;
     },
   },
   {
-    name: "all keys, by pages of 1,000",
+    name: "read all keys in pages of 1,000",
     grows: "with the keys",
     calls: 1,
     prepare:
@@ -72,10 +72,10 @@ const embedded: readonly ScaleRow[] = [
       },
   },
   {
-    name: "delete a twentieth of the keys, told to 20 embedded watches",
+    name: "delete 5% of the keys with 20 embedded watches",
     grows: "with the keys",
-    // Each watch gets objects of its own. A few thousand of them die young, and tens of thousands are moved by
-    // the garbage collector first: a loop that only makes them exceeds the limit for time, too.
+    // Each watch gets its own event objects. Thousands die young, but the garbage collector must
+    // move tens of thousands, so even a loop that only allocates them exceeds the time limit.
     isTimed: false,
     calls: 1,
     prepare: async (store) => {
@@ -84,7 +84,7 @@ const embedded: readonly ScaleRow[] = [
       await store.fill("watched", count);
       const watches = Array.from({ length: 20 }, () => client.watch({ prefix: "watched/" }));
       await Promise.all(watches.map((watch) => watch.ready()));
-      const told = async (watch: (typeof watches)[number]) => {
+      const receive = async (watch: (typeof watches)[number]) => {
         let events = 0;
         for await (const batch of watch) {
           events += batch.events.length;
@@ -92,7 +92,7 @@ const embedded: readonly ScaleRow[] = [
         }
       };
       return async () => {
-        const heard = watches.map(told);
+        const heard = watches.map(receive);
         await client.deleteRange({ prefix: "watched/" });
         await Promise.all(heard);
       };
@@ -102,7 +102,7 @@ const embedded: readonly ScaleRow[] = [
 
 const remote: readonly ScaleRow[] = [
   {
-    name: "the same, told to 20 watches over the network",
+    name: "delete 5% of the keys with 20 remote watches",
     grows: "with the keys",
     calls: 1,
     prepare: async (store) => {
@@ -116,7 +116,7 @@ const remote: readonly ScaleRow[] = [
     },
   },
   {
-    name: "a put told to watches while one more is refused",
+    name: "put a watched key while an extra watch is refused",
     grows: "not",
     calls: 200,
     prepare: async (store) => {
@@ -128,7 +128,7 @@ const remote: readonly ScaleRow[] = [
     },
   },
   {
-    name: "a learner joins by a snapshot",
+    name: "add a learner from a snapshot",
     grows: "with the keys",
     repetitionsMax: 1,
     calls: 1,
@@ -141,16 +141,16 @@ const remote: readonly ScaleRow[] = [
 
 const large = new Uint8Array(512 * 1024);
 
-/** These come last, as they fill the history. */
-const ofLargeValues: readonly ScaleRow[] = [
+/** These rows run last, because they fill the history. */
+const largeValueRows: readonly ScaleRow[] = [
   {
-    name: "a put while a client leaves 20 MiB unread",
+    name: "put while a client leaves 20 MiB unread",
     grows: "not",
     calls: 2_000,
     prepare: async (store) => {
       await store.client.put("large", large);
       await store.remote({ kind: "stall", key: "large", times: 40 });
-      // So many large answers set off a full collection, which would be charged to the puts.
+      // The large responses trigger a full garbage collection. Do not charge it to the puts.
       globalThis.gc?.();
       return () => store.client.put("other", "3");
     },
@@ -158,7 +158,7 @@ const ofLargeValues: readonly ScaleRow[] = [
   {
     name: "overwrite 512 KiB while the history is full",
     grows: "not",
-    // V8 marks the whole heap whenever some tens of megabytes of buffers have been allocated.
+    // V8 marks the whole heap after every few tens of megabytes of allocated buffers.
     isTimed: false,
     calls: 200,
     prepare:
@@ -168,4 +168,4 @@ const ofLargeValues: readonly ScaleRow[] = [
   },
 ];
 
-export const SCALE_ROWS: readonly ScaleRow[] = [...embedded, ...remote, ...ofLargeValues];
+export const SCALE_ROWS: readonly ScaleRow[] = [...embedded, ...remote, ...largeValueRows];

@@ -3,12 +3,12 @@ import { EmbeddedEngine, type EngineClient } from "d-engine";
 import { freeAddresses } from "../systems/free-addresses.js";
 import type { Remote, RemoteRequest } from "./remote-callers.js";
 
-/** The watches that a measured node has room for. */
+/** The watch limit of the measured node. */
 export const WATCHES_MAX = 40;
 
 type WithoutAddress<Request> = Request extends unknown ? Omit<Request, "address"> : never;
 
-/** A node whose store has a number of keys below `keys/`, and room for others beside them. */
+/** A node prefilled with a given number of keys under `keys/`. */
 export class ScaleStore {
   readonly keys: number;
   readonly engine: EmbeddedEngine;
@@ -33,7 +33,7 @@ export class ScaleStore {
       listen,
       watchesMax: WATCHES_MAX,
       requestTimeoutMs: 60_000,
-      // As few snapshots as possible: their time is charged to whatever is measured.
+      // Avoid snapshots, whose time would be charged to the measured call.
       snapshotEntries: 2 ** 40,
       snapshotLogBytes: 2 ** 40,
       logBytesMax: 2 ** 50,
@@ -44,11 +44,11 @@ export class ScaleStore {
     return store;
   }
 
-  /** Puts `count` keys below `folder/`, many at a time. */
+  /** Puts `count` keys under `folder/`, in concurrent batches. */
   async fill(folder: string, count: number): Promise<void> {
     const value = "v".repeat(20);
-    for (let from = 0; from < count; from += putsAtOnce) {
-      const length = Math.min(putsAtOnce, count - from);
+    for (let from = 0; from < count; from += fillBatchSize) {
+      const length = Math.min(fillBatchSize, count - from);
       const puts = Array.from({ length }, (_, at) =>
         this.client.put(`${folder}/${numbered(from + at)}`, value),
       );
@@ -56,47 +56,47 @@ export class ScaleStore {
     }
   }
 
-  /** Has somebody call the node over the network. */
+  /** Sends a request to this node through the remote caller. */
   async remote(request: WithoutAddress<RemoteRequest>): Promise<void> {
     await this.#remote.ask({ ...request, address: this.engine.address! });
   }
 
-  /** Resolves when a new learner has all keys. */
+  /** Adds a learner and waits until it has caught up. */
   async addLearner(): Promise<void> {
     this.#newestId += 1;
     this.#learner = this.#newestId;
     await this.remote({ kind: "join", nodeId: this.#learner, dataDir: `${this.#dataDir}-learner` });
   }
 
-  /** Leaves the node without remote callers and learners. */
-  async beAlone(): Promise<void> {
+  /** Removes the learner and disconnects the remote callers. */
+  async disconnectAll(): Promise<void> {
     if (this.#learner !== undefined) await this.engine.admin.removeMember(this.#learner);
     this.#learner = undefined;
     await this.remote({ kind: "leave" });
   }
 
   async close(): Promise<void> {
-    await this.beAlone();
+    await this.disconnectAll();
     await this.engine.close();
   }
 }
 
-const putsAtOnce = 1_000;
+const fillBatchSize = 1_000;
 
 export function numbered(n: number): string {
   return String(n).padStart(9, "0");
 }
 
-/** What calls cost, all threads of the process included. */
+/** The cost of a call, across all threads of the process. */
 export interface Cost {
   readonly cpuMicros: number;
-  /** Keys, events and entries looked at, and KiB copied. */
+  /** Keys, events and entries examined, plus KiB copied. */
   readonly steps: number;
-  /** Whether the node worked on a snapshot meanwhile, which is no part of the calls. */
+  /** Whether a background snapshot skewed the measurement. */
   readonly hadSnapshot?: boolean;
 }
 
-/** Of one call, in the mean of `calls` of them, one after the other. */
+/** Returns the mean cost of `calls` sequential calls. */
 export async function costOf(calls: number, call: () => Promise<unknown>): Promise<Cost> {
   const work = workDone();
   const before = process.cpuUsage();

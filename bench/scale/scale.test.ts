@@ -8,11 +8,11 @@ import { SCALE_ROWS } from "./scale-rows.js";
 import { costOf, ScaleStore } from "./scale-store.js";
 
 const sizes = [2_000, 20_000];
-/** What a node does by itself, now and then, is counted with a call: not with each of them. */
+/** Occasional background work inflates a call's steps, but not on every try. */
 const tries = 3;
 
-/** The same rows as `npm run bench -- scale`, judged by their steps alone: those are the same everywhere. */
-describe("cost follows the answer, not the size of the store", () => {
+/** Runs the rows of `npm run bench -- scale`, checking only machine-independent step counts. */
+describe("the cost of a call as the store grows", () => {
   const folder = mkdtempSync(join(tmpdir(), "d-engine-scale-"));
   const stores: ScaleStore[] = [];
 
@@ -30,27 +30,27 @@ describe("cost follows the answer, not the size of the store", () => {
   it.each(SCALE_ROWS)("$name", async ({ name, grows, prepare }) => {
     const costs = [];
     for (const store of stores) {
-      await store.beAlone();
+      await store.disconnectAll();
       const call = await prepare(store);
       const tried = [await costOf(1, call)];
       while (grows === "not" && tried.length < tries) tried.push(await costOf(1, call));
       costs.push(tried.reduce((least, cost) => (cost.steps < least.steps ? cost : least)));
     }
     const { stepGrowth } = growthOf({ name, grows, sizes, costs });
-    // Work that nobody counts would look like none.
+    // Guard against uninstrumented work, which would appear to be free.
     if (grows !== "not") expect(costs[0]?.steps).toBeGreaterThan(sizes[0]! / 20);
     expect(stepGrowth).toBeLessThanOrEqual(GROWTH_MAX[grows]);
   });
 });
 
 describe("growthOf", () => {
-  it("takes the worst step, as for ten times the keys", () => {
+  it("reports the worst growth, normalized to a tenfold increase in keys", () => {
     const costs = [100, 100, 400].map((cpuMicros) => ({ cpuMicros, steps: 1_000 }));
     const row = { name: "a call", grows: "not", sizes: [10, 100, 10_000], costs } as const;
     expect(growthOf(row)).toMatchObject({ cpuGrowth: 2, stepGrowth: 1, isFine: false });
   });
 
-  it("judges a row that hands objects to its caller by steps alone", () => {
+  it("judges an untimed row by its steps alone", () => {
     const row = { name: "a call", grows: "with the keys", sizes: [10, 100] } as const;
     const fine = (steps: number, isTimed: boolean) => {
       const costs = [

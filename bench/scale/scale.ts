@@ -13,8 +13,8 @@ import type { Cost } from "./scale-store.js";
 type StoreProcess = AskedProcess<ScaleRequest, Cost | undefined>;
 
 /**
- * Measures what calls cost in stores of different sizes, in turns, and prints how much the cost grew
- * for each ten times of the keys. Returns the exit code: 1 when a row grew more than it may.
+ * Measures call costs in stores of several sizes, and prints their growth per tenfold increase in
+ * keys. Returns exit code 1 if any row exceeds its limit.
  */
 export async function scale(args: readonly string[]): Promise<number> {
   const { values } = parseArgs({
@@ -64,7 +64,7 @@ async function measureRows(
   ] of SCALE_ROWS.entries()) {
     console.error(name);
     const costs = stores.map((): Cost[] => []);
-    // The first repetition warms up and does not count.
+    // The first repetition is a warm-up.
     for (let repetition = 0; repetition <= Math.min(repetitions, repetitionsMax); repetition++) {
       for (const [at, store] of stores.entries()) {
         const cost = await store.ask({ kind: "measure", row });
@@ -94,5 +94,5 @@ function counted(keys: number): string {
 function wholeNumber(name: string, text: string): number {
   const number = Number(text);
   if (Number.isSafeInteger(number) && number > 0) return number;
-  throw new RangeError(`${name} takes whole numbers above 0, got "${text}"`);
+  throw new RangeError(`${name} must be a positive integer, got "${text}"`);
 }

@@ -1,6 +1,11 @@
 import { type ComparisonOptions, compareLoads, systemOptions } from "../compare.js";
 import type { Load } from "../load/load.js";
-import { EngineSystem, type EngineWay, isGoWay, isRemoteWay } from "../systems/engine-system.js";
+import {
+  type EngineSubject,
+  EngineSystem,
+  isGoSubject,
+  isRemoteSubject,
+} from "../systems/engine-system.js";
 import { findEtcdLoad } from "../systems/etcd-load.js";
 import { Others } from "../systems/others.js";
 import type { SubjectName } from "../systems/system.js";
@@ -8,21 +13,20 @@ import type { Measured, Scenario, ScenarioContext } from "./scenario.js";
 
 const beside = "etcd, through its own client";
 const references: readonly SubjectName[] = ["etcd, own client"];
-const tuned =
-  "Callers on the network reached nodes whose processes were tuned as by d-engine start.";
+const tuned = "Nodes serving remote callers used the same V8 tuning as d-engine start.";
 const counted =
-  "Wake-ups, reads and writes are those of the leader's event loop for each operation; of etcd, which has none, those of all threads.";
+  "Wake-ups, reads and writes are per operation, counted on the leader's event loop (for etcd, on all threads).";
 
-/** What one caller gets, some callers and many: most programs have few. */
+/** Measures low, medium and high concurrency. Most programs have few callers. */
 export const callers: Scenario = {
-  title: "One caller, some and many, three nodes on loopback",
+  title: "One, some and many callers, three nodes on loopback",
   beside,
   run: async (context) => {
     const [one, some, many] = numbersOf(context);
     const loads = [...new Set([one, some, many])].flatMap((count) =>
       (["put", "linearizable"] as const).map((operation) => ({ operation, callers: count })),
     );
-    // What each is there for; nobody needs a thousand connections' worth of one library.
+    // Measure each subject only at the caller counts that are realistic for it.
     const taken: Partial<Record<SubjectName, readonly number[]>> = {
       embedded: [one],
       client: [one, many],
@@ -38,7 +42,7 @@ export const callers: Scenario = {
   },
 };
 
-/** How fast the changes of one key reach many who watch it. */
+/** Measures how fast changes to one key reach many watchers. */
 export const events: Scenario = {
   title: "Events to many watchers of a key, one node, over the network",
   beside,
@@ -49,7 +53,7 @@ export const events: Scenario = {
   },
 };
 
-/** What programs for etcd get of nodes that speak its API, and of etcd. */
+/** Compares our etcd API with etcd itself, both through etcd's client. */
 function programsForEtcd(nodes: 1 | 3): Scenario {
   const where = nodes === 1 ? "one node" : "three nodes";
   return {
@@ -74,7 +78,7 @@ function programsForEtcd(nodes: 1 | 3): Scenario {
 export const etcdClient: Scenario = programsForEtcd(3);
 export const etcdClientAlone: Scenario = programsForEtcd(1);
 
-/** The fewest that are compared, the most, and the next to them; some are the same where few are. */
+/** Returns the lowest, second-highest and highest caller counts, which may coincide. */
 function numbersOf({ callers: counts }: ScenarioContext): [number, number, number] {
   const [one = 1] = counts;
   const many = counts.at(-1) ?? one;
@@ -84,25 +88,25 @@ function numbersOf({ callers: counts }: ScenarioContext): [number, number, numbe
 async function compare(
   context: ScenarioContext,
   nodes: 1 | 3,
-  ways: readonly EngineWay[],
+  ways: readonly EngineSubject[],
   loads: readonly Load[],
   options: ComparisonOptions,
 ): Promise<Measured> {
   const size = { nodes, keys: context.scale.clusterKeys } as const;
-  const isGoNeeded = context.compare.etcd || ways.some(isGoWay);
+  const isGoNeeded = context.compare.etcd || ways.some(isGoSubject);
   const found = isGoNeeded ? findEtcdLoad(context.compare.etcdLoad, context.folder) : undefined;
   const missing =
-    found && "missing" in found ? [`Programs in Go were left out: ${found.missing}.`] : [];
+    found && "missing" in found ? [`The Go clients were skipped: ${found.missing}.`] : [];
   const etcdLoad = found && "program" in found ? found.program : undefined;
   context.progress("starting the nodes");
-  const start = async (name: string, wanted: readonly EngineWay[]) => {
+  const start = async (name: string, wanted: readonly EngineSubject[]) => {
     if (wanted.length === 0) return undefined;
     return await EngineSystem.start(systemOptions(context, { name, ...size }), wanted, etcdLoad);
   };
-  const possible = ways.filter((way) => !isGoWay(way) || etcdLoad !== undefined);
-  const inside = possible.filter((way) => !isRemoteWay(way));
+  const possible = ways.filter((way) => !isGoSubject(way) || etcdLoad !== undefined);
+  const inside = possible.filter((way) => !isRemoteSubject(way));
   await using embedded = await start("embedded", inside);
-  await using servers = await start("servers", possible.filter(isRemoteWay));
+  await using servers = await start("servers", possible.filter(isRemoteSubject));
   const compared = { ...context, compare: { ...context.compare, etcdLoad, antietcd: false } };
   await using others = await Others.start(compared, size);
   const systems = [embedded, servers, ...others.systems].filter((system) => system !== undefined);

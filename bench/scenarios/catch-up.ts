@@ -16,10 +16,10 @@ import type { Scenario, ScenarioContext } from "./scenario.js";
 const catchUpValueBytes = 1024;
 const pollMs = 50;
 
-/** A learner without anything joins two voters whose log begins behind a snapshot. */
+/** An empty learner joins two voters that have compacted their logs. */
 export const catchUp: Scenario = {
   title: "A learner that needs a snapshot",
-  beside: "a synced write of as many bytes, TCP and gRPC on loopback",
+  beside: "a synced write of the same size, and TCP and gRPC on loopback",
   run: async (context) => {
     const { folder, scale } = context;
     const { segmentBytes } = scale;
@@ -67,9 +67,9 @@ async function measureJoin(
   given: { voters: readonly NodeProcess[]; bytes: number; context: ScenarioContext },
 ) {
   const { voters, bytes, context } = given;
-  context.progress("references: disk, TCP and gRPC on loopback");
+  context.progress("measuring the references: disk, TCP and gRPC on loopback");
   const references = await measureReferences(context.folder, bytes);
-  context.progress("a learner joins");
+  context.progress("adding a learner");
   const before = await Promise.all(voters.map(statusOf));
   const cpuBefore = cpuMicros([leader.pid]);
   const { join: joined, serveCpuMs } = await withProcess("node-3", (learner) =>
@@ -97,14 +97,14 @@ async function measureJoin(
       row("the learner serves reads", { ms: servesMs }),
     ],
     notes: [
-      `${mebibytes(bytes)}; CPU of the leader ${leaderCpuMs.toFixed(0)} ms, of the learner ${(serveCpuMs ?? Number.NaN).toFixed(0)} ms.`,
-      `Memory of the leader: ${mebibytes(before[at]!.rssMax)} before, at most ${mebibytes(after[at]!.rssMax)} meanwhile. Changes of role: ${roleChanges}. Longest block of the learner: ${blockMs.toFixed(0)} ms.`,
+      `${mebibytes(bytes)}; CPU time: leader ${leaderCpuMs.toFixed(0)} ms, learner ${(serveCpuMs ?? Number.NaN).toFixed(0)} ms.`,
+      `Leader memory: ${mebibytes(before[at]!.rssMax)} before, peak ${mebibytes(after[at]!.rssMax)}. Role changes: ${roleChanges}. Longest stall on the learner: ${blockMs.toFixed(0)} ms.`,
     ],
   };
 }
 
 async function statusOf(node: NodeProcess): Promise<NodeStatus> {
   const { status } = await node.ask({ kind: "status" });
-  if (status === undefined) throw new Error(`${node.name} told no status`);
+  if (status === undefined) throw new Error(`${node.name} returned no status`);
   return status;
 }

@@ -1,27 +1,27 @@
 import { compareLoads, systemOptions } from "../compare.js";
 import type { Load } from "../load/load.js";
-import { EngineSystem, type EngineWay } from "../systems/engine-system.js";
+import { type EngineSubject, EngineSystem } from "../systems/engine-system.js";
 import { LIMITS, Others } from "../systems/others.js";
 import { startRawLimit } from "../systems/raw-system.js";
 import type { Measured, Scenario, ScenarioContext } from "./scenario.js";
 
-const beside = "the raw limit, and three nodes of etcd";
+const beside = "the raw limit, and a three-node etcd cluster";
 
-/** Durable puts on three nodes, from the processes of the nodes. */
+/** Durable puts on three nodes, from the nodes' own processes. */
 export const cluster: Scenario = {
   title: "Durable puts, three nodes on loopback, embedded",
   beside,
   run: (context) => runThree(context, ["embedded", "embedded, follower"], putLoads(context)),
 };
 
-/** The same from another process, over the network. */
+/** Durable puts on three nodes, from a remote client. */
 export const client: Scenario = {
   title: "Durable puts, three nodes on loopback, through the TypeScript client",
   beside,
   run: (context) => runThree(context, ["client"], putLoads(context)),
 };
 
-/** Reads of all levels, from the process of the leader, of a follower and over the network. */
+/** Reads at every consistency level, from the leader, a follower and a remote client. */
 export const reads: Scenario = {
   title: "Reads, three nodes on loopback",
   beside,
@@ -39,7 +39,7 @@ export const reads: Scenario = {
 };
 
 function putLoads({ callers, scale }: ScenarioContext): readonly Load[] {
-  // Between one caller and very many nothing new happens on three nodes.
+  // On three nodes, the intermediate caller counts show nothing new.
   const few = callers.filter((_, at) => at === 0 || at === callers.length - 1);
   return [
     ...few.map((count) => ({ operation: "put", callers: count }) as const),
@@ -49,7 +49,7 @@ function putLoads({ callers, scale }: ScenarioContext): readonly Load[] {
 
 async function runThree(
   context: ScenarioContext,
-  ways: readonly EngineWay[],
+  ways: readonly EngineSubject[],
   loads: readonly Load[],
 ): Promise<Measured> {
   const size = { nodes: 3, keys: context.scale.clusterKeys } as const;

@@ -2,52 +2,52 @@ import { once } from "node:events";
 import { connect as connectSocket, createServer } from "node:net";
 import { join } from "node:path";
 import { connect } from "@d-engine/client";
-import { farWay } from "../distance/far-way.js";
+import { delayProxy } from "../distance/far-way.js";
 import type { Figures, Measurement } from "../judge/figures.js";
 import { nodeProcess } from "../snapshot/node-requests.js";
 import { freeAddresses } from "../systems/free-addresses.js";
 import type { Scenario } from "./scenario.js";
 
 const TCP = "TCP";
-/** A mebibyte with its key. */
+/** Key and value together fit in 1 MiB. */
 const valueBytes = 1024 * 1024 - 1024;
 const roundTripsMs = [0, 20, 100];
-const atOnce = [1, 8];
+const concurrencies = [1, 8];
 
-/** Sends one value and resolves when it was taken, or brings one. */
-type Carry = () => Promise<unknown>;
+/** Sends or fetches one value, and resolves when the transfer completes. */
+type Transfer = () => Promise<unknown>;
 
-/** Large values between a client and a node that is far away. */
+/** Transfers large values between a client and a node over a high-latency link. */
 export const distance: Scenario = {
-  title: "Values of a mebibyte over long distances",
-  beside: "as many bytes over a TCP connection, answered by one",
+  title: "1 MiB values over high-latency links",
+  beside: "the same bytes over plain TCP, with a one-byte response",
   run: async ({ folder, repetitions, progress }) => {
     const [listen = ""] = await freeAddresses(1);
     const node = nodeProcess("node");
     await using sink = await tcpSink();
-    await using toSink = await farWay(sink.address);
-    await using toNode = await farWay(listen);
+    await using toSink = await delayProxy(sink.address);
+    await using toNode = await delayProxy(listen);
     try {
-      // Clients use the address that they are told.
+      // Advertise the proxy, because clients switch to the advertised address.
       const setup = { dataDir: join(folder, "node"), nodeId: 1, listen, advertise: toNode.address };
       await node.ask({ kind: "start", setup });
       await using client = await connect([toNode.address], { timeoutMs: 60_000 });
       const value = new Uint8Array(valueBytes);
-      const raw = await tcpCarry(toSink.address, value);
-      const carries: [string, Carry][] = [
+      const raw = await tcpTransfer(toSink.address, value);
+      const transfers: [string, Transfer][] = [
         ["put", () => client.put("large", value)],
         ["get", () => client.get("large")],
       ];
       const measurements: Measurement[] = [];
       for (const roundTripMs of roundTripsMs) {
-        progress(`${roundTripMs} ms there and back`);
+        progress(`round trip of ${roundTripMs} ms`);
         for (const way of [toSink, toNode]) way.roundTripMs = roundTripMs;
-        for (const count of atOnce) {
-          for (const [name, carry] of carries) {
+        for (const count of concurrencies) {
+          for (const [name, transfer] of transfers) {
             const what = `${name}, ${count} at once, ${roundTripMs} ms`;
             const compared = new Map([
               [TCP, raw],
-              ["client", carry],
+              ["client", transfer],
             ]);
             measurements.push(...(await measure(what, compared, count, repetitions)));
           }
@@ -60,25 +60,25 @@ export const distance: Scenario = {
   },
 };
 
-/** In turns, after one round that counts for nothing. */
+/** Measures the subjects alternately, after one warm-up round. */
 async function measure(
   what: string,
-  carries: ReadonlyMap<string, Carry>,
+  transfers: ReadonlyMap<string, Transfer>,
   count: number,
   repetitions: number,
 ): Promise<Measurement[]> {
-  const figures = new Map<string, Figures[]>([...carries.keys()].map((name) => [name, []]));
+  const figures = new Map<string, Figures[]>([...transfers.keys()].map((name) => [name, []]));
   for (let repetition = 0; repetition <= repetitions; repetition++) {
-    for (const [subject, carry] of carries) {
+    for (const [subject, transfer] of transfers) {
       const sinceMs = performance.now();
-      await Promise.all(Array.from({ length: count }, carry));
+      await Promise.all(Array.from({ length: count }, transfer));
       if (repetition > 0) figures.get(subject)?.push({ ms: performance.now() - sinceMs });
     }
   }
   return [...figures].map(([subject, measured]) => ({ what, subject, repetitions: measured }));
 }
 
-/** Answers each value by one byte. */
+/** Starts a TCP server that acknowledges each value with one byte. */
 async function tcpSink(): Promise<{ readonly address: string } & AsyncDisposable> {
   const server = createServer({ noDelay: true }, (socket) => {
     let bytes = 0;
@@ -91,7 +91,8 @@ async function tcpSink(): Promise<{ readonly address: string } & AsyncDisposable
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const bound = server.address();
-  if (bound === null || typeof bound === "string") throw new Error("no port was given");
+  if (bound === null || typeof bound === "string")
+    throw new Error("the sink did not get a TCP port");
   return {
     address: `127.0.0.1:${bound.port}`,
     async [Symbol.asyncDispose]() {
@@ -100,7 +101,7 @@ async function tcpSink(): Promise<{ readonly address: string } & AsyncDisposable
   };
 }
 
-async function tcpCarry(address: string, value: Uint8Array): Promise<Carry> {
+async function tcpTransfer(address: string, value: Uint8Array): Promise<Transfer> {
   const [host = "", port] = address.split(":");
   const socket = connectSocket({ host, port: Number(port), noDelay: true });
   await once(socket, "connect");

@@ -4,28 +4,28 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import type { Scenario, ScenarioContext } from "./scenario.js";
 
-// From `bench/dist/scenarios`, where this runs.
+// Relative to `bench/dist/scenarios`.
 const program = fileURLToPath(
   new URL("../../../tools/faults/chaos/dist/failover/main.js", import.meta.url),
 );
 
-/** What is used of the report of `npm run failover -- --json`. */
+/** The fields that we read from `npm run failover -- --json`. */
 interface FailoverReport {
   readonly electionTimeoutMs: number;
   readonly acknowledged: number;
-  /** In election timeouts, one for each kill. */
+  /** The outage after each kill, in election timeouts. */
   readonly outages: readonly number[];
   readonly violations: readonly string[];
 }
 
-/** How long nobody is served after the leader of three was killed, again and again under load. */
+/** Repeatedly kills the leader of three nodes under load, and measures the outage. */
 export const failover: Scenario = {
   title: "kill -9 of the leader, three nodes under load",
   beside: "the election timeout",
   run: async (context) => {
     const report = await runFailover(context);
     if (report.violations.length > 0) {
-      throw new Error(`the run is not sound: ${report.violations.join("; ")}`);
+      throw new Error(`the failover run violated invariants: ${report.violations.join("; ")}`);
     }
     const { electionTimeoutMs, acknowledged, outages } = report;
     const repetitions = outages.map((timeouts) => ({ timeouts, ms: timeouts * electionTimeoutMs }));
@@ -35,7 +35,7 @@ export const failover: Scenario = {
         { what: "until a write is served again", subject: "three nodes", repetitions },
       ],
       notes: [
-        `${outages.length} kills; of ${acknowledged} acknowledged writes none was lost. The election timeout was ${electionTimeoutMs} ms.`,
+        `${outages.length} kills; none of ${acknowledged} acknowledged writes was lost. The election timeout was ${electionTimeoutMs} ms.`,
       ],
     };
   },
@@ -51,7 +51,7 @@ async function runFailover({ folder, scale, progress }: ScenarioContext): Promis
     child.once("error", reject);
     child.once("close", resolve);
   });
-  // 1 says that a bound was missed, which is for the targets to judge here.
-  if (code !== 0 && code !== 1) throw new Error(`failover ended with exit code ${code}`);
+  // Exit code 1 means a missed limit. Our own targets judge that.
+  if (code !== 0 && code !== 1) throw new Error(`failover exited with code ${code}`);
   return JSON.parse(Buffer.concat(output).toString()) as FailoverReport;
 }

@@ -7,7 +7,7 @@ import type { Scenario, ScenarioContext } from "./scenario.js";
 
 const callers = 100;
 
-/** Durable puts into nodes with few keys and with many, in turns. */
+/** Compares durable puts on nodes with different numbers of keys. */
 export const growth: Scenario = {
   title: "Durable puts, by the number of keys",
   beside: "a node with the fewest keys",
@@ -23,7 +23,7 @@ export const growth: Scenario = {
   },
 };
 
-/** Opens one node for each count; all of them are there when `use` is called. */
+/** Starts one node per key count, and calls `use` once all are running. */
 async function withNodes<T>(
   context: ScenarioContext,
   [count, ...others]: readonly number[],
@@ -43,7 +43,7 @@ async function compareNodes(
 ): Promise<readonly (readonly Figures[])[]> {
   const results = nodes.map((): Figures[] => []);
   progress(`durable puts, ${callers} at a time`);
-  // The first repetition warms up and is not reported.
+  // The first repetition is a warm-up.
   for (let repetition = 0; repetition <= repetitions; repetition++) {
     const order = [...nodes.keys()];
     for (const at of repetition % 2 === 0 ? order : order.reverse()) {

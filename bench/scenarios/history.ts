@@ -4,10 +4,10 @@ import type { Scenario, ScenarioContext } from "./scenario.js";
 
 const putsOfRepetition = 200_000;
 
-/** The store alone, beside one that gives up its history again and again. */
+/** Measures the store alone, with history and with history compacted away. */
 export const history: Scenario = {
-  title: "Applying a put, with a history and without",
-  beside: "the same store without a history",
+  title: "Applying a put, with and without history",
+  beside: "the same store without history",
   run: async (context) => {
     const { scale, valueBytes, progress } = context;
     const measurements: Measurement[] = [];
@@ -15,7 +15,7 @@ export const history: Scenario = {
       progress(`applying puts of ${keys} keys, with and without history`);
       measurements.push(...(await compareStores(keys, context)));
     }
-    progress("memory of an event");
+    progress("measuring memory per event");
     const keys = Math.min(...scale.growthKeys);
     const { events, heapBytes, arrayBytes } = await withStore("memory", async (store) => {
       await store.ask({ kind: "fill", setup: { keys, valueBytes, history: true } });
@@ -23,7 +23,7 @@ export const history: Scenario = {
     });
     const all = (heapBytes + arrayBytes).toFixed(0);
     const notes = [
-      `An event takes ${all} bytes of memory, ${heapBytes.toFixed(0)} of them in the heap (${events} events of values of equal size).`,
+      `An event takes ${all} bytes of memory, ${heapBytes.toFixed(0)} of them on the heap (${events} events with equal-sized values).`,
     ];
     return { references: ["without history"], measurements, notes };
   },
@@ -39,7 +39,7 @@ async function compareStores(
       await without.ask({ kind: "fill", setup: { keys, valueBytes, history: false } });
       const costs: Figures[] = [];
       const references: Figures[] = [];
-      // The first repetition warms up and is not reported.
+      // The first repetition is a warm-up.
       for (let repetition = 0; repetition <= repetitions; repetition++) {
         const cost = await applyCost(withIt);
         const reference = await applyCost(without);

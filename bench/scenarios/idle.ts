@@ -12,19 +12,19 @@ import type { Scenario } from "./scenario.js";
 const TIMER = "a timer of 100 ms";
 const ETCD = "etcd, one node";
 const ETCD_LEADER = "etcd, leader of three";
-/** Rests are so many times as long as loads: the kernel counts in hundredths of a second. */
-const restShare = 10;
-/** What a start leaves to be done, and to be compiled. */
+/** Idle periods last this many load durations, as the kernel counts CPU time in 10 ms units. */
+const idleShare = 10;
+/** Load durations to wait for startup work and JIT compilation to finish. */
 const settleShare = 3;
 const counted =
-  "Wake-ups, reads and writes are those of the event loop in a second; of etcd, which has none, those of all threads.";
+  "Wake-ups, reads and writes are per second, counted on the event loop (for etcd, on all threads).";
 
 type Subjects = Map<string, CountedProcess>;
 
-/** What nodes cost that nobody asks for anything: in a second, all threads. */
+/** Measures the cost per second of idle nodes, across all threads. */
 export const idle: Scenario = {
-  title: "Nodes without calls",
-  beside: "a process that a timer wakes up ten times a second, and etcd",
+  title: "Idle nodes",
+  beside: "a process that only runs a 100 ms timer, and etcd",
   run: async ({ folder, repetitions, durationMs, progress, compare }) => {
     const names = ["timer", "alone", "node-1", "node-2", "node-3"];
     const processes = names.map(idleProcess);
@@ -45,14 +45,14 @@ export const idle: Scenario = {
       const rests: Map<string, Figures>[] = [];
       for (let repetition = 1; repetition <= repetitions; repetition++) {
         progress(`idle nodes, ${repetition} of ${repetitions}`);
-        rests.push(await measureRest(subjects, restShare * durationMs));
+        rests.push(await measureIdle(subjects, idleShare * durationMs));
       }
       const measurements = [...subjects.keys()].map((subject) => ({
         what: "a second without calls",
         subject,
         repetitions: rests.map((rest) => rest.get(subject) ?? {}),
       }));
-      const notes = compare.etcd ? [`etcd ${etcdVersion()} had default settings.`] : [];
+      const notes = compare.etcd ? [`etcd ${etcdVersion()} ran with default settings.`] : [];
       return { references: [TIMER, ETCD], measurements, notes: [...notes, counted] };
     } finally {
       for (const process of processes) process.kill();
@@ -86,17 +86,17 @@ async function startOurs(processes: readonly IdleProcess[], folder: string): Pro
   );
 }
 
-/** All at the same time: they keep each other from nothing. */
-async function measureRest(subjects: Subjects, restMs: number): Promise<Map<string, Figures>> {
-  const look = () =>
+/** Measures all subjects concurrently, since idle processes do not interfere. */
+async function measureIdle(subjects: Subjects, restMs: number): Promise<Map<string, Figures>> {
+  const sample = () =>
     [...subjects].map(([name, counted]) => ({
       name,
       cpu: cpuMicros([counted.pid]),
       counts: kernelCounts(counted),
     }));
-  const [before, sinceMs] = [look(), performance.now()];
+  const [before, sinceMs] = [sample(), performance.now()];
   await pause(restMs);
-  const [after, seconds] = [look(), (performance.now() - sinceMs) / 1_000];
+  const [after, seconds] = [sample(), (performance.now() - sinceMs) / 1_000];
   return new Map(
     after.map(({ name, cpu = 0, counts }, at) => {
       const cpuMs = (cpu - (before[at]!.cpu ?? 0)) / 1_000 / seconds;

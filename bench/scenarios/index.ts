@@ -16,7 +16,7 @@ import { singleNode } from "./single-node.js";
 import { snapshot } from "./snapshot.js";
 import { watch } from "./watch.js";
 
-/** By name, in the order in which they run. */
+/** All scenarios, in the order they run. */
 export const SCENARIOS = {
   "single-node": singleNode,
   cluster,
@@ -43,7 +43,7 @@ export const SCENARIOS = {
 
 export type ScenarioName = keyof typeof SCENARIOS;
 
-/** These run only when they are named: no number to reach rests on them. */
+/** Scenarios that run only when named on the command line. */
 export const ON_REQUEST: readonly ScenarioName[] = [
   "locks",
   "leases",

@@ -7,10 +7,10 @@ import type { Scenario, ScenarioContext } from "./scenario.js";
 const keys = 10_000;
 const callers = 100;
 
-/** Many keys that end at the same moment, while puts go on (scenario 70). */
+/** Many keys expire at the same moment during a put load. */
 export const leases: Scenario = {
-  title: "Many keys that end at the same moment, while 100 callers put others",
-  beside: "the same puts before",
+  title: "Mass expiry while 100 callers put other keys",
+  beside: "the same puts before the expiry",
   run: async (context) => {
     const { watchers, leases: held, expiries } = context.scale;
     const alone = await measure(context, "alone", false);
@@ -19,7 +19,7 @@ export const leases: Scenario = {
       references: ["before"],
       measurements: [...measurementsOf("alone", alone), ...measurementsOf("beside others", beside)],
       notes: [
-        `${expiries} keys end. The others are ${watchers} watchers and ${held} leases that are kept alive.`,
+        `${expiries} keys expire. The others are ${watchers} watchers and ${held} leases that are kept alive.`,
       ],
     };
   },
@@ -34,7 +34,7 @@ async function measure(context: ScenarioContext, name: string, beside: boolean):
       await node.ask({ kind: "watch", count: watchers, keys: "others" });
       await node.ask({ kind: "hold", leases: held });
     }
-    progress(`${expiries} expiries at once, after as many to warm up`);
+    progress(`expiring ${expiries} keys, after a warm-up of the same size`);
     await node.ask({ kind: "expire", callers, expiries });
     const { expiry } = await node.ask({ kind: "expire", callers, expiries });
     return expiry!;

@@ -7,10 +7,10 @@ import type { Scenario } from "./scenario.js";
 const roundsOfRepetition = 300;
 const keys = 1000;
 
-/** A lock that nobody else wants, from the process of the node and over the network. */
+/** Measures an uncontended lock, embedded and over the network. */
 export const locks: Scenario = {
-  title: "A lock that nobody else wants, taken and given up",
-  beside: "two puts, one after the other",
+  title: "Acquiring and releasing an uncontended lock",
+  beside: "two sequential puts",
   run: async ({ folder, valueBytes, repetitions, progress }) =>
     await withNode({ dataDir: join(folder, "node"), keys, valueBytes }, async (node) => {
       const measurements: Measurement[] = [];
@@ -18,7 +18,7 @@ export const locks: Scenario = {
         const lock: { ms: number }[] = [];
         const puts: { ms: number }[] = [];
         for (let repetition = 1; repetition <= repetitions; repetition++) {
-          progress(`locks beside puts, ${repetition} of ${repetitions}`);
+          progress(`locks and puts, ${repetition} of ${repetitions}`);
           const answer = await node.ask({ kind: "locks", remote, rounds: roundsOfRepetition });
           lock.push({ ms: median(answer.locks!.lockMs) });
           puts.push({ ms: median(answer.locks!.putsMs) });

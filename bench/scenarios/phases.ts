@@ -6,7 +6,7 @@ import type { PhaseCosts } from "../phases/phase-costs.js";
 import { startLoadProcess } from "../systems/start-load-process.js";
 import type { Scenario } from "./scenario.js";
 
-/** Where the time of one durable put goes, on one embedded node. */
+/** Breaks down the cost of a durable put on one embedded node. */
 export const phases: Scenario = {
   title: "Where the time of one put goes, one embedded node",
   beside: "all phases together",
@@ -24,7 +24,7 @@ export const phases: Scenario = {
       const { callers, durationMs } = context;
       for (const count of [Math.max(...callers), Math.min(...callers)]) {
         const load: Load = { operation: "put", callers: count };
-        context.progress(`profile of ${describeLoad(load)}`);
+        context.progress(`profiling ${describeLoad(load)}`);
         await node.ask({ kind: "load", load, durationMs });
         const costs: PhaseCosts[] = [];
         for (let at = 0; at < context.repetitions; at++) {
@@ -63,5 +63,5 @@ function measurementsOf(what: string, costs: readonly PhaseCosts[]): Measurement
 function noteOfWrites(what: string, costs: readonly PhaseCosts[]): string {
   const millis = median(costs.map(({ writeMs }) => writeMs));
   const together = median(costs.map(({ operationsPerWrite }) => operationsPerWrite));
-  return `${what}: a write of the log holds ${together.toFixed(0)} of them, and is durable after ${millis.toFixed(2)} ms.`;
+  return `${what}: a log write holds ${together.toFixed(0)} puts and is durable after ${millis.toFixed(2)} ms.`;
 }

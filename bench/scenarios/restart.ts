@@ -4,10 +4,10 @@ import { withProcess } from "../snapshot/node-requests.js";
 import { BARE_MAP, measureStarts } from "../snapshot/starts.js";
 import type { Scenario } from "./scenario.js";
 
-/** With it a million keys make a log of a gibibyte. */
+/** At this size, a million keys make a 1 GiB log. */
 const valueBytes = 1_000;
 
-/** How long a node takes to serve again when all that it has is in the log. */
+/** Measures startup time when the node must replay its whole log. */
 export const restart: Scenario = {
   title: "Start from the log, without a snapshot",
   beside: "the same files read into a bare map; a quarter of the keys",

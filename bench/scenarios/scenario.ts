@@ -1,14 +1,14 @@
 import type { Measurement } from "../judge/figures.js";
 
-/** What a scenario measures with. Sizes that it alone has come from `scale`. */
+/** A scenario's inputs. Scenario-specific sizes are in `scale`. */
 export interface ScenarioContext {
-  /** An empty folder on the disk that is to be measured. */
+  /** An empty folder on the disk under test. */
   readonly folder: string;
   readonly scale: Scale;
   readonly repetitions: number;
-  /** Of one repetition of one subject. */
+  /** The duration of one repetition for one subject. */
   readonly durationMs: number;
-  /** Numbers of callers, where a scenario compares several. */
+  /** The caller counts to compare. */
   readonly callers: readonly number[];
   readonly valueBytes: number;
   readonly profileDir: string | undefined;
@@ -16,41 +16,41 @@ export interface ScenarioContext {
   readonly progress: (line: string) => void;
 }
 
-/** Systems of others that are measured beside ours. */
+/** The third-party systems to measure alongside ours. */
 export interface Comparisons {
   readonly etcd: boolean;
-  /** The load generator with etcd's own client, compiled; built where Go is installed without it. */
+  /** The path of the compiled Go load generator. If unset, it is built from source. */
   readonly etcdLoad: string | undefined;
   readonly antietcd: boolean;
 }
 
-/** How much of everything. */
+/** Workload sizes. */
 export interface Scale {
-  /** Keys of a node alone, and of three. */
+  /** Key counts for a single node and for three nodes. */
   readonly keys: number;
   readonly clusterKeys: number;
-  /** Operations each second of the open loops, on one node and on three. */
+  /** Open-loop rates per second, for a single node and for three nodes. */
   readonly rates: readonly number[];
   readonly clusterRates: readonly number[];
   readonly watchers: number;
-  /** Of one key, each of which reads every event. */
+  /** The number of watchers on a single key. */
   readonly eventWatchers: number;
   readonly growthKeys: readonly number[];
-  /** Keys of restart and snapshot. */
+  /** The key count for the restart and snapshot scenarios. */
   readonly manyKeys: number;
   readonly kills: number;
   readonly leases: number;
   readonly expiries: number;
   readonly catchUpBytes: number;
-  /** Of the logs that puts go to. */
+  /** The log segment size. */
   readonly segmentBytes: number;
 }
 
-/** What was measured, and what has to be known to read it. */
+/** A scenario's measurements and explanatory notes. */
 export interface Measured {
   /**
-   * Subjects that the others are compared with, in the same run and in turns. The first is the
-   * limit of the machine, or the same subject without what the scenario is about.
+   * The baseline subjects. The first is the raw limit, or the same subject without the feature
+   * under test.
    */
   readonly references: readonly string[];
   readonly measurements: readonly Measurement[];
@@ -59,7 +59,7 @@ export interface Measured {
 
 export interface Scenario {
   readonly title: string;
-  /** What it is measured beside, in the same run and in turns, in a few words. */
+  /** A short description of the baseline, for the help text. */
   readonly beside: string;
   run(context: ScenarioContext): Promise<Measured>;
 }

@@ -7,10 +7,10 @@ import type { Scenario, ScenarioContext } from "./scenario.js";
 const NETWORK = "over loopback TCP";
 const UNCHECKED = "without the check";
 const keys = 10_000;
-/** So many hosts are killed for each repetition. */
+/** The number of hosts killed per repetition. */
 const killsShare = 20;
 
-/** What it costs to be a guest of another process, and how long nobody hosts when that is killed. */
+/** Measures a guest's overhead, and the outage after its host is killed. */
 export const shared: Scenario = {
   title: "Processes that share a directory",
   beside: "the same calls over loopback TCP",
@@ -39,7 +39,7 @@ async function measureCalls({
     for (const operation of ["put", "get"] as const) {
       const subjects = new Map<string, { ms: number }[]>();
       for (let repetition = 1; repetition <= repetitions; repetition++) {
-        progress(`${operation} of host and guest, ${repetition} of ${repetitions}`);
+        progress(`${operation} from host and guest, ${repetition} of ${repetitions}`);
         const call = { kind: "call", operation, durationMs, valueBytes } as const;
         const turns: readonly [string, SharedProcess, string | undefined][] = [
           [NETWORK, guest, address],
@@ -72,7 +72,7 @@ async function measureCheck({
     await host.ask({ kind: "start", dataDir: join(folder, "check") });
     const [checked, unchecked]: [{ ms: number }[], { ms: number }[]] = [[], []];
     for (let repetition = 1; repetition <= repetitions; repetition++) {
-      progress(`the check before an acknowledgment, ${repetition} of ${repetitions}`);
+      progress(`log file check, ${repetition} of ${repetitions}`);
       const { ms, uncheckedMs } = await host.ask({ kind: "check", durationMs, valueBytes });
       checked.push({ ms });
       unchecked.push({ ms: uncheckedMs! });

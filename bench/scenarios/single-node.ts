@@ -5,10 +5,9 @@ import { LIMITS, Others } from "../systems/others.js";
 import { startRawLimit } from "../systems/raw-system.js";
 import type { Scenario } from "./scenario.js";
 
-/** Durable puts into one embedded node. */
 export const singleNode: Scenario = {
   title: "Durable puts, one embedded node",
-  beside: "the raw limit, and one node of others",
+  beside: "the raw limit, and a single node of each compared system",
   run: async (context) => {
     const { keys, rates } = context.scale;
     const size = { nodes: 1, keys } as const;

@@ -8,10 +8,10 @@ import type { Scenario, ScenarioContext } from "./scenario.js";
 
 const callers = 100;
 const quietMs = 2_000;
-/** Beside a load that never pauses each one takes more than a minute. */
+/** Under constant load, each snapshot takes more than a minute. */
 const snapshotsMax = 2;
 
-/** What a snapshot costs the node that makes it, and how fast one starts from it. */
+/** Measures the cost of taking a snapshot, and startup time from it. */
 export const snapshot: Scenario = {
   title: "A snapshot of many keys",
   beside: "the same load right before and after; the same files read into a bare map",
@@ -34,7 +34,7 @@ export const snapshot: Scenario = {
     return {
       references: ["without a snapshot", BARE_MAP],
       measurements: [...load, ...starts],
-      notes: [`The snapshot has ${mebibytes.toFixed(0)} MiB and ${keys} keys.`],
+      notes: [`The snapshot is ${mebibytes.toFixed(0)} MiB and holds ${keys} keys.`],
     };
   },
 };
@@ -61,7 +61,7 @@ async function freeze(context: ScenarioContext, dataDir: string): Promise<Freeze
   });
 }
 
-/** The mean of the stretches before and after each snapshot, the longest block of both. */
+/** Merges the windows before and after each snapshot: mean rates, and the longer stall. */
 function pairs(stretches: readonly Figures[]): Figures[] {
   const mean = (a = Number.NaN, b = Number.NaN) => (a + b) / 2;
   return stretches.flatMap((before, at) => {

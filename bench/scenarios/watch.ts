@@ -8,22 +8,22 @@ import type { Scenario, ScenarioContext } from "./scenario.js";
 
 const callers = 100;
 
-/** What is put is watched by nobody, by many who want other keys, or by many who want these. */
+/** The written keys have no watchers, only unrelated watchers, or their own watchers. */
 const watched = [
   { subject: "no watchers", keys: undefined },
   { subject: "watchers of other keys", keys: "others" },
   { subject: "watchers of the keys put", keys: "put" },
 ] as const;
 
-/** What watchers cost a put, and how long an event takes to as many readers. */
+/** Measures the overhead of watchers on puts, and the fan-out time of an event. */
 export const watch: Scenario = {
-  title: "Durable puts beside watchers, each of a key of its own",
+  title: "Durable puts with many single-key watchers",
   beside: "the same node without watchers; bare promises",
   run: async (context) => {
     const { watchers } = context.scale;
     const setup = { keys: watchers, valueBytes: context.valueBytes };
     return await withNode({ dataDir: join(context.folder, "node"), ...setup }, async (node) => {
-      context.progress(`puts with ${watchers} watchers and without`);
+      context.progress(`puts with and without ${watchers} watchers`);
       const { measurements, bytes } = await compareWatched(node, context);
       context.progress(`one key with ${watchers} watchers`);
       const fans: Measurement[] = [];
@@ -42,10 +42,10 @@ async function compareWatched(node: NodeProcess, context: ScenarioContext) {
   const { scale, durationMs, repetitions } = context;
   const results = new Map<string, Figures[]>(watched.map(({ subject }) => [subject, []]));
   const bytes: number[] = [];
-  // The first repetition warms up and is not reported.
+  // The first repetition is a warm-up.
   for (let repetition = 0; repetition <= repetitions; repetition++) {
     for (const { subject, keys } of repetition % 2 === 0 ? watched : [...watched].reverse()) {
-      // No watchers are opened likewise: what precedes a load is the same for all.
+      // Send the request even for zero watchers, so that all subjects get the same setup.
       const wanted = keys === undefined ? { count: 0 } : { count: scale.watchers, keys };
       const { bytesPerWatcher } = await node.ask({ kind: "watch", ...wanted });
       const { load } = await node.ask({ kind: "puts", callers, durationMs });

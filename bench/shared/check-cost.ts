@@ -2,16 +2,16 @@ import type { EngineClient } from "@d-engine/client";
 import { FileLink } from "@d-engine/storage/internal";
 import { median } from "../judge/statistics.js";
 
-/** Median durations of a put. */
+/** Median put durations, with and without the log file check. */
 export interface CheckCost {
   readonly ms: number;
   readonly uncheckedMs: number;
 }
 
 /**
- * Measures the check that the log file still exists, which precedes every acknowledgment. It is turned
- * off for single puts, because it costs far less than the disk varies from one second to the next. They
- * are chosen at random, because the cost of a write depends on its position within a page.
+ * Measures the check, made before every acknowledgment, that the log file still exists. The check
+ * is skipped per put, because it costs far less than the disk varies between seconds. Puts are
+ * chosen at random, because a write's cost depends on its offset within a page.
  */
 export async function measureCheckCost(
   client: EngineClient,
@@ -34,6 +34,6 @@ export async function measureCheckCost(
     else checked.push(await timePut(checkQuickly));
   }
   FileLink.prototype.checkQuickly = checkQuickly;
-  if (skipped < unchecked.length) throw new Error("a put did not reach the check that is measured");
+  if (skipped < unchecked.length) throw new Error("a put bypassed the log file check under test");
   return { ms: median(checked), uncheckedMs: median(unchecked) };
 }

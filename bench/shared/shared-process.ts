@@ -7,8 +7,8 @@ import { median } from "../judge/statistics.js";
 import { measureCheckCost } from "./check-cost.js";
 import type { SharedAnswer, SharedRequest } from "./shared-requests.js";
 
-const fillersAtOnce = 200;
-/** Long enough for a lease that runs out to show. */
+const fillConcurrency = 200;
+/** Long enough that waiting for the lease to expire would stand out in the results. */
 const leaderTtlMs = 60_000;
 
 let engine: SharedEngine | undefined;
@@ -19,11 +19,11 @@ answerRequests<SharedRequest, SharedAnswer>(async (request) => {
   const figures =
     request.kind === "check"
       ? await measureCheckCost(client!, new Uint8Array(request.valueBytes), request.durationMs)
-      : { ms: await carryOut(request) };
+      : { ms: await execute(request) };
   return { isHost: engine?.host?.isSelf === true, ...figures };
 });
 
-async function carryOut(request: Exclude<SharedRequest, { kind: "check" }>): Promise<number> {
+async function execute(request: Exclude<SharedRequest, { kind: "check" }>): Promise<number> {
   if (request.kind === "start") {
     const { dataDir, listen } = request;
     engine = await SharedEngine.start(listen === undefined ? dataDir : { dataDir, listen });
@@ -36,7 +36,7 @@ async function carryOut(request: Exclude<SharedRequest, { kind: "check" }>): Pro
     const fill = async (): Promise<void> => {
       while (next < request.keys) await client!.put(`keys/${next++}`, value);
     };
-    await Promise.all(Array.from({ length: fillersAtOnce }, fill));
+    await Promise.all(Array.from({ length: fillConcurrency }, fill));
     return 0;
   }
   if (request.kind === "lead") {

@@ -2,10 +2,10 @@ import { fileURLToPath } from "node:url";
 import { AskedProcess } from "../asked-process.js";
 
 export type SharedRequest =
-  /** Opens the directory with others; `listen`: for callers over the network as well. */
+  /** Opens the shared directory. With `listen`, also serves remote clients. */
   | { readonly kind: "start"; readonly dataDir: string; readonly listen?: string }
   | { readonly kind: "fill"; readonly keys: number; readonly valueBytes: number }
-  /** One call after the other. `address`: over the network, to the node there. */
+  /** Makes sequential calls, over the network if `address` is set. */
   | {
       readonly kind: "call";
       readonly operation: "put" | "get";
@@ -13,14 +13,14 @@ export type SharedRequest =
       readonly valueBytes: number;
       readonly address?: string;
     }
-  /** Puts with and without the check before an acknowledgment. */
+  /** Times puts with and without the log file check. */
   | { readonly kind: "check"; readonly durationMs: number; readonly valueBytes: number }
-  /** Answered when the work of a leader begins here. */
+  /** Responds once this process has become the elected leader. */
   | { readonly kind: "lead" };
 
 export interface SharedAnswer {
   readonly isHost: boolean;
-  /** The median of all calls. */
+  /** The median call duration. */
   readonly ms: number;
   /** For `check`: the median of the puts without the check. */
   readonly uncheckedMs?: number;

@@ -1,4 +1,4 @@
-/** The process of one node of which snapshots are measured. */
+/** The child process that runs a node for the snapshot benchmarks. */
 import { setTimeout as pause } from "node:timers/promises";
 import { EmbeddedEngine } from "d-engine";
 import { answerRequests } from "../asked-process.js";
@@ -16,9 +16,9 @@ import type {
 } from "./node-requests.js";
 
 const readyTimeoutMs = 120_000;
-/** A busy machine is slow; it must not turn into failed calls. */
+/** Generous, so that calls do not time out on a busy machine. */
 const requestTimeoutMs = 30_000;
-const fillAtOnce = 1000;
+const fillBatchSize = 1000;
 const rssEveryMs = 50;
 
 let engine: EmbeddedEngine | undefined;
@@ -52,12 +52,12 @@ async function start(setup: NodeSetup): Promise<NodeAnswer> {
     ...setup,
     joinAs: "readOnly",
     requestTimeoutMs,
-    // Only when asked, and nothing of the log is kept behind them.
+    // Take snapshots only on request, and keep no log entries from before them.
     snapshotEntries: 2 ** 40,
     snapshotLogBytes: 2 ** 40,
     logTailBytes: 0,
     logBytesMax: 2 ** 50,
-    logger: { info: listen, warn: listen, error: listen },
+    logger: { info: onLogLine, warn: onLogLine, error: onLogLine },
   });
   if (setup.join === undefined) {
     await engine.waitReady({ timeoutMs: readyTimeoutMs });
@@ -74,8 +74,8 @@ async function start(setup: NodeSetup): Promise<NodeAnswer> {
   return setup.join === undefined ? answer : { ...answer, join: joinFigures(stalls) };
 }
 
-/** Of a node that joins: its first snapshot, which it has before it starts to serve. */
-function listen(line: string): void {
+/** Parses log lines to time a joining node's first snapshot download. */
+function onLogLine(line: string): void {
   const [, percent, bytes] = /^pulled (\d+) % .* \((\d+) bytes\)$/.exec(line) ?? [];
   if (percent === "0") pull = { bytes: Number(bytes), beganMs: performance.now(), endedMs: 0 };
   else if (percent === "100" && pull !== undefined) pull.endedMs = performance.now();
@@ -90,8 +90,8 @@ function joinFigures(stalls: Stalls): JoinFigures {
 async function fill(keys: number, valueBytes: number): Promise<void> {
   const client = running().client();
   const value = new Uint8Array(valueBytes).fill(0x76);
-  for (let from = 0; from < keys; from += fillAtOnce) {
-    const length = Math.min(fillAtOnce, keys - from);
+  for (let from = 0; from < keys; from += fillBatchSize) {
+    const length = Math.min(fillBatchSize, keys - from);
     const put = (_: unknown, n: number) => client.put(nthKey(from + n), value);
     await Promise.all(Array.from({ length }, put));
   }

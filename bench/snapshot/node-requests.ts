@@ -7,15 +7,15 @@ export interface NodeSetup {
   readonly dataDir: string;
   readonly nodeId: number;
   readonly listen?: string;
-  /** Where others are told to find it. */
+  /** The address advertised to peers and clients. */
   readonly advertise?: string;
   readonly initialCluster?: string;
   readonly join?: string;
-  /** The log is given up in whole segments. */
+  /** The log is purged in whole segments of this size. */
   readonly segmentBytes?: number;
 }
 
-/** What the process of a node is told; each is answered with one `NodeAnswer`. */
+/** Requests to the node's process. Each gets one `NodeAnswer`. */
 export type NodeRequest =
   | { readonly kind: "start"; readonly setup: NodeSetup }
   | { readonly kind: "fill"; readonly keys: number; readonly valueBytes: number }
@@ -28,11 +28,11 @@ export interface FreezeOptions {
   readonly callers: number;
   readonly keys: number;
   readonly valueBytes: number;
-  /** How long puts are measured before a snapshot, and after it. */
+  /** How long to measure puts before and after a snapshot. */
   readonly quietMs: number;
 }
 
-/** One snapshot under load, between two stretches without. */
+/** The put load before, during and after one snapshot. */
 export interface FreezeSample {
   readonly before: LoadWindow;
   readonly during: LoadWindow;
@@ -44,12 +44,12 @@ export interface NodeStatus {
   readonly isLeader: boolean;
   readonly term: number;
   readonly roleChanges: number;
-  /** The most since `status` was asked before. */
+  /** Peak RSS since the previous `status` request. */
   readonly rssMax: number;
   readonly logPurges: number;
 }
 
-/** How a node got its first snapshot: until its last byte was here, and until it served reads. */
+/** The time a joining node took to download its first snapshot, and to serve reads. */
 export interface JoinFigures extends Stalls {
   readonly bytes: number;
   readonly transferMs: number;
@@ -57,14 +57,14 @@ export interface JoinFigures extends Stalls {
 }
 
 export interface NodeAnswer {
-  /** Of `start`: until a linearizable read was answered, for a node with a majority. */
+  /** For `start`: the time until the first linearizable read succeeded. */
   readonly serveMs?: number;
-  /** CPU of all threads for it. */
+  /** CPU time of all threads during `serveMs`. */
   readonly serveCpuMs?: number;
   readonly freeze?: FreezeSample;
   readonly bytes?: number;
   readonly status?: NodeStatus;
-  /** Of `start`, for a node that joins. */
+  /** For `start`, if the node joined a cluster. */
   readonly join?: JoinFigures;
 }
 
@@ -72,11 +72,11 @@ export type NodeProcess = AskedProcess<NodeRequest, NodeAnswer>;
 
 export function nodeProcess(name: string): NodeProcess {
   const program = fileURLToPath(new URL("./node-process.js", import.meta.url));
-  // Values are outside of the heap; a million records with their tree is what is in it.
+  // Values are off-heap, but the heap must hold a million records and their tree.
   return new AskedProcess(name, program, ["--max-old-space-size=8192"]);
 }
 
-/** Ends the process, whatever came of it. */
+/** Runs `use` with a fresh node process, and always kills it afterwards. */
 export async function withProcess<T>(
   name: string,
   use: (node: NodeProcess) => Promise<T>,

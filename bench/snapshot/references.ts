@@ -4,7 +4,7 @@ import { Sink } from "./sink.js";
 
 const pieceBytes = 256 * 1024;
 
-/** What as many bytes take through the parts that a transfer is made of. */
+/** Times `bytes` through each stage of a snapshot transfer: disk, TCP and gRPC. */
 export async function measureReferences(folder: string, bytes: number) {
   const sink = await Sink.start();
   try {
@@ -15,7 +15,7 @@ export async function measureReferences(folder: string, bytes: number) {
   }
 }
 
-/** A file written from its beginning to its end and synced once. */
+/** Times a sequential file write followed by one sync. */
 async function syncedWriteMs(path: string, bytes: number): Promise<number> {
   const piece = Buffer.alloc(pieceBytes, 0x76);
   const startedMs = performance.now();

@@ -1,4 +1,4 @@
-/** Receives bytes over TCP, or as messages of one gRPC call, and drops them. */
+/** Receives and discards bytes over TCP or a gRPC stream. */
 import { createServer } from "node:net";
 import { Server, ServerCredentials, type ServerReadableStream } from "@grpc/grpc-js";
 import { answerRequests } from "../asked-process.js";
@@ -27,6 +27,7 @@ answerRequests<SinkRequest, SinkAnswer>(async () => {
   });
   await new Promise<void>((resolve) => tcp.listen(0, "127.0.0.1", resolve));
   const address = tcp.address();
-  if (address === null || typeof address === "string") throw new Error("no port");
+  if (address === null || typeof address === "string")
+    throw new Error("the sink did not get a TCP port");
   return { grpcPort, tcpPort: address.port };
 });

@@ -7,7 +7,7 @@ import { asIs, type SinkAnswer, type SinkRequest, sinkMethod } from "./sink-meth
 
 const pieceBytes = 256 * 1024;
 
-/** What loopback gives at best: seconds for so many bytes to another process. */
+/** Times sending bytes to another process over loopback, as a baseline. */
 export class Sink {
   readonly #process: AskedProcess<SinkRequest, SinkAnswer>;
   readonly #ports: SinkAnswer;

@@ -5,13 +5,13 @@ import type { Figures, Measurement } from "../judge/figures.js";
 import type { ScenarioContext } from "../scenarios/scenario.js";
 import { withProcess } from "./node-requests.js";
 
-/** What a start is measured beside. */
+/** The label of the startup baseline. */
 export const BARE_MAP = "a bare map";
 const bareMap = fileURLToPath(new URL("../raw/raw-start.js", import.meta.url));
 
 /**
- * Starts a node on the directory again and again, each time in a fresh process, until it answers a
- * linearizable read; in turns with a program that reads and checks the same files into a map, and does no more.
+ * Repeatedly times a node's startup in a fresh process, up to its first linearizable read.
+ * Alternates with a baseline that only reads and checksums the same files into a map.
  */
 export async function measureStarts(
   dataDir: string,
@@ -21,7 +21,7 @@ export async function measureStarts(
   const starts: Figures[] = [];
   const reference: Figures[] = [];
   for (let repetition = 1; repetition <= repetitions; repetition++) {
-    progress(`start from ${from} of ${keys} keys, ${repetition} of ${repetitions}`);
+    progress(`starting from ${from} with ${keys} keys, ${repetition} of ${repetitions}`);
     const { stdout } = await promisify(execFile)(process.execPath, [bareMap, dataDir, `${keys}`]);
     reference.push(JSON.parse(stdout) as Figures);
     await withProcess("node", async (node) => {

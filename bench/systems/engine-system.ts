@@ -16,43 +16,46 @@ import type { Subject, SubjectName, System, SystemOptions } from "./system.js";
 const leaderTimeoutMs = 60_000;
 const leaderPollMs = 20;
 
-/** Thrown when another node led at the end of a load than at its beginning. */
+/** Thrown if the leader changed during a load. */
 export class LeaderMoved extends Error {
   override readonly name = "LeaderMoved";
 }
 
-/** The ways into the engine that a scenario measures. */
-export type EngineWay = Extract<SubjectName, "embedded" | "embedded, follower" | "client" | GoWay>;
+/** The ways in which a scenario can call the engine. */
+export type EngineSubject = Extract<
+  SubjectName,
+  "embedded" | "embedded, follower" | "client" | GoSubject
+>;
 
-/** Through the load generator in Go, and what it speaks with the nodes. */
-const goWays = { "Go's gRPC": "d-engine", "etcd's client": "etcd" } as const;
-type GoWay = keyof typeof goWays;
+/** The subjects that use the Go load generator, and the API that each speaks. */
+const goApis = { "Go's gRPC": "d-engine", "etcd's client": "etcd" } as const;
+type GoSubject = keyof typeof goApis;
 
-export function isGoWay(way: SubjectName): way is GoWay {
-  return way in goWays;
+export function isGoSubject(way: SubjectName): way is GoSubject {
+  return way in goApis;
 }
 
-/** Whether the callers are in another process than the nodes. */
-export function isRemoteWay(way: EngineWay): boolean {
-  return way === "client" || isGoWay(way);
+/** Whether the callers run outside the nodes' processes. */
+export function isRemoteSubject(way: EngineSubject): boolean {
+  return way === "client" || isGoSubject(way);
 }
 
 /**
- * One process for each node, with an embedded engine and the callers that use it. Where a scenario
- * measures the client, one more process reaches the nodes over loopback, and one more still where it
- * measures Go's gRPC library, which knows no more of the engine than its contract, or etcd's own client.
+ * Runs one process per node, each with an embedded engine and its callers. Remote subjects (the
+ * TypeScript client, Go's gRPC library or etcd's client) get an additional process that calls the
+ * nodes over loopback.
  */
 export class EngineSystem implements System {
   readonly #members: readonly LoadProcess[];
   readonly #client: LoadProcess | undefined;
-  readonly #ways: readonly EngineWay[];
+  readonly #ways: readonly EngineSubject[];
   readonly #go: GoCallers | undefined;
   #asked: LoadProcess | undefined;
 
   private constructor(
     members: readonly LoadProcess[],
     client: LoadProcess | undefined,
-    ways: readonly EngineWay[],
+    ways: readonly EngineSubject[],
     go: GoCallers | undefined,
   ) {
     this.#members = members;
@@ -61,21 +64,20 @@ export class EngineSystem implements System {
     this.#go = go;
   }
 
-  /** `loadProgram` is the load generator in Go. With it there can be one way through Go. */
+  /** `loadProgram` is the Go load generator. At most one of `ways` may use it. */
   static async start(
     options: SystemOptions,
-    ways: readonly EngineWay[],
+    ways: readonly EngineSubject[],
     loadProgram?: string,
   ): Promise<EngineSystem> {
     const { segmentBytes } = options;
     const endpoints = await freeAddresses(options.nodes);
     const initialCluster = endpoints.map((address, at) => `${at + 1}=${address}`).join(",");
-    // One node alone is what a directory and nothing else makes: it has no network, unless it is asked
-    // from elsewhere.
+    // A single node with only embedded callers runs without a network listener.
     const isAlone = options.nodes === 1 && ways.every((way) => way === "embedded");
     const cluster = isAlone ? {} : { initialCluster };
     const etcd = ways.includes("etcd's client");
-    const isServer = ways.every(isRemoteWay);
+    const isServer = ways.every(isRemoteSubject);
     const members = await Promise.all(
       endpoints.map((_, at) => {
         const nodeId = at + 1;
@@ -89,11 +91,11 @@ export class EngineSystem implements System {
       const client = ways.includes("client")
         ? await startLoadProcess("client", { kind: "client", endpoints }, options)
         : undefined;
-      const goWay = ways.find(isGoWay);
+      const goSubject = ways.find(isGoSubject);
       const go =
-        loadProgram === undefined || goWay === undefined
+        loadProgram === undefined || goSubject === undefined
           ? undefined
-          : new GoCallers(loadProgram, goWays[goWay], endpoints, options);
+          : new GoCallers(loadProgram, goApis[goSubject], endpoints, options);
       const system = new EngineSystem(members, client, ways, go);
       await (await system.#leader()).ask({ kind: "fill" });
       return system;
@@ -112,7 +114,7 @@ export class EngineSystem implements System {
     return this.#members.map(({ pid }) => pid);
   }
 
-  /** The leader of the last load; its main thread is its event loop. */
+  /** The process that led during the last load. */
   get asked(): CountedProcess | undefined {
     return this.#asked && { pid: this.#asked.pid, threads: "event loop" };
   }
@@ -120,7 +122,7 @@ export class EngineSystem implements System {
   get subjects(): readonly Subject[] {
     return this.#ways.map((name) => ({
       name,
-      // Reads without a promise are what only the process of a node can do.
+      // Synchronous local reads are possible only in the node's own process.
       takes: ({ operation }) => {
         if (operation === "event") return name !== "Go's gRPC";
         return operation !== "local" || name === "embedded";
@@ -138,23 +140,24 @@ export class EngineSystem implements System {
     return this.#client === undefined ? this.#members : [this.#client, ...this.#members];
   }
 
-  async #load(way: EngineWay, load: Load, durationMs: number) {
+  async #load(way: EngineSubject, load: Load, durationMs: number) {
     const leader = await this.#leader();
     this.#asked = leader;
-    const figures = isGoWay(way)
+    const figures = isGoSubject(way)
       ? await this.#go!.load(this.#members.indexOf(leader), load, durationMs)
       : await loadOf(this.#choose(way, leader), load, durationMs);
-    if ((await this.#leader()) !== leader) throw new LeaderMoved(`the leader moved, ${way}`);
+    if ((await this.#leader()) !== leader)
+      throw new LeaderMoved(`the leader changed during the load (${way})`);
     return figures;
   }
 
-  #choose(way: Exclude<EngineWay, GoWay>, leader: LoadProcess): LoadProcess {
+  #choose(way: Exclude<EngineSubject, GoSubject>, leader: LoadProcess): LoadProcess {
     if (way === "embedded") return leader;
     if (way === "client") return this.#client!;
     return this.#members[(this.#members.indexOf(leader) + 1) % this.#members.length]!;
   }
 
-  /** The member that leads by its own account and that of the others. */
+  /** Waits until all members agree on a leader, and returns it. */
   async #leader(): Promise<LoadProcess> {
     const untilMs = performance.now() + leaderTimeoutMs;
     while (performance.now() < untilMs) {
@@ -164,6 +167,6 @@ export class EngineSystem implements System {
       if (named.size === 1 && leaderId !== undefined) return this.#members[leaderId - 1]!;
       await pause(leaderPollMs);
     }
-    throw new Error(`the members agree on no leader within ${leaderTimeoutMs} ms`);
+    throw new Error(`the members did not agree on a leader within ${leaderTimeoutMs} ms`);
   }
 }

@@ -7,24 +7,27 @@ import { fileURLToPath } from "node:url";
 import type { Load, LoadFigures } from "../load/load.js";
 import type { SystemOptions } from "./system.js";
 
-/** Where Debian installs the sources of Go packages; nothing is downloaded. */
+/** Debian's directory for Go package sources. The build downloads nothing. */
 const systemGoPath = "/usr/share/gocode";
 const buildTimeoutMs = 300_000;
-// From `bench/dist/systems`, where this runs, to the sources.
+// Relative to `bench/dist/systems`.
 const sources = fileURLToPath(new URL("../../systems/etcd-load", import.meta.url));
 
-/** The load generator in Go, compiled, or why there is none. */
+/** The path of the compiled Go load generator, or the reason it is unavailable. */
 export type FoundEtcdLoad = { readonly program: string } | { readonly missing: string };
 
-/** `program` when it is given, or else one that is built, which takes a minute the first time. */
+/** Uses `program` if given. Otherwise builds it, which takes a minute the first time. */
 export function findEtcdLoad(program: string | undefined, folder: string): FoundEtcdLoad {
   return program === undefined ? build(folder) : { program };
 }
 
-/** Into `folder`; the first time Go compiles gRPC too. */
+/** Builds the load generator into `folder`. */
 function build(folder: string): FoundEtcdLoad {
   if (!existsSync(join(systemGoPath, "src/go.etcd.io/etcd/clientv3"))) {
-    return { missing: "no sources of its client (Debian: golang-go, golang-etcd-server-dev)" };
+    return {
+      missing:
+        "etcd's client sources are not installed (Debian: golang-go, golang-etcd-server-dev)",
+    };
   }
   const program = join(folder, "etcd-load");
   const goPath = join(folder, "go");
@@ -45,12 +48,12 @@ function build(folder: string): FoundEtcdLoad {
   return { missing: `go build failed: ${error?.message ?? stderr}` };
 }
 
-/** The running load generator; one request at a time. */
+/** The running Go load generator. Handles one request at a time. */
 export class EtcdLoad {
   readonly #child: ChildProcessByStdio<Writable, Readable, null>;
   readonly #lines: AsyncIterator<string>;
 
-  /** `contract` is what it speaks with `endpoint`. */
+  /** `contract` selects the API to use with `endpoint`. */
   constructor(
     program: string,
     contract: "etcd" | "d-engine",
@@ -63,14 +66,14 @@ export class EtcdLoad {
   }
 
   get pid(): number {
-    if (this.#child.pid === undefined) throw new Error("etcd-load was not started");
+    if (this.#child.pid === undefined) throw new Error("etcd-load failed to start");
     return this.#child.pid;
   }
 
   async load(load: Load, durationMs: number): Promise<LoadFigures> {
     this.#child.stdin.write(`${JSON.stringify({ ...load, durationMs })}\n`);
     const { done, value } = await this.#lines.next();
-    if (done === true) throw new Error("etcd-load ended");
+    if (done === true) throw new Error("etcd-load exited unexpectedly");
     return JSON.parse(value) as LoadFigures;
   }
 

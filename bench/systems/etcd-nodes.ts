@@ -7,7 +7,7 @@ import type { SystemOptions } from "./system.js";
 const readyTimeoutMs = 30_000;
 const stopTimeoutMs = 10_000;
 
-/** `3.4.23`; throws, saying how to get it, when etcd is not installed. */
+/** Returns etcd's version, such as `3.4.23`. Throws if etcd is not installed. */
 export function etcdVersion(): string {
   const { stdout, error } = spawnSync("etcd", ["--version"], { encoding: "utf8" });
   const version = /etcd Version: (\S+)/.exec(stdout ?? "")?.[1];
@@ -23,9 +23,9 @@ interface EtcdNode {
   readonly pid: number;
 }
 
-/** Processes of etcd as they are by default, every write synced, without anybody who asks them. */
+/** A cluster of etcd processes with default settings, which sync every write. */
 export class EtcdNodes implements AsyncDisposable {
-  /** Of the moment when they had started. */
+  /** The leader at startup. */
   readonly leader: EtcdNode;
   readonly #nodes: readonly ChildProcess[];
 
@@ -34,11 +34,11 @@ export class EtcdNodes implements AsyncDisposable {
     this.leader = leader;
   }
 
-  /** Resolves when one of them leads; their data goes below `folder`. */
+  /** Starts the nodes with their data under `folder`, and waits for a leader. */
   static async start(options: Pick<SystemOptions, "folder" | "nodes">): Promise<EtcdNodes> {
     const endpoints = await freeAddresses(options.nodes);
     const nodes = startNodes(options.folder, endpoints, await freeAddresses(options.nodes));
-    // They are no children that end with us: Ctrl-C must not leave them behind.
+    // etcd does not exit with its parent, so kill it explicitly, even after Ctrl-C.
     process.once("exit", () => {
       for (const node of nodes) node.kill("SIGKILL");
     });
@@ -90,7 +90,7 @@ function stop(node: ChildProcess): Promise<void> {
   });
 }
 
-/** The endpoint of the member that leads, once there is one. */
+/** Waits for a leader and returns its endpoint. */
 async function leaderOf(endpoints: readonly string[]): Promise<string> {
   const untilMs = performance.now() + readyTimeoutMs;
   let last: unknown;
@@ -107,5 +107,5 @@ async function leaderOf(endpoints: readonly string[]): Promise<string> {
       }
     }
   }
-  throw new Error(`no etcd node leads within ${readyTimeoutMs} ms`, { cause: last });
+  throw new Error(`etcd elected no leader within ${readyTimeoutMs} ms`, { cause: last });
 }

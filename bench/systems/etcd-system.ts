@@ -10,7 +10,7 @@ import {
 } from "./start-load-process.js";
 import type { Subject, System, SystemOptions } from "./system.js";
 
-/** etcd has no lease reads: its leader asks the others for every linearizable one. */
+/** etcd has no lease reads: its leader confirms every linearizable read with a quorum. */
 const operations: readonly Load["operation"][] = ["put", "linearizable", "eventual"];
 
 interface Loads {
@@ -19,9 +19,8 @@ interface Loads {
 }
 
 /**
- * etcd processes as they are by default, every write synced, a process that reaches them through the
- * npm client `etcd3`, and one that uses etcd's own client. Both are given the leader alone, in their
- * favour: with three endpoints, two calls of three would go to nodes that pass them on.
+ * An etcd cluster with two load processes: the npm client `etcd3` and etcd's own client. Both
+ * connect only to the leader, which favors etcd by avoiding forwarded calls.
  */
 export class EtcdSystem implements System {
   readonly #nodes: EtcdNodes;
@@ -32,11 +31,11 @@ export class EtcdSystem implements System {
     this.#loads = loads;
   }
 
-  /** `loadProgram` is the load generator with etcd's own client, compiled; built without it. */
+  /** `loadProgram` is the compiled Go load generator. If omitted, it is built. */
   static async start(options: SystemOptions, loadProgram?: string): Promise<EtcdSystem> {
     const { keys, valueBytes, folder, progress } = options;
     const found = findEtcdLoad(loadProgram, folder);
-    if ("missing" in found) progress(`etcd through its own client left out: ${found.missing}`);
+    if ("missing" in found) progress(`skipping etcd's own client: ${found.missing}`);
     const nodes = await EtcdNodes.start(options);
     try {
       const { endpoint } = nodes.leader;
@@ -64,7 +63,7 @@ export class EtcdSystem implements System {
     return this.#nodes.pids;
   }
 
-  /** Its leader, whose threads all do the same. */
+  /** The leader, counting all threads, since etcd has no single event loop. */
   get asked(): CountedProcess {
     return { pid: this.#nodes.leader.pid, threads: "all" };
   }

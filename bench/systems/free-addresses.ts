@@ -4,8 +4,8 @@ import { createServer, type Server } from "node:net";
 const triesMax = 100;
 
 /**
- * Loopback addresses that nobody listens on at this moment. Their ports are below those that the system gives
- * to connections, one of which might otherwise take a port before its node does.
+ * Finds free loopback addresses. Their ports are below the ephemeral range, so that an outgoing
+ * connection cannot take one before its node listens.
  */
 export async function freeAddresses(count: number): Promise<string[]> {
   const held = new Map<number, Server>();
@@ -15,11 +15,12 @@ export async function freeAddresses(count: number): Promise<string[]> {
     if (server !== undefined) held.set(port, server);
   }
   await Promise.all([...held.values()].map((server) => new Promise((done) => server.close(done))));
-  if (held.size < count) throw new Error(`no ${count} free ports in ${triesMax} tries`);
+  if (held.size < count)
+    throw new Error(`could not find ${count} free ports in ${triesMax} attempts`);
   return [...held.keys()].map((port) => `127.0.0.1:${port}`);
 }
 
-/** `undefined` if the port is taken. */
+/** Listens on `port`. Resolves with `undefined` if it is in use. */
 function listening(port: number): Promise<Server | undefined> {
   const server = createServer();
   return new Promise((resolve, reject) => {

@@ -3,8 +3,8 @@ import { EtcdLoad } from "./etcd-load.js";
 import type { SystemOptions } from "./system.js";
 
 /**
- * Callers in Go: those that know the contract alone, or etcd's own client. They ask one member, and are
- * replaced when another leads.
+ * Callers in Go, using plain gRPC or etcd's client. They connect to one member, and are restarted
+ * when the leader changes.
  */
 export class GoCallers {
   readonly #program: string;
@@ -29,7 +29,7 @@ export class GoCallers {
     return this.#running?.load.pid;
   }
 
-  /** `member` is the place of the leader among the endpoints. */
+  /** `member` is the leader's index in the endpoints. */
   async load(member: number, load: Load, durationMs: number): Promise<LoadFigures> {
     if (this.#running?.member !== member) {
       this.end();
@@ -40,7 +40,7 @@ export class GoCallers {
     try {
       return await this.#running.load.load(load, durationMs);
     } catch (error) {
-      this.end(); // it ends with the first call that fails
+      this.end(); // the generator exits on its first failed call
       throw error;
     }
   }

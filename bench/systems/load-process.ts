@@ -1,4 +1,4 @@
-/** The process that puts load on one target, which for an embedded engine is in it as well. */
+/** Generates load on one target. An embedded target runs in this same process. */
 import { answerRequests } from "../asked-process.js";
 import { runClosedLoop } from "../load/closed-loop.js";
 import { runEvents } from "../load/event-load.js";
@@ -47,13 +47,13 @@ class LoadedTarget {
   async #load(load: Load, durationMs: number): Promise<LoadFigures> {
     const { readLocal, put, read, isRemote, client } = this.#opened;
     if (load.operation === "event") {
-      if (client === undefined) throw new Error("the target has no watches");
+      if (client === undefined) throw new Error("the target does not support watches");
       const { watchers } = load;
       return await runEvents(client, { watchers, durationMs, valueBytes: this.#valueBytes });
     }
     const { operation } = load;
     if (operation === "local") {
-      if (readLocal === undefined) throw new Error("the target has no local reads");
+      if (readLocal === undefined) throw new Error("the target does not support local reads");
       return await runLocalReads(readLocal, this.#keys, durationMs);
     }
     const value = new Uint8Array(this.#valueBytes).fill(0x76);
@@ -83,6 +83,6 @@ answerRequests<LoadRequest, LoadAnswer>(async (request) => {
     loaded = new LoadedTarget(opened, prepareKeys(request.keys), request.valueBytes);
     return {};
   }
-  if (loaded === undefined) throw new Error("asked before it was opened");
+  if (loaded === undefined) throw new Error("received a request before the target was opened");
   return await loaded.handle(request);
 });

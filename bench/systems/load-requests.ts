@@ -3,26 +3,26 @@ import type { PhaseCosts } from "../phases/phase-costs.js";
 
 /** Where a load process sends its operations. */
 export type Target =
-  /** The least that a durable store has to do, without an engine, in the process. */
+  /** The raw limit: a minimal in-process durable store. */
   | { readonly kind: "raw"; readonly folder: string; readonly segmentBytes: number }
-  /** An embedded engine: a node of its own, or one of `initialCluster`. */
+  /** An embedded engine, either standalone or a member of `initialCluster`. */
   | {
       readonly kind: "member";
       readonly nodeId: number;
       readonly initialCluster?: string;
       readonly dataDir: string;
       readonly segmentBytes: number;
-      /** Whether it speaks etcd's API, too. */
+      /** Whether to serve the etcd API too. */
       readonly etcd?: boolean;
-      /** Whether all callers are elsewhere, so that its process is tuned as by `d-engine start`. */
+      /** Apply the V8 tuning of `d-engine start`. Set when all callers are remote. */
       readonly isServer?: boolean;
     }
   | { readonly kind: "client"; readonly endpoints: readonly string[] }
   | { readonly kind: "etcd3"; readonly endpoint: string }
-  /** In the process; without a file it keeps everything in memory alone. */
+  /** In-process antietcd. Without `file`, it keeps data only in memory. */
   | { readonly kind: "antietcd"; readonly file?: string };
 
-/** What a load process is asked, one after the other; `open` comes first. */
+/** Requests to a load process, handled one at a time. `open` must come first. */
 export type LoadRequest =
   | {
       readonly kind: "open";
@@ -33,7 +33,7 @@ export type LoadRequest =
   /** Puts every key once. */
   | { readonly kind: "fill" }
   | { readonly kind: "load"; readonly load: Load; readonly durationMs: number }
-  /** Says where the CPU time of a load went, instead of how fast it was. */
+  /** Profiles a load and returns its CPU time by phase. */
   | { readonly kind: "phases"; readonly load: Load; readonly durationMs: number }
   | { readonly kind: "leader" }
   | { readonly kind: "close" };
@@ -41,6 +41,6 @@ export type LoadRequest =
 export interface LoadAnswer {
   readonly load?: LoadFigures;
   readonly phases?: PhaseCosts;
-  /** The leader that this process knows of, once there is one that can serve. */
+  /** The current leader, once this process knows one that is ready. */
   readonly leaderId?: number;
 }

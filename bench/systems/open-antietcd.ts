@@ -2,7 +2,7 @@ import { createRequire } from "node:module";
 import { freeAddresses } from "./free-addresses.js";
 import type { Opened } from "./open-target.js";
 
-/** What is used of it. Its own declarations name an export that it does not have. */
+/** The subset of antietcd that we use. Its own type declarations refer to a missing export. */
 interface AntiEtcd {
   start(): Promise<void>;
   stop(): Promise<void>;
@@ -11,7 +11,7 @@ interface AntiEtcd {
 }
 type AntiEtcdClass = new (settings: object) => AntiEtcd;
 
-/** As little as it can do: no cluster, callers in its process, keys and values as they are. */
+/** Opens antietcd in its fastest setup: one node, in-process callers and no base64. */
 export async function openAntietcd(file: string | undefined): Promise<Opened> {
   const AntiEtcdServer = createRequire(import.meta.url)("antietcd") as AntiEtcdClass;
   const [address] = await freeAddresses(1);
@@ -23,7 +23,7 @@ export async function openAntietcd(file: string | undefined): Promise<Opened> {
   let puts = 0;
   return {
     put: (key, value) => {
-      // It writes nothing for a value that is there already, as those of the load are.
+      // antietcd skips writes of unchanged values, so make each value unique.
       puts += 1;
       const mark = String(puts);
       return server.put({ key: text(key), value: mark + text(value).slice(mark.length) });

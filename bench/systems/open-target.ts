@@ -11,17 +11,17 @@ import type { Target } from "./load-requests.js";
 import { openAntietcd } from "./open-antietcd.js";
 
 const readyTimeoutMs = 60_000;
-/** A busy machine is slow; it must not turn into failed calls. */
+/** Generous, so that calls do not time out on a busy machine. */
 const callTimeoutMs = 30_000;
 
 export type ReadLevel = Exclude<Operation, "put" | "local">;
 
-/** What a load process works with. Reads resolve with `undefined` for a key that is not there. */
+/** An opened target. Reads resolve with `undefined` for a missing key. */
 export interface Opened {
   readonly put: Put;
   readonly read: (key: Uint8Array, level: ReadLevel) => Promise<unknown>;
   readonly readLocal?: (key: Uint8Array) => Uint8Array | undefined;
-  /** Of an engine, for what others lack. */
+  /** Set only for d-engine targets, which also support watches. */
   readonly client?: EngineClient;
   /** Whether another process does the work. */
   readonly isRemote: boolean;
@@ -101,7 +101,7 @@ const readOptions = {
   eventual: { consistency: "eventual" },
 } as const;
 
-/** etcd has no lease reads: a leader asks the others for every linearizable one. */
+/** etcd has no lease reads: its leader confirms every linearizable read with a quorum. */
 async function openEtcd(endpoint: string): Promise<Opened> {
   const client = new Etcd3({ hosts: endpoint, dialTimeout: readyTimeoutMs });
   const buffers = new Map<Uint8Array, Buffer>();

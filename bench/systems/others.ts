@@ -6,21 +6,21 @@ import { EtcdSystem } from "./etcd-system.js";
 import { startProcessSystem } from "./process-system.js";
 import type { SubjectName, System } from "./system.js";
 
-/** Keys that antietcd is given: each durable put of it writes all of them. */
+/** The key limit for antietcd, which rewrites all keys on every durable put. */
 const antietcdKeysMax = 1_000;
 
-/** Keys that etcd is given: filling more through a client takes longer than measuring. */
+/** The key limit for etcd. Filling more would take longer than the measurement. */
 const etcdKeysMax = 10_000;
 
 const antietcdNotes = [
-  `antietcd keeps its data in one compressed JSON file, which a durable put writes anew as a whole; so it is given ${antietcdKeysMax} keys at most, fewer than the others, in its favour.`,
-  "antietcd in memory does not keep what it acknowledges over a crash: no fair comparison with anything else here, but its own limit.",
+  `antietcd rewrites its whole compressed JSON file on every durable put, so it gets at most ${antietcdKeysMax} keys. That is fewer than the others, which favors it.`,
+  "In-memory antietcd loses acknowledged writes in a crash. It shows antietcd's upper limit, and is not comparable with the rest.",
 ];
 
-/** What every load on nodes is compared with, as far as it was measured. */
+/** The references for every load, where they were measured. */
 export const LIMITS: readonly SubjectName[] = ["raw limit", "etcd, own client", "etcd, etcd3"];
 
-/** The systems of others that were asked for, with as many nodes as ours. */
+/** The third-party systems requested with `--compare`, with the same node count as ours. */
 export class Others implements AsyncDisposable {
   readonly systems: System[] = [];
   readonly notes: string[] = [];
@@ -51,7 +51,7 @@ export class Others implements AsyncDisposable {
     const options = systemOptions(context, { name: "etcd", ...size, keys });
     this.systems.push(await EtcdSystem.start(options, context.compare.etcdLoad));
     this.notes.push(
-      `etcd ${version} had default settings and ${keys} keys, and its clients called the leader.`,
+      `etcd ${version} ran with default settings and ${keys} keys, and its clients called the leader.`,
     );
   }
 

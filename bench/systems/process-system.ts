@@ -3,7 +3,7 @@ import type { Target } from "./load-requests.js";
 import { endLoadProcess, loadOf, startLoadProcess } from "./start-load-process.js";
 import type { SubjectName, System, SystemOptions } from "./system.js";
 
-/** Starts what is one process, callers included, and fills it with keys. */
+/** Starts a system that runs in the same process as its callers, and fills it with keys. */
 export async function startProcessSystem(
   name: SubjectName,
   target: Target,

@@ -1,7 +1,7 @@
 import { startProcessSystem } from "./process-system.js";
 import type { System, SystemOptions } from "./system.js";
 
-/** The least that a durable, ordered store has to do on this machine, as a system of one process. */
+/** Starts the raw limit as a single-process system. */
 export function startRawLimit(options: SystemOptions): Promise<System> {
   const { folder, segmentBytes } = options;
   const target = { kind: "raw", folder, segmentBytes } as const;

@@ -9,11 +9,11 @@ export type LoadProcess = AskedProcess<LoadRequest, LoadAnswer>;
 const program = fileURLToPath(new URL("./load-process.js", import.meta.url));
 
 interface LoadProcessOptions extends Pick<SystemOptions, "keys" | "valueBytes" | "profileDir"> {
-  /** Whether a profile of the process names the files of the engine, and not what joins them. */
+  /** Load the engine's unbundled modules, so that profiles show their file names. */
   readonly modules?: boolean;
 }
 
-/** Starts a process that puts load on `target`. */
+/** Starts a process that generates load on `target`. */
 export async function startLoadProcess(
   name: string,
   target: Target,
@@ -34,18 +34,18 @@ export async function startLoadProcess(
   }
 }
 
-/** Lets the process put on one load. */
+/** Runs one load in the process and returns its figures. */
 export async function loadOf(
   started: LoadProcess,
   load: Load,
   durationMs: number,
 ): Promise<LoadFigures> {
   const answer = await started.ask({ kind: "load", load, durationMs });
-  if (answer.load === undefined) throw new Error(`${started.name} measured nothing`);
+  if (answer.load === undefined) throw new Error(`${started.name} returned no load figures`);
   return answer.load;
 }
 
-/** Lets the process end in good order, with its profile written. */
+/** Shuts the process down gracefully, so that it writes its profile. */
 export async function endLoadProcess(started: LoadProcess): Promise<void> {
   await started.ask({ kind: "close" }).catch(() => started.kill());
   await started.end();

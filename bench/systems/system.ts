@@ -1,7 +1,7 @@
 import type { Load, LoadFigures } from "../load/load.js";
 import type { CountedProcess } from "../machine/kernel-counts.js";
 
-/** One way into a system, which is measured beside others. */
+/** One way of calling a system, measured against the others. */
 export interface Subject {
   readonly name: SubjectName;
   takes(load: Load): boolean;
@@ -20,26 +20,26 @@ export type SubjectName =
   | "antietcd, durable"
   | "antietcd, in memory";
 
-/** The nodes of a system and the processes that put load on them. */
+/** A system's nodes and the processes that generate load on them. */
 export interface System extends AsyncDisposable {
   readonly subjects: readonly Subject[];
-  /** Of the nodes and of what puts load on them. */
+  /** The pids of the nodes and load generators. */
   readonly pids: readonly number[];
-  /** Of the nodes alone, where there are any besides what puts load on them. */
+  /** The pids of the nodes alone, if they differ from the load generators. */
   readonly nodePids?: readonly number[];
-  /** The node that was asked last, where there is one. */
+  /** The node that served the last load, if any. */
   readonly asked?: CountedProcess | undefined;
 }
 
 export interface SystemOptions {
-  /** An empty folder of its own, on the disk that is to be measured. */
+  /** A dedicated empty folder on the disk under test. */
   readonly folder: string;
   readonly nodes: 1 | 3;
   readonly keys: number;
   readonly valueBytes: number;
-  /** Of the log, which is prepared before anything is measured. */
+  /** The size of the log's preallocated segments. */
   readonly segmentBytes: number;
-  /** Where a CPU profile of every node and load process of ours goes; none without. */
+  /** If set, our node and load processes write CPU profiles here. */
   readonly profileDir: string | undefined;
   readonly progress: (line: string) => void;
 }

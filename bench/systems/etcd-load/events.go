@@ -8,8 +8,8 @@ import (
 
 const putsAhead = 16 // as in event-load.ts
 
-// runEvents puts one key, which many watch, as fast as they have its events: it is never more than
-// some puts ahead, and ends when all events were seen.
+// runEvents puts to a watched key as fast as the watchers keep up, at most putsAhead puts ahead of
+// them, and returns once all events have arrived.
 func (l *loader) runEvents(asked request) figures {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()

@@ -1,10 +1,10 @@
-// Puts load on etcd through etcd's own client, or on d-engine through Go's gRPC library: one JSON
-// request a line in, one answer a line out.
+// Generates load on etcd through etcd's client, or on d-engine through Go's gRPC library. Reads one
+// JSON request per line, and writes one JSON response per line.
 //
 //	etcd-load etcd|d-engine ENDPOINT KEYS VALUE_BYTES
 //	{"operation": "put" | "linearizable" | "eventual", "callers": 1000, "durationMs": 1000}
 //	{"operation": …, "perSecond": 5000, "durationMs": 1000}, an open loop
-//	{"operation": "event", "watchers": 1000, "durationMs": 1000}, of etcd alone
+//	{"operation": "event", "watchers": 1000, "durationMs": 1000}, etcd only
 //	{"operations": 1, "perSecond": 1, "p50Ms": 1, "p90Ms": 1, "p99Ms": 1, "p999Ms": 1, "maxMs": 1}
 package main
 
@@ -23,20 +23,20 @@ import (
 	"time"
 )
 
-// connections is the number that served most puts on two cores: one is held back by its one
-// reader, a hundred by a hundred of them.
+// connections gave the highest put rate on two cores. One connection is limited by its single
+// reader, and a hundred by their overhead.
 const connections = 8
 
 const stride = 7919 // as in keys.ts
 
-const underWayMax = 2000 // as in open-loop.ts
+const inFlightMax = 2000 // as in open-loop.ts
 
 type request struct {
 	Operation string
-	// Callers is how many wait for an answer each; PerSecond, of an open loop, comes without them.
+	// Set either Callers for a closed loop, or PerSecond for an open loop.
 	Callers   int
 	PerSecond float64
-	// Watchers of one key, each of which counts an event.
+	// Watchers is the number of watchers on one key.
 	Watchers   int
 	DurationMs float64
 }
@@ -120,8 +120,8 @@ func (l *loader) run(asked request) figures {
 	return summarize(all, len(all), elapsed)
 }
 
-// runOpen begins operations at a fixed rate and counts each from the moment that it was meant to
-// begin, as open-loop.ts does: what has not begun at the end counts with its age.
+// runOpen starts operations at a fixed rate and times each from its scheduled start, as
+// open-loop.ts does. Operations that never started are recorded with their age at the end.
 func (l *loader) runOpen(asked request) figures {
 	count := int(asked.DurationMs * asked.PerSecond / 1000)
 	if count < 1 {
@@ -133,7 +133,7 @@ func (l *loader) runOpen(asked request) figures {
 	intended := func(n int) time.Time {
 		return started.Add(time.Duration(float64(n) / asked.PerSecond * float64(time.Second)))
 	}
-	room := make(chan struct{}, underWayMax)
+	room := make(chan struct{}, inFlightMax)
 	var underWay sync.WaitGroup
 	begun := 0
 	for ; begun < count && time.Now().Before(until); begun++ {

@@ -14,12 +14,11 @@ import (
 
 const dialTimeout = 30 * time.Second
 
-// store is one connection to what the load is put on.
+// store is one connection to the system under test.
 type store interface {
 	put(key, value string) error
 	get(key string, isSerializable bool) error
-	// watch returns once the key is watched, and then has seen called with the number of events in
-	// each message.
+	// watch returns once the key is watched, then calls seen with each message's event count.
 	watch(ctx context.Context, key string, seen func(events int)) error
 }
 
@@ -96,7 +95,7 @@ func (s engineStore) watch(context.Context, string, func(events int)) error {
 	return errors.New("events are counted through the TypeScript client")
 }
 
-// call fails for every answer but a success: a load with refusals measured nothing.
+// call fails on any unsuccessful response, because refusals would invalidate the measurement.
 func (s engineStore) call(method string, request []byte) ([]byte, error) {
 	var answer []byte
 	path := "/d_engine.client.RaftClientService/" + method
@@ -116,7 +115,7 @@ func appendField(message []byte, number protowire.Number, value []byte) []byte {
 	return protowire.AppendBytes(protowire.AppendTag(message, number, protowire.BytesType), value)
 }
 
-// bytesOf gives the first field of that number, and nil where there is none.
+// bytesOf returns the first field with that number, or nil.
 func bytesOf(message []byte, wanted protowire.Number) []byte {
 	for len(message) > 0 {
 		number, _, length := protowire.ConsumeField(message)
@@ -133,7 +132,7 @@ func bytesOf(message []byte, wanted protowire.Number) []byte {
 	return nil
 }
 
-// encodedCodec passes messages on that are encoded already.
+// encodedCodec passes through messages that are already encoded.
 type encodedCodec struct{}
 
 func (encodedCodec) Name() string { return "proto" }
