@@ -12,7 +12,7 @@ it.each([
   { name: "any-scheduler", says: /^(?:process \d writes the report\n){3}3 times, 3 runs\n$/ },
   { name: "fastify-redlock", says: /^(?:10 transfers\n){2}balances: 100 and 100\n$/ },
 ])(
-  "examples/$name does in several processes what it says",
+  "examples/$name prints the expected output from several processes",
   ({ name, says }) => {
     const folder = mkdtempSync(join(tmpdir(), `${name}-`));
     try {
@@ -37,7 +37,7 @@ it.each([
 );
 
 it("examples/nestjs installs, compiles and counts its starts", () => {
-  // Within the checkout, so that it finds our packages.
+  // Build inside the checkout, so that our packages resolve.
   const checkout = join(import.meta.dirname, "..");
   mkdirSync(join(checkout, ".tmp"), { recursive: true });
   const folder = mkdtempSync(join(checkout, ".tmp", "nestjs-"));

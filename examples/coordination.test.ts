@@ -60,7 +60,7 @@ it.each<{ name: string; says: readonly (string | RegExp)[] }>([
     says: ["5 of 12 calls within a limit of 5", "in the next window: true"],
   },
 ])(
-  "examples/$name says what it does, and ends",
+  "examples/$name prints the expected output and exits",
   ({ name, says }) => {
     const folder = mkdtempSync(join(tmpdir(), `${name}-`));
     try {

@@ -16,7 +16,7 @@ it("examples/expand grows one node to three voters under load, and no write fail
   expect(stdout).toMatch(/no write failed\nall stopped\n$/);
 }, 120_000);
 
-/** The first of three ports in a row that nobody listens on. */
+/** Returns the first of three consecutive free ports. */
 async function threeFreePorts(): Promise<number> {
   for (;;) {
     const [first, second, third] = [await freePort(), await freePort(), await freePort()];

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 
-it("examples/quick-start finds in its second run what the first one wrote", () => {
+it("examples/quick-start keeps its data between runs", () => {
   const folder = mkdtempSync(join(tmpdir(), "quick-start-"));
   try {
     const program = join(import.meta.dirname, "quick-start/main.mjs");

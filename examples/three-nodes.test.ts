@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { freePort } from "../packages/server/test/free-port.js";
 
-it("examples/three-nodes goes on after the leader was killed, and takes it in again", async () => {
+it("examples/three-nodes survives the leader's crash and lets it rejoin", async () => {
   const folder = mkdtempSync(join(tmpdir(), "three-nodes-"));
   try {
     const program = join(import.meta.dirname, "three-nodes/main.mjs");
@@ -23,7 +23,7 @@ it("examples/three-nodes goes on after the leader was killed, and takes it in ag
   }
 }, 120_000);
 
-/** The first of three ports in a row that nobody listens on. */
+/** Returns the first of three consecutive free ports. */
 async function threeFreePorts(): Promise<number> {
   for (;;) {
     const [first, second, third] = [await freePort(), await freePort(), await freePort()];

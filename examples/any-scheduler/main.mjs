@@ -1,6 +1,6 @@
 /**
- * Three processes with the same job, in a scheduler that knows nothing of other processes: each time one of
- * them runs it.
+ * Three processes schedule the same job with an ordinary, single-process scheduler. `onlyOne`
+ * ensures that each run happens in only one of them.
  *
  *     node examples/any-scheduler/main.mjs [DIRECTORY]
  */

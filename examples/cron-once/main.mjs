@@ -1,5 +1,5 @@
 /**
- * Three processes with the same schedule: each time is run by one of them.
+ * Three clients share a cron schedule, as separate processes would. Only one runs each job.
  *
  *     node examples/cron-once/main.mjs [DIRECTORY]
  */
@@ -13,7 +13,7 @@ try {
   let runs = 0;
   const threeRuns = new AbortController();
   for (const name of ["anna", "bert", "cleo"]) {
-    // Every second; "0 3 * * *" would be every night at three.
+    // Every second. Use "0 3 * * *" for 3 a.m. every day.
     schedule(engine.client(), "cleanup", "* * * * * *", ({ at, token }) => {
       runs += 1;
       console.log(`${name} cleans up for ${at.toISOString()}, token ${token}`);

@@ -1,6 +1,6 @@
 /**
- * One node with data grows to a cluster of three while it is written to all the time, and no write
- * fails: two more nodes join, take over the state, and become voters by themselves.
+ * Grows a single node into a three-node cluster under constant writes, none of which fail. The new
+ * nodes join, catch up from a snapshot, and are promoted to voters automatically.
  *
  *     npm run example:expand
  *     node examples/expand/main.mjs [FIRST-PORT]
@@ -43,7 +43,7 @@ function startMember(id, joinAt) {
 
 const load = { running: true, written: 0, failed: 0, slowestMs: 0 };
 
-/** Writes one after the other, each when the one before is acknowledged. */
+/** Writes to `key` in a loop, waiting for each acknowledgment. */
 async function writeAllTheTime(/** @type {string} */ key) {
   let last = "";
   for (let number = 1; load.running; number += 1) {
@@ -98,7 +98,7 @@ try {
 }
 console.log("all stopped");
 
-/** Waits for it, and tells what changes on the way. */
+/** Waits until there are three voters, printing each membership change. */
 async function threeVoters() {
   const startedMs = performance.now();
   let told = "";

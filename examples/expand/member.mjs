@@ -1,6 +1,6 @@
 /**
- * One member: your application, with the engine inside it. The first one founds the cluster; one
- * that is given JOIN-AT asks the node there to be taken in.
+ * One cluster member: your application with the engine embedded. The first member bootstraps the
+ * cluster. The others pass JOIN-AT, the address of an existing node, to join it.
  *
  *     node examples/expand/member.mjs NODE-ID DIRECTORY HOST:PORT [JOIN-AT]
  */
@@ -15,7 +15,7 @@ if (dataDir === undefined || listen === undefined) {
 const say = (line) => console.log(`  node ${id} | ${line}`);
 const logger = {
   debug: () => undefined,
-  // What the members are is told by main.mjs.
+  // Show only join progress. main.mjs reports membership changes.
   info: (/** @type {string} */ line) => {
     if (/^(joined|pulled)/.test(line)) say(line);
   },
@@ -24,7 +24,7 @@ const logger = {
 };
 
 const nodeId = Number(id);
-// Three processes share one machine, which may be busy: nobody is to be taken for dead for that.
+// Three processes share one machine, so allow for pauses before calling an election.
 const electionTimeoutMs = 3_000;
 const config = { dataDir, nodeId, listen, join, logger, electionTimeoutMs };
 const engine = await EmbeddedEngine.start(config);

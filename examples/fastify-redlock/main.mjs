@@ -1,6 +1,6 @@
 /**
- * Two processes serve the same API and move money between the same accounts, in opposite directions. Each
- * request locks both accounts, so no cent is lost and nobody waits for ever.
+ * Two processes serve the same API and transfer money between two accounts in opposite directions.
+ * Each request locks both accounts, so no update is lost and nothing deadlocks.
  *
  *     node examples/fastify-redlock/main.mjs [DIRECTORY]
  */
@@ -25,7 +25,7 @@ if (cluster.isPrimary) {
   await engine.close();
 } else {
   const app = fastify();
-  await app.register(enginePlugin, { start }); // app.engine, which closes with the app
+  await app.register(enginePlugin, { start }); // adds app.engine, and closes it with the app
   const engine = /** @type {SharedEngine} */ (app.getDecorator("engine"));
   const client = engine.client();
   const redlock = new Redlock(client, { retryCount: -1, retryDelay: 20, retryJitter: 10 });

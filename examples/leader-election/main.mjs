@@ -1,6 +1,6 @@
 /**
- * Several workers stand for election; one leads and does the work, the others stand by. Here they are
- * three clients of one engine; in production each is a process of its own, with `connect`.
+ * Leader election: one worker does the job while the others stand by. Here the workers are three
+ * clients of one engine. In production, each would be a separate process using `connect`.
  *
  *     node examples/leader-election/main.mjs [DIRECTORY]
  */
@@ -14,7 +14,7 @@ try {
   const names = ["anna", "bert", "cleo"];
   const done = new AbortController();
 
-  // Anybody may look on: who leads now, and each change of it.
+  // Any client can observe the current leader and every change of leader.
   const watching = (async () => {
     const text = new TextDecoder();
     for await (const leader of observe(engine.client(), "reports", { signal: done.signal })) {
@@ -33,7 +33,7 @@ try {
         async ({ token }) => {
           reports += 1;
           console.log(`${name} writes report ${reports} with token ${token}`);
-          // When it returns it resigns, and who stood next leads.
+          // Returning resigns, and the next candidate in line becomes the leader.
         },
         { value: name },
       ),

@@ -1,6 +1,6 @@
 /**
- * Configuration that every process has at hand, without asking: a map kept by a watch, with values
- * that are checked before they are shown.
+ * Live configuration: each process keeps a local map that a watch updates. Values are validated
+ * before they become visible.
  *
  *     node examples/live-configuration/main.mjs [DIRECTORY]
  */
@@ -9,7 +9,7 @@ import { EmbeddedEngine } from "d-engine";
 import { map } from "d-engine/coordination";
 
 /**
- * Anything with `parse` does: a schema of zod or valibot, or a function like this one.
+ * Validates a value. You can also pass anything with `parse`, such as a zod schema.
  *
  * @param {any} value
  * @returns {{ perSecond: number }}
@@ -33,13 +33,13 @@ try {
 
   const revision = await admin.set("uploads", { perSecond: 20 });
   await service.at(revision);
-  // Synchronous, and as fast as any map.
+  // Reads are synchronous and as fast as a local Map.
   console.log(`uploads: ${service.get("uploads")?.perSecond} a second`);
 
   await admin.set("uploads", { perSecond: -5 }).catch((/** @type {Error} */ error) => {
     console.log(error.message);
   });
-  // Somebody writes past the check: the service stays with what was good.
+  // This write bypasses the check, so the service keeps the last valid value.
   const { revision: wrong } = await engine.client().put("limits/uploads", '{"perSecond":0}');
   await service.at(wrong);
   console.log(`uploads: ${service.get("uploads")?.perSecond} a second`);

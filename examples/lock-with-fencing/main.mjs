@@ -1,6 +1,6 @@
 /**
- * A lock whose holder sleeps for too long, and what the fencing token is for: the storage beside the
- * engine refuses a token that is lower than one it has seen, so the sleeper can do no harm.
+ * Shows why fencing tokens matter. A lock holder stalls and loses the lock. Its late write does no
+ * harm, because the external store rejects tokens lower than the highest it has seen.
  *
  *     node examples/lock-with-fencing/main.mjs [DIRECTORY]
  */
@@ -8,7 +8,7 @@
 import { EmbeddedEngine } from "d-engine";
 import { withLock } from "d-engine/coordination";
 
-/** Some store outside of the engine. All that it needs is to remember the highest token. */
+/** An external store. To support fencing, it only has to remember the highest token. */
 class Archive {
   #highest = 0;
 
@@ -34,7 +34,7 @@ try {
     "archive",
     async (lock) => {
       console.log("the first has the lock");
-      // Its whole process stands still: a long collection of garbage, a suspended machine.
+      // Simulate a long pause, such as garbage collection or a suspended machine.
       const woken = stall(sleeper, lock);
       await woken;
       archive.write("late work of the first", lock.token);
@@ -52,7 +52,7 @@ try {
 }
 
 /**
- * Lets go of the lease as if the process had stopped renewing it, and wakes when another has it.
+ * Stops renewing the lease, as a frozen process would, and wakes after the lock is lost.
  *
  * @param {import("d-engine").EngineClient} client
  * @param {import("d-engine/coordination").Lock} lock

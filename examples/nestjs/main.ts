@@ -1,6 +1,6 @@
 /**
- * A NestJS app whose engine starts and closes with it. Install and compile it in this folder, then start
- * it as often as you like, also at the same time:
+ * A NestJS app that starts and closes the engine with its own lifecycle. Install and compile it in
+ * this folder, then run as many instances as you like, even concurrently:
  *
  *     npm install && npx tsc && node dist/main.js [DIRECTORY]
  */

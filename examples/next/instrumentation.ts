@@ -1,13 +1,13 @@
 /**
- * For the root of a Next.js project. Next.js calls `register` in each process that it starts, and in
- * development again when it has loaded the modules anew: all of them share one engine.
+ * Put this file in the root of your Next.js project. Next.js calls `register` in every process, and
+ * again after each hot reload. All of these calls share one engine.
  */
 export async function register(): Promise<void> {
-  if (process.env.NEXT_RUNTIME !== "nodejs") return; // there are no files in the edge runtime
+  if (process.env.NEXT_RUNTIME !== "nodejs") return; // the edge runtime has no file system
   const { SharedEngine } = await import("d-engine");
   const { schedule } = await import("d-engine/coordination");
   const engine = await SharedEngine.start(process.env.DATA_DIR ?? "./data");
-  // Runs in one of the processes, whichever that is.
+  // Each run happens in only one of the processes.
   schedule(engine.client(), "cleanup", process.env.CLEANUP ?? "0 3 * * *", ({ at }) => {
     console.log(`cleaning up for ${at.toISOString()}`);
   });

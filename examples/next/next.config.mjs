@@ -1,4 +1,4 @@
 export default {
-  // The engine loads files of its own, so Next.js must leave it out of the bundle.
+  // The engine loads its own files at runtime, so Next.js must not bundle it.
   serverExternalPackages: ["d-engine"],
 };

@@ -1,6 +1,6 @@
 /**
- * Three processes with the same node-cron schedule: each run happens in one of them, also after the
- * process that runs the engine was killed.
+ * Three processes share a node-cron schedule. Each run happens in only one of them, even after the
+ * process that hosts the engine is killed.
  *
  *     node examples/node-cron/main.mjs [DIRECTORY]
  */
@@ -28,7 +28,7 @@ if (cluster.isPrimary) {
   for (let number = 1; number <= 3; number += 1) cluster.fork();
 } else {
   const engine = await SharedEngine.start(process.argv[2] ?? "./data/node-cron");
-  cron.setRunCoordinator(runCoordinator(engine.client())); // the line that makes the difference
+  cron.setRunCoordinator(runCoordinator(engine.client())); // coordinates runs across processes
   const cleanUp = (/** @type {{ date: Date }} */ { date }) => {
     process.send?.({ time: date.toISOString(), host: engine.host?.pid });
   };

@@ -1,6 +1,6 @@
 /**
- * The engine within your own process: open a directory, write, read, close. Run it twice: what the
- * first run wrote is there in the second.
+ * Embeds the engine in your process: open a directory, write, read and close. Run it twice to see
+ * that the data persists.
  *
  *     node examples/quick-start/main.mjs [DIRECTORY]
  */
@@ -12,12 +12,12 @@ try {
   console.log(`ready: node ${leaderId} leads in term ${term}`);
   const client = engine.client();
 
-  // Durable when it resolves.
+  // A put is durable once it resolves.
   await client.put("config/rate", "100");
   await client.put("config/burst", "20");
   console.log(`config/rate = ${await client.getString("config/rate")}`);
 
-  // A counter that any number of processes could share: read, add one, set unless it changed.
+  // A counter that is safe across processes: read it, add one, and write if unchanged.
   for (let done = false; !done; ) {
     const before = await client.getString("runs");
     const runs = Number(before ?? 0) + 1;

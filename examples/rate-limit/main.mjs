@@ -1,6 +1,6 @@
 /**
- * A limit that holds for all processes together: at most so many calls in each window of time. One
- * transaction reads and counts; the key of a window ends by itself.
+ * A fixed-window rate limit shared by all processes. A transaction counts each call, and each
+ * window's key expires automatically.
  *
  *     node examples/rate-limit/main.mjs [DIRECTORY]
  */
@@ -10,7 +10,7 @@ const limit = 5;
 const windowMs = 60_000;
 
 /**
- * Whether one more call of `who` is within the limit. Counts it if so.
+ * Counts a call by `who` and returns true, or returns false if it is over the limit.
  *
  * @param {import("d-engine").EngineClient} client
  * @param {string} who
@@ -28,7 +28,7 @@ async function isAllowed(client, who, nowMs) {
       .if({ key, modRevision: record?.modRevision ?? 0 })
       .then({ kind: "put", key, value: String(calls + 1), ttlMs: 2 * windowMs })
       .commit();
-    // Another process was quicker: look again.
+    // If another process got there first, retry.
     if (counted.succeeded) return true;
   }
 }
@@ -37,7 +37,7 @@ const engine = await EmbeddedEngine.start(process.argv[2] ?? "./data/rate-limit"
 try {
   await engine.waitReady({ timeoutMs: 5_000 });
   const nowMs = Date.now();
-  // Each with a client of its own, as so many processes.
+  // Each call uses its own client, as separate processes would.
   const ask = (/** @type {number} */ atMs) => isAllowed(engine.client(), "customer-7", atMs);
   const asked = await Promise.all(Array.from({ length: 12 }, () => ask(nowMs)));
   const allowed = asked.filter(Boolean).length;

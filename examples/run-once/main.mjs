@@ -1,5 +1,5 @@
 /**
- * A job that runs once, however many processes start it. All of them get its result.
+ * Runs a job only once, no matter how many processes start it. All of them get its result.
  *
  *     node examples/run-once/main.mjs [DIRECTORY]
  */

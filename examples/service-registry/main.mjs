@@ -1,5 +1,6 @@
 /**
- * Instances announce themselves for as long as they live; a client knows at any moment who is there.
+ * Service discovery: instances stay registered while they are alive, and a client always has the
+ * current list.
  *
  *     node examples/service-registry/main.mjs [DIRECTORY]
  */
@@ -25,7 +26,7 @@ try {
   await register(dying, "api", "api-2", { url: "http://10.0.0.8:8080" }, { ttlMs: 1_000 });
   await show("another comes");
 
-  // As when its process is killed: nobody says goodbye, and its lease ends.
+  // Simulate a crash: the instance never deregisters, so its lease expires.
   await dying.close();
   await show("a second later");
 

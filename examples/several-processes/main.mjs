@@ -1,6 +1,6 @@
 /**
- * The same program in three processes, as node:cluster and PM2's cluster mode run it. All open the same
- * directory, and one of them writes the reports. When that one is killed, another goes on.
+ * Runs one program in three processes, as node:cluster or PM2 would. All open the same directory,
+ * and one is elected to write the reports. When it is killed, another takes over.
  *
  *     node examples/several-processes/main.mjs [DIRECTORY]
  */
@@ -16,12 +16,12 @@ if (cluster.isPrimary) {
     console.log(`worker ${message} writes the reports`);
     leaders += 1;
     if (leaders === 1)
-      worker.process.kill("SIGKILL"); // as a crash would
+      worker.process.kill("SIGKILL"); // simulate a crash
     else for (const one of Object.values(cluster.workers ?? {})) one?.process.kill("SIGTERM");
   });
   for (const name of ["1", "2", "3"]) cluster.fork({ WORKER_NAME: name });
 } else {
-  const engine = await SharedEngine.start(directory); // the same line in every process
+  const engine = await SharedEngine.start(directory); // every process opens the same directory
   const closing = new AbortController();
   process.once("SIGTERM", () => closing.abort());
   try {

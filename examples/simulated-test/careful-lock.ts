@@ -1,14 +1,14 @@
 import { type EngineClient, isEngineError } from "d-engine/client";
 import type { Sleeper } from "./naive-lock.js";
 
-/** The value of a lock that nobody holds; absent means the same. */
+/** The value of a free lock. A missing key also means free. */
 const free = "";
 
 /**
- * The lock again, without the bug: each acquisition has a name of its own, and only the lock of
- * that name is released. Asking twice then does no harm, whatever became of the first time.
+ * Fixes the bug in `NaiveLock`. Each acquisition has a unique name, and a release succeeds only for
+ * that name, so retrying it is safe.
  *
- * It still is a lesson and no product: a holder that dies keeps it for ever.
+ * Do not use this in production: a holder that dies keeps the lock forever.
  */
 export class CarefulLock {
   readonly #client: EngineClient;
@@ -25,7 +25,7 @@ export class CarefulLock {
   async acquire(): Promise<void> {
     this.#acquisitions += 1;
     const mine = this.#name;
-    await this.#insist(async () => {
+    await this.#retry(async () => {
       const holder = await this.#client.getString("lock");
       if (holder === mine) return true;
       if (holder !== undefined && holder !== free) return false;
@@ -35,7 +35,7 @@ export class CarefulLock {
 
   async release(): Promise<void> {
     const mine = this.#name;
-    await this.#insist(async () => {
+    await this.#retry(async () => {
       await this.#client.compareAndSwap("lock", mine, free);
       return true;
     });
@@ -45,8 +45,8 @@ export class CarefulLock {
     return `${this.#me}#${this.#acquisitions}`;
   }
 
-  /** Tries again until it is done; what has no answer may have happened. */
-  async #insist(attempt: () => Promise<boolean>): Promise<void> {
+  /** Retries until `attempt` succeeds. An attempt that threw may still have taken effect. */
+  async #retry(attempt: () => Promise<boolean>): Promise<void> {
     for (;;) {
       try {
         if (await attempt()) return;

@@ -1,11 +1,11 @@
 /**
- * Does the lock keep two workers apart, whatever the network and the nodes do meanwhile?
+ * Tests whether a lock stays exclusive under network and node faults.
  *
  *     npx vitest run examples/simulated-test
  *
- * For `NaiveLock` the answer is no. The simulation finds a schedule in which it fails, and the
- * report says which: a `delete` whose answer is lost is sent again, and by then the lock belongs
- * to somebody else. `D_ENGINE_SEED=<the seed it names>` repeats exactly that.
+ * `NaiveLock` does not. The simulation finds a failing schedule: the response to a `delete` is
+ * lost, and the retry deletes a lock that another worker now holds. Set `D_ENGINE_SEED` to the
+ * reported seed to reproduce it.
  */
 import { type SimulatedTest, SimulationError, simulateSeeds } from "d-engine/testing";
 import { describe, expect, it } from "vitest";
@@ -14,7 +14,7 @@ import { NaiveLock } from "./naive-lock.js";
 
 const faults = ["messageLoss", "crash", "pause"] as const;
 
-/** Three workers take turns; each looks whether it is alone. */
+/** Three workers compete for the lock, and each checks that it is the only holder. */
 function exclusive(Lock: typeof NaiveLock | typeof CarefulLock): SimulatedTest {
   return async (cluster) => {
     const inside = new Set<string>();
@@ -35,7 +35,7 @@ function exclusive(Lock: typeof NaiveLock | typeof CarefulLock): SimulatedTest {
 }
 
 describe("a lock under faults", () => {
-  it("is not what NaiveLock is: two have it at once, within a hundred seeds", async () => {
+  it("catches two workers holding NaiveLock within 100 seeds", async () => {
     const reports: string[] = [];
     const run = simulateSeeds(
       { from: 1, to: 100, faults, onFailure: (report) => reports.push(report) },
@@ -50,7 +50,7 @@ describe("a lock under faults", () => {
     expect(reports.join()).toContain("has the lock");
   });
 
-  it("is what CarefulLock is", async () => {
+  it("keeps CarefulLock exclusive", async () => {
     const { seeds, faults: struck } = await simulateSeeds(
       { from: 1, to: 10, faults },
       exclusive(CarefulLock),

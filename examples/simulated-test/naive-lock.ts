@@ -1,13 +1,13 @@
 import { type EngineClient, isEngineError } from "d-engine/client";
 
-/** What a lock needs of time, so that a test can give it virtual time. */
+/** The lock's clock, which a test can replace with virtual time. */
 export interface Sleeper {
   sleep(durationMs: number): Promise<void>;
 }
 
 /**
- * A lock as one writes it on the first day. It works in every test without faults, and it has a
- * bug: see the test beside this file.
+ * A first attempt at a lock. It passes every test without faults, but it has a bug: see
+ * lock.test.ts.
  */
 export class NaiveLock {
   readonly #client: EngineClient;
@@ -24,7 +24,7 @@ export class NaiveLock {
     for (;;) {
       try {
         if (await this.#client.compareAndSwap("lock", undefined, this.#me)) return;
-        // A swap without an answer may have been made.
+        // A swap whose response was lost may still have succeeded.
         if ((await this.#client.getString("lock")) === this.#me) return;
       } catch (error) {
         if (!isEngineError(error)) throw error;

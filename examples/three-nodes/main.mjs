@@ -1,6 +1,6 @@
 /**
- * Three members on this machine, and what happens when the one that leads is killed: what it
- * acknowledged is there, another leads within seconds, and it comes back as a follower.
+ * Starts three members on this machine and kills the leader. No acknowledged write is lost, a new
+ * leader is elected within seconds, and the old one returns as a follower.
  *
  *     node examples/three-nodes/main.mjs [DIRECTORY] [FIRST-PORT]
  */
@@ -28,7 +28,7 @@ process.once("SIGTERM", () => {
   process.exit(1);
 });
 
-// Any of the three will do: the client finds the leader, and the next one when that is gone.
+// The client finds the leader through any endpoint, and follows leader changes.
 const client = await connect(endpoints, { readyTimeoutMs: 30_000 });
 try {
   await client.put("config/rate", "100");
@@ -39,7 +39,7 @@ try {
   members.get(leaderId)?.kill("SIGKILL");
   console.log(`killed node ${leaderId}, which led`);
   const killedMs = performance.now();
-  await putWithPatience("config/burst", "20");
+  await putWithRetry("config/burst", "20");
   const seconds = ((performance.now() - killedMs) / 1000).toFixed(1);
   console.log(`wrote again ${seconds} s later; node ${await client.getLeaderId()} leads`);
   console.log(`config/rate = ${await client.getString("config/rate")}`);
@@ -58,12 +58,12 @@ try {
 console.log("all closed");
 
 /**
- * The client repeats by itself what surely had no effect, within its deadline. Of a write whose
- * outcome is unknown only the caller can say whether a second one does harm; to set a fixed value
- * twice does none.
+ * The client retries automatically only when a request definitely had no effect. If a write's
+ * outcome is unknown, the caller must decide whether a retry is safe. Putting a fixed value twice
+ * is.
  * @param {string} key @param {string} value
  */
-async function putWithPatience(key, value) {
+async function putWithRetry(key, value) {
   for (let attempt = 1; ; attempt++) {
     try {
       return await client.put(key, value);

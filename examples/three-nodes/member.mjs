@@ -1,6 +1,6 @@
 /**
- * One of three members: your application, with the engine inside it. It can write and read
- * wherever it runs, whoever leads.
+ * One of three members: your application with the engine embedded. It can read and write no matter
+ * which node is the leader.
  *
  *     node examples/three-nodes/member.mjs NODE-ID DIRECTORY 1=HOST:PORT,2=HOST:PORT,3=HOST:PORT
  */
@@ -9,7 +9,7 @@ import { EmbeddedEngine } from "d-engine";
 const [nodeId, dataDir, initialCluster] = process.argv.slice(2);
 if (dataDir === undefined) throw new Error("usage: member.mjs NODE-ID DIRECTORY INITIAL-CLUSTER");
 
-// Listens where the initial cluster says that this node is, and serves once two of three run.
+// Listens on this node's address in `initialCluster`. Ready once two of three are up.
 const engine = await EmbeddedEngine.start({ dataDir, nodeId: Number(nodeId), initialCluster });
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => engine.close());
 

@@ -1,6 +1,6 @@
 /**
- * One process of a web app. Start as many as you like in the same directory: they share sessions, the
- * limit of requests, a cache and settings.
+ * One process of a web app. Start as many as you like on the same directory: they share sessions, a
+ * rate limit, a cache and settings.
  *
  *     node examples/web-app/app.mjs [DIRECTORY] [PORT]
  */

@@ -1,5 +1,5 @@
 /**
- * Two processes of the same web app, of which one is killed: the visitor does not notice.
+ * Starts two processes of a web app and kills one, without the visitor noticing.
  *
  *     node examples/web-app/main.mjs [DIRECTORY]
  */
@@ -11,7 +11,7 @@ import { createInterface } from "node:readline";
 const directory = process.argv[2] ?? "./data/web-app";
 const file = new URL("app.mjs", import.meta.url).pathname;
 
-/** A port that nobody listens at. */
+/** Finds a free port. */
 async function freePort() {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");

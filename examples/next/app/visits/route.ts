@@ -1,9 +1,9 @@
 import { SharedEngine } from "d-engine";
 import { withLock } from "d-engine/coordination";
 
-/** Counts a visit, whichever process of the server it reaches. */
+/** Counts a visit, no matter which server process handles it. */
 export async function POST(): Promise<Response> {
-  // This is the engine that `register` has started. It stays open after this handler has closed its share.
+  // Returns the engine that `register` started. Closing this handle leaves it running.
   const engine = await SharedEngine.start(process.env.DATA_DIR ?? "./data");
   try {
     const client = engine.client();
