@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { neverReached, notTheSame } from "./campaign-verdict.js";
+import { findNondeterminism, neverReached } from "./campaign-verdict.js";
 import { Coverage } from "./cluster/coverage.js";
 
 describe("neverReached", () => {
@@ -8,32 +8,34 @@ describe("neverReached", () => {
     if (name !== "torn tail cut") coverage.merge(new Map([[name, 3]]));
   }
 
-  it("names what 200 seeds left at zero", () => {
+  it("names the branches that 200 seeds never reached", () => {
     expect(neverReached(coverage, 200)).toBe("never reached in 200 seeds: torn tail cut");
   });
 
-  it("does not judge fewer seeds, which may miss a branch by chance", () => {
+  it("ignores campaigns of under 200 seeds, which may miss a branch by luck", () => {
     expect(neverReached(coverage, 199)).toBeUndefined();
   });
 
-  it("has nothing to say when every branch was reached", () => {
+  it("reports nothing when every branch was reached", () => {
     coverage.merge(new Map([["torn tail cut", 1]]));
     expect(neverReached(coverage, 1_000)).toBeUndefined();
   });
 });
 
-describe("notTheSame", () => {
+describe("findNondeterminism", () => {
   const first = [
     { seed: 1, eventHash: "a" },
     { seed: 2, eventHash: "b" },
   ];
 
   it("accepts equal hashes in any order", () => {
-    expect(notTheSame(first, [...first].reverse())).toBeUndefined();
+    expect(findNondeterminism(first, [...first].reverse())).toBeUndefined();
   });
 
-  it("names the first seed that became another run", () => {
+  it("names the first seed whose two runs differ", () => {
     const again = [first[0]!, { seed: 2, eventHash: "c" }];
-    expect(notTheSame(first, again)).toBe("seed 2 is not the same twice: event hash b, then c");
+    expect(findNondeterminism(first, again)).toBe(
+      "seed 2 is not deterministic: event hash b, then c",
+    );
   });
 });

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { runCampaign } from "./campaign.js";
 
-it("runs every seed once, and at most 500 of them in one process", async () => {
+it("runs every seed once, and at most 500 per process", async () => {
   const folder = mkdtempSync(join(tmpdir(), "d-engine-campaign-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const workerScript = join(folder, "worker.mjs");

@@ -4,11 +4,10 @@ import { runPlan } from "./run-plan.js";
 import { drawDirectoryPlan } from "./swarm/directory-plan.js";
 import { drawPlan } from "./swarm/draw-plan.js";
 
-/** What a seed can stand for, by the names of `--focus`. */
+/** The plan generators, by `--focus` name. */
 export const PLANS = { all: drawPlan, directories: drawDirectoryPlan } as const;
 export type Focus = keyof typeof PLANS;
 
-/** What is known of one finished seed. */
 export interface SeedOutcome {
   readonly seed: number;
   readonly violation: Violation | undefined;
@@ -19,16 +18,16 @@ export interface SeedOutcome {
 }
 
 export interface CampaignOptions {
-  /** Gives the next seed, or nothing when no more shall start. */
+  /** Returns the next seed, or `undefined` to stop. */
   readonly next: () => number | undefined;
   /** @defaultValue "all" */
   readonly focus?: Focus;
-  /** Processes that run seeds side by side; 1 runs them in this one. */
+  /** The number of worker processes. With 1, seeds run in this process. */
   readonly jobs: number;
-  /** The script that a process of its own runs; it must call `serveSeeds`. */
+  /** The workers' entry script, which must call `serveSeeds`. */
   readonly workerScript: string;
   readonly onOutcome: (outcome: SeedOutcome) => void;
-  /** Aborting ends the processes at once, in the middle of their seeds. */
+  /** Aborting kills the workers immediately, even in the middle of a seed. */
   readonly signal: AbortSignal;
 }
 
@@ -45,7 +44,7 @@ export async function runSeed(seed: number, focus: Focus = "all"): Promise<SeedO
   };
 }
 
-/** Runs many seeds; resolves when every seed that was started has ended. */
+/** Runs seeds until `next` returns none, and waits for all of them to finish. */
 export async function runCampaign(options: CampaignOptions): Promise<void> {
   const { jobs, next, onOutcome, focus } = options;
   if (jobs > 1) {
@@ -56,29 +55,29 @@ export async function runCampaign(options: CampaignOptions): Promise<void> {
 }
 
 /**
- * A seed allocates much and keeps little, and makes many errors that nobody reads: run by itself, it
- * shows where they came from.
+ * Seeds create much short-lived garbage and many unread errors. To get stack traces, run a seed on
+ * its own.
  */
 const workerFlags = ["--max-semi-space-size=64", "--stack-trace-limit=0"];
 
 /**
- * A process keeps a few of the worlds that it has simulated. After some thousand seeds it has a gigabyte, and
- * spends a third of its time on collecting garbage.
+ * Workers are recycled, because each retains a few simulated worlds. After a few thousand seeds a
+ * worker holds a gigabyte and spends a third of its time in garbage collection.
  */
-const seedsOfWorkerMax = 500;
+const seedsPerWorkerMax = 500;
 
-/** Runs seeds in one process after the other, until there are no more. */
+/** Runs seeds in a series of worker processes until none are left. */
 async function runWorkers(options: CampaignOptions): Promise<void> {
-  let isTired: boolean;
+  let hitSeedLimit: boolean;
   do {
     let seeds = 0;
-    const next = () => (seeds++ < seedsOfWorkerMax ? options.next() : undefined);
+    const next = () => (seeds++ < seedsPerWorkerMax ? options.next() : undefined);
     await runWorker({ ...options, next });
-    isTired = seeds > seedsOfWorkerMax;
-  } while (isTired && !options.signal.aborted);
+    hitSeedLimit = seeds > seedsPerWorkerMax;
+  } while (hitSeedLimit && !options.signal.aborted);
 }
 
-/** Feeds one process of its own with seeds, one at a time. */
+/** Forks one worker and feeds it seeds, one at a time. */
 function runWorker({
   next,
   workerScript,
@@ -106,13 +105,13 @@ function runWorker({
     worker.on("exit", (code) => {
       signal.removeEventListener("abort", kill);
       if (running === undefined || signal.aborted) resolve();
-      else reject(new Error(`the process of seed ${running} ended with code ${code}`));
+      else reject(new Error(`the worker running seed ${running} exited with code ${code}`));
     });
     feed();
   });
 }
 
-/** What a worker does: runs the seeds that its parent sends, one at a time, and answers each. */
+/** The worker's main loop: runs each seed that the parent sends, and returns its outcome. */
 export function serveSeeds(focus: Focus = "all"): void {
   process.on("message", (seed: number) => {
     runSeed(seed, focus).then(

@@ -1,23 +1,23 @@
 #!/usr/bin/env node
-/** Judges a recorded history, as `usage` says. */
+/** Command-line tool that checks a recorded history for linearizability. */
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { parseHistory } from "./checkers/history-file.js";
 import type { HistoryVerdict } from "./checkers/linearizability.js";
 import { checkHistory, LINEARIZABILITY_DEFAULTS } from "./checkers/linearizability.js";
 
-const usage = `Says whether a recorded history is linearizable.
+const usage = `Checks whether a recorded history is linearizable.
 
 Usage: npm run check-history -- FILE [options]
-  --answered-min N  operations that must have been answered, or it says nothing (${LINEARIZABILITY_DEFAULTS.answeredMin})
-  --writes-min N    of them writes (${LINEARIZABILITY_DEFAULTS.writesMin})
-  --reads-min N     of them reads (${LINEARIZABILITY_DEFAULTS.readsMin})
-  --steps-max N     for each key, until it gives up (${LINEARIZABILITY_DEFAULTS.stepsMaxPerKey})
+  --answered-min N  minimum number of completed operations (${LINEARIZABILITY_DEFAULTS.answeredMin})
+  --writes-min N    minimum number of acknowledged writes (${LINEARIZABILITY_DEFAULTS.writesMin})
+  --reads-min N     minimum number of completed reads (${LINEARIZABILITY_DEFAULTS.readsMin})
+  --steps-max N     search step limit per key (${LINEARIZABILITY_DEFAULTS.stepsMaxPerKey})
   --json            print one JSON object
 
 Exit codes: 0  linearizable
             1  a violation
-            2  not readable, or wrong arguments
+            2  unreadable file or invalid arguments
             3  undecided, or too few operations`;
 
 const exitCodes = { ok: 0, violation: 1, undecided: 3, tooFew: 3 } as const;
@@ -40,7 +40,7 @@ function main(): number {
   }
   const file = positionals[0];
   if (file === undefined || positionals.length > 1) {
-    throw new Error("exactly one history file is needed");
+    throw new Error("expected exactly one history file");
   }
   const defaults = LINEARIZABILITY_DEFAULTS;
   const startedMs = performance.now();
@@ -75,7 +75,8 @@ function report(verdict: HistoryVerdict, tookMs: number): string {
 function count(text: string | undefined, otherwise: number): number {
   if (text === undefined) return otherwise;
   const value = Number(text);
-  if (!Number.isSafeInteger(value) || value < 0) throw new Error(`not a count: ${text}`);
+  if (!Number.isSafeInteger(value) || value < 0)
+    throw new Error(`expected a non-negative integer, got ${text}`);
   return value;
 }
 

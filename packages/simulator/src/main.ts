@@ -1,37 +1,40 @@
 #!/usr/bin/env node
-/** Runs simulations, as `usage` says. */
+/** The simulator's command-line entry point. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { type Focus, PLANS, runCampaign, type SeedOutcome, serveSeeds } from "./campaign.js";
-import { neverReached, notTheSame } from "./campaign-verdict.js";
+import { findNondeterminism, neverReached } from "./campaign-verdict.js";
 import { Coverage } from "./cluster/coverage.js";
 import { failureReport, planSummary } from "./report.js";
 import { runPlan } from "./run-plan.js";
 import type { Plan } from "./swarm/plan.js";
 import { shrinkPlan } from "./swarm/shrink-plan.js";
 
-const usage = `Runs clusters in memory, with every fault that their seeds draw, and checks what they promise.
+const usage = `Runs in-memory clusters under seeded random faults, and checks their invariants.
 
 Usage: npm run simulate -- [options]
-  --seeds A..B     seeds A to B, both included (1..200)
-  --seed N         one seed, with its newest events
-  --fresh N        N seeds that nobody ran before, as CI does
-  --change HASH    with --fresh: drawn from what is tested, the same again next time
-  --minutes N      fresh seeds for that long
-  --focus NAME     all (default), or directories: many that are lost, set back, copied and moved
-  --replay FILE    a plan that a failure left behind
-  --events LINES   of one seed or plan: how many of its newest events to show
-  --jobs N         seeds at a time (2)
-  --brief          tell a failure in one line, without looking for a smaller plan
-  --keep-going     the same, and go on with the other seeds
 
-A run of many seeds runs the first of them again: the same seed must be the same run.
-Exit codes: 0  every promise held
-            1  one was broken, a rare branch was never reached, or a seed was not the same twice
-            2  wrong arguments`;
+  --seeds A..B     run seeds A to B, inclusive (default 1..200)
+  --seed N         run one seed
+  --fresh N        run N new seeds, as CI does
+  --change HASH    with --fresh: derive the seeds from this hash, so that reruns match
+  --minutes N      run new seeds for N minutes
+  --focus NAME     all (default), or directories for many lost, stale, cloned and moved ones
+  --replay FILE    run a plan saved by a failure
+  --events LINES   with --seed or --replay: print this many of the last events
+  --jobs N         number of seeds to run in parallel (default 2)
+  --brief          report a failure in one line, without shrinking its plan
+  --keep-going     like --brief, and continue with the other seeds
 
-/** How many seeds of a run are run again. */
+A run of many seeds reruns the first few to check that they are deterministic.
+
+Exit codes:
+  0  all invariants held
+  1  an invariant was violated, a rare branch was never reached, or a seed was not deterministic
+  2  invalid arguments`;
+
+/** The number of seeds that are rerun to check determinism. */
 const repeatedSeeds = 5;
 const reportedEvents = 80;
 
@@ -65,10 +68,10 @@ async function main(): Promise<number> {
   const events = values.events === undefined ? undefined : count("--events", values.events);
   if (values.replay !== undefined) {
     const plan = JSON.parse(readFileSync(values.replay, "utf8")) as Plan;
-    return await single(plan, events);
+    return await runSingle(plan, events);
   }
   if (values.seed !== undefined)
-    return await single(PLANS[focus](count("--seed", values.seed)), events);
+    return await runSingle(PLANS[focus](count("--seed", values.seed)), events);
   const jobs = Math.max(1, count("--jobs", values.jobs));
   const { brief, "keep-going": keepsGoing } = values;
   const manner = { jobs, brief, keepsGoing, focus };
@@ -76,27 +79,27 @@ async function main(): Promise<number> {
     const first = values.change === undefined ? freshSeed() : seedOfChange(values.change);
     const last = first + count("--fresh", values.fresh) - 1;
     console.log(`fresh seeds: npm run simulate -- --seeds ${first}..${last}`);
-    const goesOn = (seed: number) => seed <= last;
-    return await many({ ...manner, first, goesOn, total: last - first + 1 });
+    const shouldRun = (seed: number) => seed <= last;
+    return await runRange({ ...manner, first, shouldRun: goesOn, total: last - first + 1 });
   }
   if (values.minutes !== undefined) {
     const first = freshSeed();
     const endMs = performance.now() + Number(values.minutes) * 60_000;
-    const goesOn = () => performance.now() < endMs;
-    return await many({ ...manner, first, goesOn, total: undefined });
+    const shouldRun = () => performance.now() < endMs;
+    return await runRange({ ...manner, first, shouldRun: goesOn, total: undefined });
   }
   const [from, to] = (values.seeds ?? "1..200").split("..").map((text) => count("--seeds", text));
   const last = to ?? from!;
-  const goesOn = (seed: number) => seed <= last;
-  return await many({ ...manner, first: from!, goesOn, total: last - from! + 1 });
+  const shouldRun = (seed: number) => seed <= last;
+  return await runRange({ ...manner, first: from!, shouldRun: goesOn, total: last - from! + 1 });
 }
 
-/** Runs that begin in different seconds share no seeds. */
+/** Runs started in different seconds share no seeds. */
 function freshSeed(): number {
   return Math.floor(Date.now() / 1000) * 10_000;
 }
 
-/** Other seeds for every change of the sources, and the same ones whenever that is run again. */
+/** Derives the first seed from a source hash, so that each change gets its own fixed seeds. */
 function seedOfChange(hash: string): number {
   const digits = /^[0-9a-f]{10}/.exec(hash)?.[0];
   if (digits === undefined) {
@@ -105,7 +108,7 @@ function seedOfChange(hash: string): number {
   return Number.parseInt(digits, 16) * 1000;
 }
 
-async function single(plan: Plan, events: number | undefined): Promise<number> {
+async function runSingle(plan: Plan, events: number | undefined): Promise<number> {
   const result = await runPlan(plan, { tailLines: events ?? reportedEvents });
   if (result.violation !== undefined) {
     console.log(failureReport(result));
@@ -113,9 +116,11 @@ async function single(plan: Plan, events: number | undefined): Promise<number> {
   }
   if (events !== undefined) console.log(result.tail.join("\n"));
   const { counts } = result;
-  console.log(`seed ${plan.seed}: every promise held; event hash ${result.eventHash}`);
+  console.log(`seed ${plan.seed}: all invariants held; event hash ${result.eventHash}`);
   console.log(planSummary(plan));
-  console.log(`${result.events} events, ${counts?.answered} answers, ${counts?.unknown} unknown`);
+  console.log(
+    `${result.events} events, ${counts?.answered} completed operations, ${counts?.unknown} unknown`,
+  );
   return 0;
 }
 
@@ -124,13 +129,13 @@ interface Range {
   readonly first: number;
   readonly jobs: number;
   readonly brief: boolean;
-  /** Whether a failure leaves the other seeds running. */
+  /** Whether to continue with the other seeds after a failure. */
   readonly keepsGoing: boolean;
-  readonly goesOn: (seed: number) => boolean;
+  readonly shouldRun: (seed: number) => boolean;
   readonly total: number | undefined;
 }
 
-async function many(range: Range): Promise<number> {
+async function runRange(range: Range): Promise<number> {
   const progress = new Progress(range.total);
   const { coverage, failed, outcomes, again } = await campaign(range, progress);
   progress.end();
@@ -144,7 +149,7 @@ async function many(range: Range): Promise<number> {
   );
   console.log(["rare branches reached:", ...names].join("\n"));
   const unreached = range.focus === "all" ? neverReached(coverage, progress.seeds) : undefined;
-  const problems = [unreached, notTheSame(outcomes, again)];
+  const problems = [unreached, findNondeterminism(outcomes, again)];
   for (const problem of problems) if (problem !== undefined) console.log(problem);
   return progress.failures === 0 && problems.every((problem) => problem === undefined) ? 0 : 1;
 }
@@ -155,16 +160,16 @@ function failureLine({ seed, violation }: SeedOutcome): string {
 
 interface CampaignResult {
   readonly coverage: Coverage;
-  /** The seed that ended the campaign early. */
+  /** The failed seed that ended the campaign early. */
   readonly failed: SeedOutcome | undefined;
-  /** Of the seeds that were run again, and what came of them then. */
+  /** The first and second outcomes of the seeds that were rerun. */
   readonly outcomes: readonly SeedOutcome[];
   readonly again: readonly SeedOutcome[];
 }
 
-/** Runs seeds from `first` on, and at last the first of them again. */
+/** Runs seeds starting at `first`, then reruns the first few. */
 async function campaign(
-  { first, goesOn, jobs, keepsGoing, focus }: Range,
+  { first, shouldRun: goesOn, jobs, keepsGoing, focus }: Range,
   progress: Progress,
 ): Promise<CampaignResult> {
   let seed = first;
@@ -207,12 +212,12 @@ async function campaign(
   return { coverage, failed, outcomes: [...outcomes.values()], again };
 }
 
-/** Prints the failure, looks for a smaller plan that fails alike, and keeps that. */
+/** Prints the failure, shrinks its plan, and saves the smaller plan. */
 async function explain({ seed, violation }: SeedOutcome, focus: Focus): Promise<void> {
   const plan = PLANS[focus](seed);
   console.log(failureReport(await runPlan(plan, { tailLines: reportedEvents })));
   console.log(
-    `again: npm run simulate -- --seed ${seed} --focus ${focus}\nlooking for a smaller plan …`,
+    `to reproduce: npm run simulate -- --seed ${seed} --focus ${focus}\nlooking for a smaller plan …`,
   );
   const small = await shrinkPlan(plan, async (candidate) => {
     const result = await runPlan(candidate);
@@ -223,14 +228,14 @@ async function explain({ seed, violation }: SeedOutcome, focus: Focus): Promise<
   const file = `${directory}/seed-${seed}.json`;
   writeFileSync(file, `${JSON.stringify(small, undefined, 2)}\n`);
   console.log(failureReport(await runPlan(small, { tailLines: reportedEvents })));
-  console.log(`the smaller plan again: npm run simulate -- --replay ${file}`);
+  console.log(`to replay the smaller plan: npm run simulate -- --replay ${file}`);
 }
 
-/** One line that says how fast it goes and how far it is. */
+/** Prints a one-line progress report. */
 class Progress {
   seeds = 0;
   failures = 0;
-  /** Named in the line, so that a slow seed shows, and a run that was ended can be continued. */
+  /** The seeds in progress, shown to reveal slow seeds and where to resume. */
   readonly running = new Set<number>();
   readonly #total: number | undefined;
   readonly #startedMs = performance.now();
@@ -267,7 +272,7 @@ class Progress {
     return (
       `${this.seeds}${of} seeds in ${seconds.toFixed(0)} s, ` +
       `${(this.seeds / seconds).toFixed(1)} seeds/s, ${hours.toFixed(2)} h simulated, ` +
-      `${this.#operations} answers, ${this.failures} failures${at}`
+      `${this.#operations} operations, ${this.failures} failures${at}`
     );
   }
 }
@@ -279,7 +284,8 @@ function focusOf(text: string): Focus {
 
 function count(name: string, text: string): number {
   const value = Number(text);
-  if (!Number.isSafeInteger(value) || value < 0) throw new Error(`${name}: not a count: ${text}`);
+  if (!Number.isSafeInteger(value) || value < 0)
+    throw new Error(`${name} must be a non-negative integer, got ${text}`);
   return value;
 }
 

@@ -1,9 +1,8 @@
 import type { Random } from "@d-engine/core";
 
 /**
- * A seeded generator: sfc32, 128 bits of state, the same numbers on every machine. `split` gives
- * generators of their own to parts of a run, so that one part drawing more often does not change
- * what the others draw.
+ * A seeded sfc32 generator with 128 bits of state, identical on every machine. `split` gives each
+ * part of a run its own stream, so extra draws in one part do not affect the others.
  */
 export class Prng implements Random {
   #a: number;
@@ -33,7 +32,7 @@ export class Prng implements Random {
     return this.uint32() / 0x1_0000_0000;
   }
 
-  /** A generator that is independent of what is drawn here later. */
+  /** Derives a generator that is independent of later draws from this one. */
   split(name: string): Prng {
     let hash = 0x811c_9dc5;
     for (let i = 0; i < name.length; i += 1) {
@@ -42,7 +41,7 @@ export class Prng implements Random {
     return new Prng(this.uint32() * 0x20_0000 + (this.uint32() >>> 11), hash);
   }
 
-  /** An integer from `min` to `max`, both included. */
+  /** An integer from `min` to `max`, inclusive. */
   between(min: number, max: number): number {
     return min + Math.floor(this.next() * (max - min + 1));
   }
@@ -52,9 +51,9 @@ export class Prng implements Random {
     return min + this.next() * (max - min);
   }
 
-  /** Spread evenly over the orders of magnitude between `min` and `max`, both above 0. */
+  /** A log-uniform number between `min` and `max`, which must be positive. */
   logUniform(min: number, max: number): number {
-    // Not `**`, whose last digit differs between versions of Node.js, and with it the whole run.
+    // Avoid `**`: its last digit differs between Node.js versions, which would change the run.
     return min * Math.exp(Math.log(max / min) * this.next());
   }
 
@@ -67,7 +66,7 @@ export class Prng implements Random {
     return this.next() < probability;
   }
 
-  /** One element of a list that is not empty. */
+  /** Picks an element of a nonempty list. */
   pick<T>(list: readonly T[]): T {
     return list[Math.floor(this.next() * list.length)]!;
   }
@@ -82,7 +81,7 @@ export class Prng implements Random {
     return copy;
   }
 
-  /** Picks a name with a chance in proportion to its weight. */
+  /** Picks a name with probability proportional to its weight. */
   weighted<Name extends string>(weights: Readonly<Record<Name, number>>): Name {
     const names = Object.keys(weights) as Name[];
     let left = this.next() * names.reduce((sum, name) => sum + weights[name], 0);

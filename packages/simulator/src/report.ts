@@ -1,7 +1,7 @@
 import type { RunResult } from "./run-plan.js";
 import type { Plan } from "./swarm/plan.js";
 
-/** What somebody needs to know about a run that failed: rule, plan, and how it came to it. */
+/** Formats a failed run: the violated rule, the plan and the last events. */
 export function failureReport(result: RunResult): string {
   const { plan, violation } = result;
   return [

@@ -6,7 +6,7 @@ import { drawPlan } from "./swarm/draw-plan.js";
 const short = { faultyMs: 3_000 };
 
 describe("runPlan", () => {
-  it("does the same every time for the same seed", async () => {
+  it("is deterministic for a given seed", async () => {
     const plan = drawPlan(11, short);
     const [first, second] = [await runPlan(plan), await runPlan(plan)];
     expect(second.eventHash).toBe(first.eventHash);
@@ -15,50 +15,50 @@ describe("runPlan", () => {
     expect(other.eventHash).not.toBe(first.eventHash);
   });
 
-  it("does the same for a plan that was written down and read again", async () => {
+  it("gives the same run after a JSON round trip of the plan", async () => {
     const plan = drawPlan(13, short);
     const copy = JSON.parse(JSON.stringify(plan)) as typeof plan;
     expect((await runPlan(copy)).eventHash).toBe((await runPlan(plan)).eventHash);
   });
 
-  // CI runs a hundred more, other ones for every change: `npm run simulate`.
-  it.each([1, 2, 3])("keeps every promise under the faults of seed %i", async (seed) => {
+  // CI runs a hundred more seeds per change with `npm run simulate`.
+  it.each([1, 2, 3])("holds all invariants under the faults of seed %i", async (seed) => {
     const result = await runPlan(drawPlan(seed, short), { tailLines: 40 });
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
   });
 
-  it("brings up a node that waits for its snapshot behind one that is cut off (L3)", async () => {
+  it("catches up a node whose snapshot is queued after an unreachable peer's", async () => {
     const result = await runPlan(drawPlan(100_083), { tailLines: 40 });
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
   });
 
-  it("lets a leader that stood still commit what members held that are gone since (I7)", async () => {
+  it("lets a stalled leader commit entries held by members that have since left", async () => {
     const result = await runPlan(drawPlan(130_594_172_875_133), { tailLines: 40 });
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
   });
 
-  it("has no leader by the votes of those who do not know their admission yet (I4)", async () => {
+  it("elects no leader with votes from nodes that have not seen their admission", async () => {
     const result = await runPlan(drawPlan(500_012), { tailLines: 40 });
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
   });
 
-  it("takes in an empty first member that was told to join, where nobody is replaced (L6)", async () => {
+  it("readmits an empty initial member that was asked to join, with replacement off", async () => {
     const result = await runPlan(drawDirectoryPlan(21_009), { tailLines: 40 });
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
     expect(result.coverage.get("lost member taken in again")).toBeGreaterThan(0);
   });
 
-  it("lets every caller keep a connection to each address (L6)", async () => {
+  it("lets every caller keep a connection to each address", async () => {
     const result = await runPlan(drawPlan(2_436), { tailLines: 40 });
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
   });
 
-  it("keeps one client away from the nodes that stay broken (C1)", async () => {
+  it("keeps one client away from the permanently broken nodes", async () => {
     const result = await runPlan(drawPlan(1_095_590_725_683_078), { tailLines: 40 });
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
   });
 
-  it("leaves a copy of the entries that were committed before the first command (I4)", async () => {
+  it("keeps a copy of the entries committed before the first command", async () => {
     const result = await runPlan(drawDirectoryPlan(21_703), { tailLines: 40 });
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
   });

@@ -3,29 +3,28 @@ import type { Violation } from "./checkers/witness.js";
 import { Run } from "./run.js";
 import type { Plan } from "./swarm/plan.js";
 
-/** What a run came to. */
 export interface RunResult {
   readonly plan: Plan;
-  /** The first broken promise; `undefined` when all held. */
+  /** The first violated invariant, if any. */
   readonly violation: Violation | undefined;
-  /** Equal for runs of equal plans. */
+  /** Identical for runs of the same plan. */
   readonly eventHash: string;
   readonly events: number;
   readonly simulatedMs: number;
   readonly counts: HistoryCounts | undefined;
   readonly coverage: ReadonlyMap<string, number>;
-  /** The newest events, oldest first, for the report of a failure. */
+  /** The last events, oldest first, for a failure report. */
   readonly tail: readonly string[];
 }
 
 export interface RunOptions {
-  /** Lines of events to hand back. */
+  /** The number of trace lines to return. */
   readonly tailLines?: number;
 }
 
 /**
- * Runs a plan: faults and load; healing; then a bounded time to elect, to serve and to agree; at
- * last the history is judged.
+ * Runs a plan: injects faults under load, heals, waits a bounded time for recovery, and checks the
+ * history.
  */
 export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<RunResult> {
   const run = new Run(plan);

@@ -1,8 +1,8 @@
-import { refusedMeansNoEffect } from "./checkers/c3-refused-means-no-effect.js";
+import { refusalsAreFinal } from "./checkers/c3-refused-means-no-effect.js";
 import type { HistoryOperation } from "./checkers/history.js";
-import { stormIn } from "./checkers/l4-no-storm.js";
+import { findStorm } from "./checkers/l4-no-storm.js";
 import { unsettledMembers } from "./checkers/l5-members-settled.js";
-import { leftoversOf, timersPiledUp } from "./checkers/l6-bounded.js";
+import { findLeftovers, findTimerLeak } from "./checkers/l6-bounded.js";
 import { lostMembersReturn } from "./checkers/l7-lost-members-return.js";
 import { checkHistory, type HistoryCounts } from "./checkers/linearizability.js";
 import { Cluster } from "./cluster/cluster.js";
@@ -17,8 +17,8 @@ import { EmbeddedCaller } from "./workload/embedded-caller.js";
 import type { SimulatedClient } from "./workload/simulated-client.js";
 
 /**
- * One run in its phases, so that scripts can do what they like between the first and the last:
- * `begin` starts nodes and clients, `finish` heals, demands progress and judges.
+ * One run, split into phases so that scripts can act in between. `begin` starts the nodes and
+ * clients. `finish` heals, requires progress and checks the history.
  */
 export class Run {
   readonly cluster: Cluster;
@@ -27,7 +27,7 @@ export class Run {
   readonly #history: HistoryOperation[] = [];
   readonly #clients: readonly SimulatedClient[];
   readonly #coordination: Coordination;
-  /** Nodes that are broken for good. */
+  /** The ids of the permanently broken nodes. */
   #broken: readonly number[] = [];
 
   constructor(plan: Plan) {
@@ -52,7 +52,7 @@ export class Run {
     }
   }
 
-  /** Ends what is wrong, waits for progress and agreement, and judges what was answered. */
+  /** Heals the faults, waits for progress and agreement, and checks the history. */
   async finish(): Promise<HistoryCounts | undefined> {
     if (isStranded(this.cluster)) return await this.#finishStranded();
     const { nodes, witness } = this.cluster;
@@ -63,7 +63,7 @@ export class Run {
     return witness.violation === undefined ? this.#judge() : undefined;
   }
 
-  /** Gives the nodes time to do wrong, and judges what was answered. */
+  /** Checks safety only, after giving a cluster without a quorum time to misbehave. */
   async #finishStranded(): Promise<HistoryCounts | undefined> {
     const { world, witness, coverage } = this.cluster;
     const { raft, workload } = this.#plan;
@@ -81,90 +81,92 @@ export class Run {
     if (this.cluster.witness.violation === undefined) await phase();
   }
 
-  /** L1: with all healed, or a quorum healthy, there is a leader within a bounded time. */
+  /** Checks that a leader is elected in bounded time once a quorum is healthy. */
   async #healAndElect(): Promise<void> {
     const { world, witness } = this.cluster;
     this.#broken = this.injector.heal(brokenOf(this.#plan)).map(({ id }) => id);
     const { electionTimeoutMs } = this.#plan.raft;
-    // Before it serves it must commit, and a majority may need a snapshot for that (seed 365).
+    // A leader must commit before serving, which may require a snapshot transfer (seed 365).
     const electMs = electionTimeoutsMax * electionTimeoutMs;
     const withinMs = this.#pausedMs + electMs + this.#transferMs;
     const elected = await world.run(world.nowMs + withinMs, () => this.#leaderServes);
     if (elected || witness.violation !== undefined) return;
-    witness.report("L1", `no leader serves ${Math.round(withinMs)} ms after the faults ended`);
+    witness.report("L1", `no leader is serving ${Math.round(withinMs)} ms after the faults ended`);
   }
 
-  /** L2 to L4: calls end, everybody catches up, the leader stays. */
+  /** Checks that calls finish, all nodes catch up, and the leader is stable. */
   async #settle(): Promise<void> {
     const { world, witness } = this.cluster;
     const { raft, workload } = this.#plan;
-    // Longer than a call that was lost when the faults ended can keep a client busy.
+    // Outlast any call that was lost just as the faults ended.
     const quietMs = this.#pausedMs + 6 * raft.electionTimeoutMs + 2 * workload.timeoutMs;
     const answeredBefore = this.#answeredWrites;
     const term = this.#highestTerm;
     await world.run(world.nowMs + quietMs);
-    // Few clients, who think for long, may have been answered next to nothing yet (seed 513886).
+    // A few slow clients may have completed almost nothing so far (seed 513886).
     await world.run(world.nowMs + this.#answersMs, () => this.#isAnsweredEnough);
     if (witness.violation !== undefined) return;
     for (const client of this.#clients) client.stop();
-    await this.#letLeasesEnd();
+    await this.#awaitLeaseExpiry();
     if (witness.violation !== undefined) return;
     const catchUpMs = quietMs + this.#backlogMs + this.#transferMs;
     await world.run(world.nowMs + catchUpMs, () => this.#isCaughtUp);
     if (witness.violation !== undefined) return;
     if (this.#answeredWrites === answeredBefore && !(await this.#leaderAnswers(quietMs))) {
-      witness.report("L2", `no write was answered within ${quietMs} ms with a leader there`);
+      witness.report("L2", `no write succeeded within ${quietMs} ms despite a leader`);
       return;
     }
     await world.run(world.nowMs + quietMs);
     if (witness.violation !== undefined) return;
     if (this.#clients.some(({ busy }) => busy) || this.#coordination.isBusy) {
-      witness.report("L2", "a call did not end within its timeout");
+      witness.report("L2", "a call did not finish within its timeout");
     }
     const hearMs = quietMs + silentMs;
-    // A node that is mute for good still hears its leader, but is not sent what it does not confirm:
-    // who watches there is told nothing (seed 236).
+    // A mute node cannot acknowledge entries, so it gets no more and its watchers starve (seed
+    // 236).
     const isMute = brokenOf(this.#plan).some(({ how }) => how === "mute");
     const hear = (): string | undefined =>
-      isMute ? undefined : this.#coordination.unheard(this.#broken);
+      isMute ? undefined : this.#coordination.findUndelivered(this.#broken);
     await world.run(world.nowMs + hearMs, () => hear() === undefined);
     const unheard = hear();
     if (unheard !== undefined) {
       witness.report("W3", `${unheard}, ${hearMs} ms after the faults`);
     }
     this.#coordination.end();
-    // The leader may have just given up old history, which is an entry like others (seed 333).
+    // The leader may have just appended a compaction entry (seed 333).
     await world.run(world.nowMs + catchUpMs, () => this.#isCaughtUp);
     if (witness.violation !== undefined) return;
-    // Each healthy voter may have come out of the faults with an election of its own under way.
-    // So may a leader that was removed, and hands over.
+    // Allow one leftover election per healthy voter, and one for a removed leader's transfer.
     if (this.#highestTerm > term + this.#healthy.length + 1) {
-      witness.report("L4", `terms went from ${term} to ${this.#highestTerm} without faults`);
+      witness.report("L4", `the term rose from ${term} to ${this.#highestTerm} without faults`);
     }
     this.#checkAgreement();
     if (witness.violation === undefined) await this.#idle();
   }
 
-  /** T2: what nobody keeps alive is gone soon, with a leader there. */
-  async #letLeasesEnd(): Promise<void> {
+  /** Checks that leases expire promptly once keep-alives stop. */
+  async #awaitLeaseExpiry(): Promise<void> {
     const { world, witness } = this.cluster;
     const coordination = this.#coordination;
     coordination.stopWriting();
-    // A call that is under way may still begin a lease.
+    // A call in flight may still grant a lease.
     const callsMs = 2 * this.#plan.workload.timeoutMs;
     await world.run(world.nowMs + callsMs, () => !coordination.isBusy);
-    // What ends them is committed, and a majority may need a snapshot for that (seed 530).
-    const livesMs = coordination.livesMs + this.#backlogMs + this.#transferMs;
-    await world.run(world.nowMs + livesMs, () => coordination.isRid);
-    if (coordination.isRid) return;
+    // An expiry must be committed, which may require a snapshot transfer (seed 530).
+    const expiryMs = coordination.expiryMs + this.#backlogMs + this.#transferMs;
+    await world.run(world.nowMs + expiryMs, () => coordination.hasNoLeases);
+    if (coordination.hasNoLeases) return;
     const { leases } = this.cluster.equalStores.twin;
     const [[id, { ttlMs }] = [0, { ttlMs: 0 }]] = leases;
-    witness.report("T2", `lease ${id} of ${ttlMs} ms has not ended in ${livesMs} ms`);
+    witness.report(
+      "T2",
+      `lease ${id} with a TTL of ${ttlMs} ms did not expire within ${expiryMs} ms`,
+    );
   }
 
   /**
-   * Few clients, who find the leader by trying, may have asked it nothing (seed 502120), and many may
-   * have asked more than a slow disk writes within their time (seed 506001).
+   * Writes directly to the leader. The workload alone may not succeed: a few clients may never find
+   * the leader (seed 502120), and many may overload a slow disk (seed 506001).
    */
   async #leaderAnswers(withinMs: number): Promise<boolean> {
     const { cluster } = this;
@@ -178,7 +180,7 @@ export class Run {
     } as const;
     let answered = false;
     while (!answered && world.nowMs < untilMs) {
-      // One that hands over refuses; who follows it is asked next.
+      // A leader that is transferring leadership refuses, so look it up each time.
       const asked = { leader: cluster.leader?.id, timeoutMs: untilMs - world.nowMs };
       const caller = new EmbeddedCaller(cluster, random.split("last write"), asked);
       let ended = false;
@@ -193,7 +195,7 @@ export class Run {
     return answered;
   }
 
-  /** L4 and L6: where nobody calls and nothing fails, next to nothing happens or is held. */
+  /** Checks that an idle, healthy cluster sends little and leaks nothing. */
   async #idle(): Promise<void> {
     const { world, witness, network, nodes } = this.cluster;
     const { raft, voters, disk } = this.#plan;
@@ -202,7 +204,7 @@ export class Run {
     const term = this.#highestTerm;
     const { sent } = network.counters;
     await world.run(world.nowMs + durationMs);
-    const storm = stormIn({
+    const storm = findStorm({
       durationMs,
       nodes: nodes.length,
       voters: Math.max(voters, this.#healthy.length),
@@ -213,13 +215,13 @@ export class Run {
       messages: network.counters.sent - sent,
     });
     if (storm !== undefined) witness.report("L4", storm);
-    // Strays are under way for seconds: hundreds after a leader lost its majority (seed 507749).
+    // Exclude delayed messages: hundreds may linger after a leader loses its quorum (seed 507749).
     const callers = this.#clients.length + (this.#plan.coordination?.programs ?? 0);
-    const timers = timersPiledUp(world.planned - network.straysUnderWay, nodes.length, callers);
+    const timers = findTimerLeak(world.planned - network.straysUnderWay, nodes.length, callers);
     if (timers !== undefined) witness.report("L6", timers);
     for (const { id, driver, disk: files } of this.#healthy) {
       if (driver === undefined) continue;
-      const leftovers = leftoversOf({
+      const leftovers = findLeftovers({
         id,
         status: driver.status(),
         metrics: driver.metrics(),
@@ -234,7 +236,7 @@ export class Run {
     }
   }
 
-  /** L3 and I12: every healthy node holds and has applied what the leader has. */
+  /** Checks that every healthy node has applied the leader's log and has the same state. */
   #checkAgreement(): void {
     const { witness, leader } = this.cluster;
     const target = leader?.kv?.driver.status();
@@ -250,7 +252,7 @@ export class Run {
       const { kv } = node;
       const applied = kv?.store.lastApplied ?? 0;
       if (applied !== target.last.index) {
-        const message = `node ${node.id} applied ${applied}, the leader holds ${target.last.index}`;
+        const message = `node ${node.id} applied up to ${applied}, but the leader's log ends at ${target.last.index}`;
         witness.report("L3", message);
       }
       this.cluster.compareState(node);
@@ -262,7 +264,7 @@ export class Run {
     const refused = this.#history
       .filter(({ op, status }) => status === "fail" && (op === "put" || op === "cas"))
       .map(({ value }) => value!);
-    const effect = refusedMeansNoEffect(refused, appliedOnce);
+    const effect = refusalsAreFinal(refused, appliedOnce);
     if (effect !== undefined) witness.report("C3", effect);
     const seen = this.#coordination.judge();
     if (seen !== undefined) witness.report(...ruleOf(seen));
@@ -271,7 +273,7 @@ export class Run {
     return verdict.counts;
   }
 
-  /** The members that may work. Who was set back before anybody met its newest start has lost nothing. */
+  /** The members that may be working, including rolled-back ones that lost nothing. */
   get #standing(): readonly SimulatedNode[] {
     const { nodes, roster } = this.cluster;
     return nodes.filter(({ id, isEnrolled }) => {
@@ -283,15 +285,15 @@ export class Run {
     return this.#standing.filter(({ isDamaged }) => !isDamaged);
   }
 
-  /** What was paused when the faults ended comes back by itself, this much later. */
+  /** The time until all paused processes resume. */
   get #pausedMs(): number {
     const { nodes, world } = this.cluster;
     return Math.max(0, ...nodes.map((node) => (node.process?.nowMs ?? 0) - world.nowMs));
   }
 
   /**
-   * What bandwidth and round trips make a few snapshots take: all keys and the history, with room for
-   * what is around them, and two for each node, one after the other (seeds 502982, 442329987561027).
+   * A generous time budget for snapshot transfers, from the store's size, bandwidth and latency:
+   * two per node, sequentially (seeds 502982, 442329987561027).
    */
   get #transferMs(): number {
     const { snapshots, workload, network, disk } = this.#plan;
@@ -301,15 +303,15 @@ export class Run {
     const bytes = 2_000 + (records.size + events.length) * (workload.paddingBytes + 200);
     const atRateMs = snapshotBytesPerSecond === 0 ? 0 : (1_000 * bytes) / snapshotBytesPerSecond;
     const windows = Math.ceil(bytes / (snapshotChunkBytes * snapshotWindowChunks));
-    // The receiver takes one chunk after the other, and its disk is busy with each (seed 600828).
+    // The receiver writes chunks to disk one at a time (seed 600828).
     const diskMs = snapshotWindowChunks * syncsPerChunk * disk.syncMs;
     const windowMs = latenciesPerWindow * network.latencyMs + diskMs;
     return 3 * atRateMs + 2 * this.#healthy.length * windows * windowMs;
   }
 
-  /** Every healthy node has applied what the leader has, and has it on its disk. */
+  /** Whether every healthy node has applied and synced the leader's whole log. */
   get #isCaughtUp(): boolean {
-    // Asked after every event: the cheap question first.
+    // This runs after every event, so do the cheap check first.
     const applied = new Set(this.#healthy.map(({ kv }) => kv?.store.lastApplied));
     if (applied.size > 1) return false;
     const last = this.cluster.leader?.driver?.status().last.index;
@@ -318,8 +320,8 @@ export class Run {
   }
 
   /**
-   * What a slow disk needs for what a node has in memory only. A learner that was caught up at once
-   * has hundreds of entries waiting, and is promoted when they are written (seed 500352).
+   * The time that a slow disk needs to sync its backlog. A learner that caught up quickly may have
+   * hundreds of entries to write before it is promoted (seed 500352).
    */
   get #backlogMs(): number {
     const entries = this.#healthy.map(({ kv }) => {
@@ -341,10 +343,10 @@ export class Run {
     return this.#history.filter(({ op, status }) => op !== "get" && status === "ok").length;
   }
 
-  /** Within which one client alone makes all the calls that are needed, even if each is slow. */
+  /** The time that a single client needs for the required calls, even if each is slow. */
   get #answersMs(): number {
     const { thinkMs, timeoutMs } = this.#plan.workload;
-    return answeredRoom * answersNeeded.answeredMin * (thinkMs + timeoutMs);
+    return answeredMargin * answersNeeded.answeredMin * (thinkMs + timeoutMs);
   }
 
   get #isAnsweredEnough(): boolean {
@@ -353,18 +355,18 @@ export class Run {
   }
 }
 
-/** A run in which next to nothing was answered proves nothing. */
+/** A run with almost no completed operations proves nothing. */
 const answersNeeded = { answeredMin: 20, writesMin: 5, stepsMaxPerKey: 100_000 };
-/** Think times are drawn, and some calls are refused. */
-const answeredRoom = 2;
-/** Writing one, with what waits for the disk before it. */
+/** A margin for random think times and refused calls. */
+const answeredMargin = 2;
+/** Writing a chunk, including the disk work queued before it. */
 const syncsPerChunk = 4;
-const latenciesPerWindow = 6; // There and back, each with its share of chance.
-/** To make one ready, to change over to it and to write to it; an entry may take a whole segment. */
+const latenciesPerWindow = 6; // A round trip, plus jitter.
+/** Syncs to prepare, switch to and write a segment. One entry may fill a whole segment. */
 const syncsPerSegment = 10;
-/** L1: split votes happen; this many in a row do not, by chance. */
+/** Split votes happen, but this many in a row are practically impossible. */
 const electionTimeoutsMax = 30;
-/** After which a client that owes a connection nothing finds out that it is broken. */
+/** The time that an idle client needs to detect a broken connection. */
 const silentMs = 40_000;
-/** How long nodes are watched that have nothing to do. */
+/** How long to observe the idle cluster. */
 const idleElectionTimeouts = 10;

@@ -1,6 +1,6 @@
 import type { Checker } from "./witness.js";
 
-/** C2: an attempt of a client is applied at one index of the log at most. */
+/** At most once: a client's attempt is applied at no more than one log index. */
 export class AppliedOnce implements Checker {
   readonly rule = "C2";
   readonly #indexes = new Map<string, number>();
@@ -10,10 +10,10 @@ export class AppliedOnce implements Checker {
     const other = this.#indexes.get(attempt);
     this.#indexes.set(attempt, index);
     if (other === undefined || other === index) return undefined;
-    return `attempt ${attempt} is applied at ${index} and at ${other}`;
+    return `attempt ${attempt} was applied twice, at ${index} and ${other}`;
   }
 
-  /** Where an attempt was applied, for the check that a refused one never was (C3). */
+  /** Returns the index at which an attempt was applied, if it was. */
   indexOf(attempt: string): number | undefined {
     return this.#indexes.get(attempt);
   }

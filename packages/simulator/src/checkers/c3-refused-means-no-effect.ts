@@ -1,7 +1,7 @@
 import type { AppliedOnce } from "./c2-applied-once.js";
 
-/** C3: what was refused is applied nowhere, ever. Asked at the end of a run. */
-export function refusedMeansNoEffect(
+/** Refusals are final: a rejected write is never applied. Checked at the end of a run. */
+export function refusalsAreFinal(
   refused: readonly string[],
   applied: AppliedOnce,
 ): string | undefined {

@@ -10,18 +10,18 @@ import { toName } from "../workload/call.js";
 import type { NodeMirror } from "./node-mirror.js";
 import type { AppliedEntry, Checker } from "./witness.js";
 
-/** What a replica of the key-value store did with one entry. */
+/** The result of applying one entry on a replica of the key-value store. */
 export interface StoredCommand {
   readonly bytes: Uint8Array;
   readonly outcome: WriteOutcome;
-  /** Of the revision that it made, if it made one. */
+  /** The events of the revision that the entry created, if any. */
   readonly events: readonly KvEvent[];
 }
 
-/** What an entry must do, wherever it is applied. */
+/** The expected result of an entry on every replica. */
 export interface JournalEntry {
   readonly index: number;
-  /** True time at which the first replica applied it. */
+  /** The world time at which the first replica applied the entry. */
   readonly atMs: number;
   readonly attempt: string | undefined;
   readonly bytes: Uint8Array;
@@ -30,14 +30,14 @@ export interface JournalEntry {
 }
 
 /**
- * T3, and more: every replica answers each command as the plain twin does, and with the same events,
- * so that leases end, sessions repeat and history is compacted at one place of the log. What the
- * twin did is the true sequence that clients are judged by.
+ * Checks that every replica produces the same results and events as the reference model
+ * (`TwinStore`), so expiry, deduplication and compaction happen at the same log index everywhere.
+ * The model's journal is the ground truth for checking clients.
  */
 export class EqualStores implements Checker {
   readonly rule = "T3";
   readonly twin = new TwinStore();
-  /** In the order of the log, without entries that are no commands. */
+  /** The applied commands, in log order. */
   readonly journal: JournalEntry[] = [];
   readonly #entries = new Map<number, JournalEntry>();
   readonly #nowMs: () => number;
@@ -75,14 +75,14 @@ function difference(entry: JournalEntry, stored: StoredCommand): string | undefi
   };
   if (outcomeFields.some((field) => found[field] !== outcome[field])) {
     const [actual, expected] = [found, outcome].map((one) => JSON.stringify(one, outcomeFields));
-    return `answers entry ${index} with ${actual}, not with ${expected}`;
+    return `entry ${index} returned ${actual}, expected ${expected}`;
   }
   if (stored.events.length !== events.length) {
-    return `makes ${stored.events.length} events of entry ${index}, not ${events.length}`;
+    return `entry ${index} produced ${stored.events.length} events, expected ${events.length}`;
   }
   const at = events.findIndex((event, i) => !isEqual(event, stored.events[i]!));
   if (at < 0) return undefined;
-  return `makes ${describe(stored.events[at]!)} of entry ${index}, not ${JSON.stringify(events[at])}`;
+  return `entry ${index} produced ${describe(stored.events[at]!)}, expected ${JSON.stringify(events[at])}`;
 }
 
 const outcomeFields: (keyof TwinOutcome)[] = ["succeeded", "revision", "refusal", "detail"];

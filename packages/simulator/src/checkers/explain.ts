@@ -4,12 +4,12 @@ import { prepareKeyHistory } from "./key-history.js";
 import type { Furthest } from "./key-search.js";
 import { searchKeyHistory } from "./key-search.js";
 
-/** Operations shown before the first answer that cannot be explained. */
+/** How many operations to show before the first impossible result. */
 const shownMax = 16;
 
 /**
- * Says in a few lines why one key's answers are impossible: cuts the history at the earliest
- * answer that makes it so, and shows that answer with what went on around it.
+ * Explains why a key's history is not linearizable, by showing the earliest impossible result and
+ * the operations around it.
  */
 export function explainImpossible(
   key: string,
@@ -28,20 +28,20 @@ export function explainImpossible(
     (operation, index) => before.length - index <= shownMax || related.includes(operation),
   );
   return [
-    `key ${key}: no order of its operations explains all answers`,
-    "the first answer that cannot be explained:",
+    `key ${key}: no order of its operations explains all results`,
+    "first impossible result:",
     `  ${describeOperation(last)}`,
-    `value of the key there, in the order that explains most: ${furthest.state}`,
-    ...(furthest.stuck.length === 0 ? [] : ["answers that then had to come next:"]),
+    `value of the key at that point, in the longest valid order: ${furthest.state}`,
+    ...(furthest.stuck.length === 0 ? [] : ["operations that had to come next:"]),
     ...furthest.stuck.slice(0, shownMax).map(({ source }) => `  ${describeOperation(source)}`),
-    `operations before it (${before.length - shown.length} older ones left out):`,
+    `earlier operations (${before.length - shown.length} older ones omitted):`,
     ...shown.slice(-2 * shownMax).map((operation) => `  ${describeOperation(operation)}`),
   ].join("\n");
 }
 
 /**
- * Finds by halving the earliest answer up to which the history is impossible already. Every
- * prefix of a possible history is possible, so that there is exactly one such point.
+ * Binary-searches for the shortest non-linearizable prefix. This works because every prefix of a
+ * linearizable history is linearizable.
  */
 function shortestImpossible(
   key: string,
@@ -66,7 +66,7 @@ function shortestImpossible(
   return { cut: returns[high]!, furthest };
 }
 
-/** What had been seen at `end`: later answers are not known yet, later calls not made. */
+/** The history as of `end`: later calls are dropped, and later results become unknown. */
 function cutAt(operations: readonly HistoryOperation[], end: Instant): HistoryOperation[] {
   return operations
     .filter((operation) => compareInstants(operation.call, end) <= 0)

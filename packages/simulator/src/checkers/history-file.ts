@@ -1,8 +1,8 @@
 import type { HistoryOperation, Instant } from "./history.js";
 
 /**
- * Reads a history of JSON lines, one operation a line; empty lines and lines that begin with `#`
- * are passed over. Throws an `Error` that names the line of the first mistake.
+ * Parses a history in JSON Lines format, skipping blank lines and `#` comments. Throws an `Error`
+ * that names the first invalid line.
  */
 export function parseHistory(text: string): HistoryOperation[] {
   const operations: HistoryOperation[] = [];
@@ -53,12 +53,12 @@ function parseLine(line: string, number: number): HistoryOperation {
   if (value === undefined && (op === "put" || op === "cas")) return fail(`${op} needs a "value"`);
   const done = flag("done");
   if (op === "cas" && status === "ok" && done === undefined) {
-    return fail(`an answered cas needs "done": whether it was set`);
+    return fail('a completed cas needs "done" (whether it succeeded)');
   }
-  const call = instant(line, "call") ?? fail(`"call" must be an integer or a fraction`);
+  const call = instant(line, "call") ?? fail('"call" must be a non-negative number');
   const end = instant(line, "return");
-  if (status === "ok" && end === undefined) return fail(`an answered operation needs "return"`);
-  if (end !== undefined && end < call) return fail(`"return" ${end} lies before "call" ${call}`);
+  if (status === "ok" && end === undefined) return fail('a completed operation needs "return"');
+  if (end !== undefined && end < call) return fail(`"return" ${end} is before "call" ${call}`);
   return {
     client: text("client") ?? fail(`"client" is missing`),
     node: text("node"),
@@ -76,8 +76,8 @@ function parseLine(line: string, number: number): HistoryOperation {
 }
 
 /**
- * Takes a time out of the line itself, as `JSON.parse` would round nanoseconds beyond 2^53. Inside
- * a JSON string a quote stands behind a backslash, so the pattern finds the field alone.
+ * Extracts a timestamp from the raw line, because `JSON.parse` rounds beyond 2^53. Quotes inside
+ * JSON strings are escaped, so the pattern matches only the field itself.
  */
 function instant(line: string, name: string): Instant | undefined {
   const found = new RegExp(`(?<!\\\\)"${name}"\\s*:\\s*"?(\\d+)(\\.\\d+)?`).exec(line);

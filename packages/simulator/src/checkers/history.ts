@@ -1,59 +1,58 @@
 /**
- * Monotonic time of one clock, any unit. Nanoseconds of a host that has been up for more than
- * 104 days need a `bigint`; numbers and bigints may be mixed.
+ * A monotonic timestamp in any unit. Nanoseconds need a `bigint` after 104 days of uptime. Numbers
+ * and bigints may be mixed.
  */
 export type Instant = number | bigint;
 
 /**
- * One operation as its client saw it: from the moment it was called to the moment it was answered.
- * `unknown` may take effect at any time from `call` on, or never; `fail` has no effect, now or
- * later.
+ * One operation as its client saw it, from call to response. An `unknown` operation may take effect
+ * at any time after `call`, or never. A `fail` never takes effect.
  */
 export interface HistoryOperation {
   readonly client: string;
-  /** The node asked, where that matters: for `stale` reads. */
+  /** The node that served the operation. Needed only for `stale` reads. */
   readonly node?: string | undefined;
   readonly op: "put" | "get" | "cas" | "delete";
   readonly key: string;
-  /** Written by `put` and `cas`, answered by `get`; absent in a `get` that found nothing. */
+  /** The value written by `put` or `cas`, or returned by `get`. Absent if the key was missing. */
   readonly value?: string | undefined;
-  /** What `cas` compares with; absent: the key must not exist. */
+  /** The value that `cas` expects. If absent, the key must not exist. */
   readonly expect?: string | undefined;
-  /** `cas`: whether it was set. `delete`: whether the key existed, when the answer says so. */
+  /** For `cas`, whether it succeeded. For `delete`, whether the key existed, if known. */
   readonly done?: boolean | undefined;
-  /** The store revision that an acknowledged write made. */
+  /** The store revision created by an acknowledged write. */
   readonly rev?: number | undefined;
   readonly call: Instant;
-  /** Absent while the operation has no known end. */
+  /** Absent if the operation never returned. */
   readonly return?: Instant | undefined;
   readonly status: "ok" | "unknown" | "fail";
-  /** An eventual read: promised to be some past state only, and never to go back. */
+  /** Marks an eventual read, which may return any past state but must never go backward. */
   readonly stale?: boolean | undefined;
 }
 
-/** Orders instants of either representation exactly. */
+/** Compares numbers and bigints without losing precision. */
 export function compareInstants(a: Instant, b: Instant): number {
   if (a === b) return 0;
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
 /**
- * Whether `a` was answered before `b` was called, so that `a` must come first. A call that ended
- * without its outcome has not been answered: it may take effect at any later time.
+ * Whether `a` returned before `b` was called. An operation with an unknown outcome precedes
+ * nothing, because it may take effect at any later time.
  */
 export function precedes(a: HistoryOperation, b: HistoryOperation): boolean {
   if (a.status === "unknown" || a.return === undefined) return false;
   return compareInstants(a.return, b.call) < 0;
 }
 
-/** An answered write that changed the store, as far as its answer tells. */
+/** Whether the operation's result shows that it changed the store. */
 export function isAcknowledgedWrite(operation: HistoryOperation): boolean {
   if (operation.status !== "ok") return false;
   if (operation.op === "put") return true;
   return (operation.op === "cas" || operation.op === "delete") && operation.done === true;
 }
 
-/** One line for people. */
+/** Formats an operation as one readable line. */
 export function describeOperation(operation: HistoryOperation): string {
   const { op, key, value, expect } = operation;
   const text = (bytes: string | undefined) =>
@@ -81,6 +80,6 @@ function describeAnswer(operation: HistoryOperation): string {
       return (operation.done === true ? "set" : "not set") + revision;
     case "delete":
     case "put":
-      return (operation.done === false ? "nothing there" : "ok") + revision;
+      return (operation.done === false ? "not found" : "ok") + revision;
   }
 }

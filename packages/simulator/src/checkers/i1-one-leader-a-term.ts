@@ -1,7 +1,7 @@
 import type { Checker } from "./witness.js";
 
-/** I1: at most one leader is elected in a term (paper §5.2). */
-export function oneLeaderATerm(): Checker {
+/** Election safety: a term has at most one leader (§5.2). */
+export function electionSafety(): Checker {
   const leaders = new Map<number, number>();
   return {
     rule: "I1",
@@ -10,7 +10,7 @@ export function oneLeaderATerm(): Checker {
       const other = leaders.get(status.term);
       leaders.set(status.term, mirror.nodeId);
       if (other === undefined || other === mirror.nodeId) return undefined;
-      return `leads term ${status.term}, which node ${other} led`;
+      return `leads term ${status.term}, but node ${other} already led it`;
     },
   };
 }

@@ -2,16 +2,16 @@ import { assertNever, type Message } from "@d-engine/core";
 import type { NodeMirror } from "./node-mirror.js";
 import type { Checker } from "./witness.js";
 
-/** I11: no message rests on a term, a vote or entries that are not durable at its sender. */
-export function nothingUnsyncedIsTold(): Checker {
+/** Sync before send: no message depends on a term, vote or entry that is not durable yet. */
+export function syncBeforeSend(): Checker {
   return {
     rule: "I11",
     sending(mirror, { to, message }) {
       const saved = mirror.durable.hardState;
-      // A pre-vote names the term after the asker's own.
+      // A pre-vote carries the sender's term plus one.
       const term = message.kind === "preVote" ? message.term - 1 : message.term;
       if (term > (saved?.term ?? 0)) {
-        return `sends ${message.kind} of term ${term}, durable is ${saved?.term ?? 0}`;
+        return `sends ${message.kind} in term ${term}, but its durable term is ${saved?.term ?? 0}`;
       }
       return checkContent(mirror, to, message);
     },
@@ -29,12 +29,12 @@ function checkContent(mirror: NodeMirror, to: number, message: Message): string 
       if (message.result.kind !== "success") return undefined;
       const { term, index } = message.result.lastMatch;
       if (mirror.survives(index, term)) return undefined;
-      // One sync may cover the entry and what a later term put in its place. To the leader that
-      // asked, the answer is then one that was under way for long.
+      // One sync may cover both the entry and its replacement from a later term. The old leader
+      // cannot tell this from a delayed response, so it is safe.
       const isOld = message.term < (durable.hardState?.term ?? 0);
       if (isOld && mirror.wasDurable(index, term)) return undefined;
       const found = durable.termAt(index) ?? "nothing";
-      return `acknowledges entry ${index} of term ${term}, durable there is ${found}`;
+      return `acknowledges entry ${index} of term ${term}, but the durable term there is ${found}`;
     }
     case "appendEntries":
     case "preVote":
@@ -50,10 +50,10 @@ function checkContent(mirror: NodeMirror, to: number, message: Message): string 
   }
 }
 
-/** A later vote may be durable already: the disk then holds a later term. */
+/** The vote must be durable, unless a later term already is. */
 function checkVote({ durable }: NodeMirror, candidate: number, term: number): string | undefined {
   const saved = durable.hardState;
   if (saved !== undefined && saved.term > term) return undefined;
   if (saved?.term === term && saved.votedFor === candidate) return undefined;
-  return `votes for ${candidate} in term ${term}, durable is ${JSON.stringify(saved)}`;
+  return `votes for ${candidate} in term ${term}, but its durable state is ${JSON.stringify(saved)}`;
 }

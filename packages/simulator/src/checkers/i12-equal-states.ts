@@ -1,8 +1,8 @@
-/** I12: nodes that applied the same entries have the same state, by its hash. */
+/** Determinism: nodes that applied the same entries have the same state hash. */
 export class EqualStates {
   readonly #hashes = new Map<number, { readonly hash: string; readonly nodeId: number }>();
 
-  /** Compares with every other node that was seen with this applied index. */
+  /** Compares the hash with the first one seen at this applied index. */
   check(nodeId: number, appliedIndex: number, hash: string): string | undefined {
     const other = this.#hashes.get(appliedIndex);
     if (other === undefined) this.#hashes.set(appliedIndex, { hash, nodeId });

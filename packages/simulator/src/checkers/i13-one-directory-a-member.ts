@@ -8,24 +8,24 @@ interface Addition {
   readonly term: number;
 }
 
-/** Who has counted an answer, and whose. */
+/** A response that a leader or candidate may have counted toward a quorum. */
 export interface Counted {
   readonly by: NodeMirror;
   readonly status: RaftStatus;
   readonly message: Message;
   readonly from: number;
-  /** The entry that admitted the directory of the sender. */
+  /** The index of the entry that admitted the sender's data directory. */
   readonly joinedAt: number;
 }
 
 /**
- * I13: a node id belongs to one data directory at a time. Once the log of a leader or a candidate adds a node, no
- * directory that the id had before is counted there: neither its votes nor what it acknowledges.
+ * One directory: a node id belongs to one data directory at a time. Once a leader's or candidate's
+ * log re-adds a node, votes and acknowledgments from that id's earlier directories must not count.
  */
-export class OneDirectoryAMember implements Checker {
+export class OneDirectoryPerMember implements Checker {
   readonly rule = "I13";
   readonly #additions = new Map<number, Addition[]>();
-  /** Directories, by their node and the entry that admitted them. */
+  /** The directories counted so far, as `nodeId/joinedAt`. */
   readonly #counted = new Set<string>();
 
   stepped(_mirror: NodeMirror, status: RaftStatus, before: RaftStatus | undefined): undefined {
@@ -38,7 +38,7 @@ export class OneDirectoryAMember implements Checker {
     }
   }
 
-  /** Whether there is anything to look at. */
+  /** Whether this node was ever added by a membership change. */
   hasAdded(id: number): boolean {
     return this.#additions.has(id);
   }
@@ -53,11 +53,11 @@ export class OneDirectoryAMember implements Checker {
       this.#counted.add(directory);
       return undefined;
     }
-    // One that joined and was never counted has promised nothing, and is as good as a new one.
+    // A directory that joined but was never counted has promised nothing, like a new one.
     if (joinedAt > 0 && !this.#counted.has(directory)) return undefined;
     return (
-      `counts ${message.kind} of node ${from} with the directory admitted by ${joinedAt}, ` +
-      `which was added anew by ${newest.index}`
+      `counts ${message.kind} from node ${from}'s old directory (admitted at ${joinedAt}), ` +
+      `but the node was re-added at ${newest.index}`
     );
   }
 }

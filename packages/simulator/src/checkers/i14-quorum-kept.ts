@@ -2,8 +2,8 @@ import { quorumVote, voterSetsOf } from "@d-engine/core/testing";
 import type { Checker } from "./witness.js";
 
 /**
- * I14: a leader changes the voters, by itself or as it is told, only to some of which a majority has answered it
- * lately. What it owes a joint configuration, which is to leave it, it does in any case.
+ * Quorum kept: a leader changes the voters only if a majority of the new ones has responded
+ * recently. Leaving a joint configuration is exempt.
  */
 export function quorumKept(electionTimeoutMs: number): Checker {
   return {
@@ -22,7 +22,7 @@ export function quorumKept(electionTimeoutMs: number): Checker {
         return id === status.id || (silentMs ?? Number.POSITIVE_INFINITY) <= electionTimeoutMs;
       };
       if (quorumVote(voterSetsOf(after), isHeard) === "won") return undefined;
-      return `makes voters of ${votersOf(after)} at ${after.logId.index}, of whom no majority answers`;
+      return `changes the voters to ${votersOf(after)} at ${after.logId.index}, but no majority of them is responding`;
     },
   };
 }

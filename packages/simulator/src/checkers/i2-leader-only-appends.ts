@@ -1,8 +1,8 @@
 import type { NodeMirror } from "./node-mirror.js";
 import type { Checker } from "./witness.js";
 
-/** I2: a leader never overwrites or deletes entries of its own log (paper §5.3). */
-export function leaderOnlyAppends(): Checker {
+/** Leader append-only: a leader never overwrites or deletes its own entries (§5.3). */
+export function leaderAppendOnly(): Checker {
   const roles = new Map<NodeMirror, string>();
   return {
     rule: "I2",
@@ -18,7 +18,7 @@ export function leaderOnlyAppends(): Checker {
       const first = write.entries[0];
       if (first === undefined || first.index > mirror.written.lastIndex) return undefined;
       const role = roles.get(mirror);
-      // A leader that learns of a later term in this very step has stopped leading before it.
+      // A leader that learns of a later term in this step has already stepped down.
       const term = write.hardState?.term ?? mirror.written.hardState?.term;
       if (role !== `leader ${term}`) return undefined;
       return `overwrites entry ${first.index} of ${mirror.written.lastIndex} as ${role}`;

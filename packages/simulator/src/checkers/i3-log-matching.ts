@@ -2,8 +2,8 @@ import { payloadHash } from "./mirror-log.js";
 import type { Checker } from "./witness.js";
 
 /**
- * I3: logs that agree on (index, term) agree up to there (paper §5.3). Every (index, term) ever
- * written must carry one content behind one previous term; by induction that is the property.
+ * Log matching: logs with the same term at an index are identical up to that index (§5.3). It
+ * follows by induction if each (index, term) always has the same payload and previous term.
  */
 export function logMatching(): Checker {
   const known = new Map<string, { readonly hash: number; readonly previousTerm: number }>();
@@ -13,10 +13,10 @@ export function logMatching(): Checker {
       const first = write.entries[0];
       if (first === undefined) return undefined;
       const { reset } = write;
-      const isBehindReset = reset !== undefined && first.index === reset.index + 1;
-      const before = isBehindReset ? reset.term : mirror.written.termAt(first.index - 1);
+      const followsReset = reset !== undefined && first.index === reset.index + 1;
+      const before = followsReset ? reset.term : mirror.written.termAt(first.index - 1);
       if (before === undefined) {
-        return `writes entry ${first.index} behind a log that ends at ${mirror.written.lastIndex}`;
+        return `writes entry ${first.index}, but its log ends at ${mirror.written.lastIndex}`;
       }
       let previousTerm: number = before;
       for (const entry of write.entries) {
@@ -24,11 +24,11 @@ export function logMatching(): Checker {
         const name = `${entry.index}/${entry.term}`;
         const other = known.get(name);
         if (other === undefined) known.set(name, { hash, previousTerm });
-        else if (other.hash !== hash) return `entry ${name} has two contents`;
+        else if (other.hash !== hash) return `entry ${name} has two different payloads`;
         else if (other.previousTerm !== previousTerm) {
-          return `entry ${name} follows term ${previousTerm}, elsewhere ${other.previousTerm}`;
+          return `entry ${name} follows term ${previousTerm} here, but term ${other.previousTerm} in another log`;
         }
-        if (entry.term < previousTerm) return `term falls at entry ${name}`;
+        if (entry.term < previousTerm) return `the term decreases at entry ${name}`;
         previousTerm = entry.term;
       }
       return undefined;

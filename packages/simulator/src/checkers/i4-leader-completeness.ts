@@ -1,24 +1,24 @@
 import type { Checker } from "./witness.js";
 
 /**
- * I4: what was committed in a term is in the log of every leader of a later term (paper §5.4.3),
- * and a snapshot holds nothing else.
+ * Leader completeness: every later leader has all committed entries (§5.4.3). Also checks that
+ * snapshots contain only committed entries.
  */
 export function leaderCompleteness(): Checker {
-  /** For each committed index, its term and the term of whoever committed it first. */
+  /** For each committed index: the entry's term, and the term in which it was committed. */
   const committed: { readonly term: number; readonly committedIn: number }[] = [];
   return {
     rule: "I4",
     snapshot(_mirror, { index, term }) {
       const found = committed[index - 1]?.term;
       if (found === term) return undefined;
-      return `has a snapshot up to ${index} of term ${term}, committed there is ${found ?? "nothing"}`;
+      return `has a snapshot up to ${index} of term ${term}, but the committed term there is ${found ?? "nothing"}`;
     },
     stepped(mirror, status, before) {
       for (let index = committed.length + 1; index <= status.commitIndex; index += 1) {
         const term = mirror.written.termAt(index);
         if (term === undefined || index <= mirror.written.base.index) {
-          return `commits entry ${index}, which it does not hold`;
+          return `commits entry ${index}, which is not in its log`;
         }
         committed.push({ term, committedIn: status.term });
       }
@@ -28,9 +28,10 @@ export function leaderCompleteness(): Checker {
         const { term, committedIn } = committed[index - 1]!;
         if (committedIn >= status.term) continue;
         const held = mirror.written.termAt(index);
-        if (mirror.written.holds(index, term)) return undefined; // By log matching (I3) all before it agree too.
+        // By log matching, earlier entries agree too.
+        if (mirror.written.holds(index, term)) return undefined;
         const found = held === undefined ? "nothing" : `term ${held}`;
-        return `leads term ${status.term} with ${found} at ${index}, committed with term ${term}`;
+        return `leads term ${status.term} with ${found} at index ${index}, but term ${term} was committed there`;
       }
       return undefined;
     },

@@ -1,7 +1,7 @@
 import type { NodeMirror } from "./node-mirror.js";
 import type { Checker } from "./witness.js";
 
-/** I5: no two nodes apply different entries at an index (paper §5.4.3); none is left out. */
+/** State machine safety: all nodes apply the same entries, without gaps (§5.4.3). */
 export function stateMachineSafety(): Checker {
   const entries: number[] = [];
   const applied = new Map<NodeMirror, number>();
@@ -14,7 +14,9 @@ export function stateMachineSafety(): Checker {
     restored(mirror, index) {
       const last = applied.get(mirror) ?? 0;
       applied.set(mirror, index);
-      return index > last ? undefined : `replaces its state of ${last} by one of ${index}`;
+      return index > last
+        ? undefined
+        : `replaces its state at index ${last} with a snapshot at ${index}`;
     },
     applied(mirror, { index, hash }) {
       const last = applied.get(mirror) ?? 0;
@@ -22,7 +24,7 @@ export function stateMachineSafety(): Checker {
       if (index !== last + 1) return `applies entry ${index} after ${last}`;
       const other = entries[index];
       if (other === undefined) entries[index] = hash;
-      else if (other !== hash) return `applies another entry at ${index} than a node before`;
+      else if (other !== hash) return `applies a different entry at ${index} than another node did`;
       return undefined;
     },
   };

@@ -3,14 +3,13 @@ import { isQuorumOf } from "./roster.js";
 import type { Checker } from "./witness.js";
 
 /**
- * I7: what a leader commits is durable on a majority of the voters; and what was durable on a
- * node is there when it starts again.
+ * Durability: an entry that a leader commits is durable on a majority of the voters.
  *
- * That counts when an entry is committed for the first time. A leader that stood still may hear of the
- * majority when the cluster has long gone on, and members have left and deleted what they had.
+ * Only an entry's first commit is checked. A stalled leader may see its acknowledgments long after
+ * members have left and deleted their data.
  */
-export function durableOnAMajority(mirrors: ReadonlyMap<number, NodeMirror>): Checker {
-  /** Terms of the entries that leaders have committed, by index. */
+export function durability(mirrors: ReadonlyMap<number, NodeMirror>): Checker {
+  /** The term of each committed entry, by index. */
   const committed = new Map<number, number>();
   return {
     rule: "I7",
@@ -25,7 +24,7 @@ export function durableOnAMajority(mirrors: ReadonlyMap<number, NodeMirror>): Ch
       if (term !== undefined && committed.get(index) === term) return undefined;
       const holds = (id: number) =>
         term !== undefined && mirrors.get(id)?.survived(index, term) === true;
-      // What was committed may have let the leader change the members in the same step.
+      // The commit may have triggered a membership change in the same step.
       if (isQuorumOf(before.configuration, holds) || isQuorumOf(status.configuration, holds)) {
         for (let at = before.commitIndex + 1; at <= index; at++) {
           const termThere = log?.termAt(at);
@@ -34,7 +33,7 @@ export function durableOnAMajority(mirrors: ReadonlyMap<number, NodeMirror>): Ch
         return undefined;
       }
       const where = [...mirrors.keys()].filter(holds).join(", ") || "no node";
-      return `commits entry ${index} of term ${term}, which is durable on ${where} alone`;
+      return `commits entry ${index} of term ${term} without a quorum; it is durable on: ${where}`;
     },
   };
 }

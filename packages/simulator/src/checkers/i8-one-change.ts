@@ -2,11 +2,11 @@ import { quorumsMeet, voterSetsOf } from "@d-engine/core/testing";
 import type { Checker } from "./witness.js";
 
 /**
- * I8: a leader changes the members only when the change before is committed, in its own term, and
- * only to voters whose quorums all meet those of before. By induction any two quorums meet that
- * can act at the same time.
+ * Quorum overlap: a leader changes membership only after committing the previous change and an
+ * entry of its own term, and only if old and new quorums intersect. By induction, any two quorums
+ * that can act at the same time intersect.
  */
-export function oneChange(): Checker {
+export function quorumOverlap(): Checker {
   return {
     rule: "I8",
     stepped(mirror, status, before) {
@@ -16,13 +16,13 @@ export function oneChange(): Checker {
       const { configuration: old } = before;
       if (after.logId.index === old.logId.index) return undefined;
       if (old.logId.index > status.commitIndex) {
-        return `changes the members at ${after.logId.index} before ${old.logId.index} is committed`;
+        return `changes membership at ${after.logId.index} before ${old.logId.index} is committed`;
       }
       if (mirror.written.termAt(status.commitIndex) !== status.term) {
-        return `changes the members at ${after.logId.index} before its term has an entry committed`;
+        return `changes membership at ${after.logId.index} before committing an entry of its own term`;
       }
       if (quorumsMeet(voterSetsOf(old), voterSetsOf(after))) return undefined;
-      return `goes from ${JSON.stringify(old)} to ${JSON.stringify(after)}: quorums that do not meet`;
+      return `changes from ${JSON.stringify(old)} to ${JSON.stringify(after)}, whose quorums do not intersect`;
     },
   };
 }

@@ -2,9 +2,8 @@ import { checkInvariants } from "@d-engine/core/testing";
 import type { Checker } from "./witness.js";
 
 /**
- * I9, and what else must hold in one node after every step: positions in order, roles that agree
- * with votes, nothing that goes back from one step to the next (I1, I2 and I6 as the core's own
- * checker sees them).
+ * Runs the core's own invariant checks after every step: indexes are ordered, roles agree with
+ * votes, and nothing goes backward.
  */
 export function nodeInvariants(): Checker {
   return {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { type IdleStretch, stormIn } from "./l4-no-storm.js";
-import { timersPiledUp } from "./l6-bounded.js";
+import { findStorm, type IdlePeriod } from "./l4-no-storm.js";
+import { findTimerLeak } from "./l6-bounded.js";
 
-const stretch: IdleStretch = {
+const stretch: IdlePeriod = {
   durationMs: 1_000,
   nodes: 3,
   voters: 3,
@@ -13,26 +13,30 @@ const stretch: IdleStretch = {
   messages: 44,
 };
 
-describe("stormIn (L4)", () => {
-  it("accepts heartbeats and their answers", () => {
-    expect(stormIn(stretch)).toBeUndefined();
+describe("findStorm", () => {
+  it("accepts heartbeats and their responses", () => {
+    expect(findStorm(stretch)).toBeUndefined();
   });
 
   it.each([
-    { name: "an election", change: { terms: 1 }, told: "terms rose by 1" },
-    { name: "twice the messages", change: { messages: 88 }, told: "88 messages among 3 nodes" },
-  ])("reports $name", ({ change, told }) => {
-    expect(stormIn({ ...stretch, ...change })).toContain(told);
+    { name: "an election", change: { terms: 1 }, message: "the term rose by 1" },
+    {
+      name: "twice the expected messages",
+      change: { messages: 88 },
+      message: "88 messages among 3 nodes",
+    },
+  ])("reports $name", ({ change, message }) => {
+    expect(findStorm({ ...stretch, ...change })).toContain(message);
   });
 
-  it("grants broken nodes their questions", () => {
-    expect(stormIn({ ...stretch, broken: 1, messages: 84 })).toBeUndefined();
+  it("allows for pre-votes from broken nodes", () => {
+    expect(findStorm({ ...stretch, broken: 1, messages: 84 })).toBeUndefined();
   });
 });
 
-describe("timersPiledUp (L6)", () => {
-  it("reports a timer that is left behind again and again", () => {
-    expect(timersPiledUp(44, 3, 2)).toBeUndefined();
-    expect(timersPiledUp(45, 3, 2)).toContain("45 events are planned");
+describe("findTimerLeak", () => {
+  it("reports leaked timers", () => {
+    expect(findTimerLeak(44, 3, 2)).toBeUndefined();
+    expect(findTimerLeak(45, 3, 2)).toContain("45 events are pending");
   });
 });

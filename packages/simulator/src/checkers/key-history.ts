@@ -1,55 +1,55 @@
 import type { HistoryOperation } from "./history.js";
 import { compareInstants } from "./history.js";
 
-/** State of one key as the search knows it: 0 when absent, otherwise a value's number. */
+/** A key's state in the search: 0 if absent, otherwise the number of its value. */
 export type KeyState = number;
 
 export const ABSENT: KeyState = 0;
-/** Every value that nobody ever read or compared with: indistinguishable, hence one state. */
+/** The one state shared by all values that are never read or compared. */
 export const UNSEEN: KeyState = 1;
 
-/** What an operation does to the state, and in which states its answer is right. */
+/** An operation's effect on the state, and the states in which its result is valid. */
 export type Action =
   | { readonly kind: "put"; readonly to: KeyState }
   | { readonly kind: "get"; readonly value: KeyState }
   | { readonly kind: "casSet"; readonly expect: KeyState; readonly to: KeyState }
   | { readonly kind: "casRefused"; readonly expect: KeyState }
-  /** `existed` is `undefined` when the answer did not say. */
+  /** `existed` is `undefined` if the response did not say. */
   | { readonly kind: "delete"; readonly existed: boolean | undefined };
 
-/** An answered operation. Times are ranks: small integers in the order of the instants. */
+/** A completed operation. Its times are ranks: small integers in timestamp order. */
 export interface AnsweredOperation {
   readonly source: HistoryOperation;
   readonly action: Action;
   readonly call: number;
   readonly return: number;
-  /** Revision made by this write; `undefined` for reads and where none was recorded. */
+  /** The revision that this write created, if recorded. */
   readonly rev: number | undefined;
 }
 
 /**
- * Unanswered writes that do the same: whichever was called first stands for all of them, which
- * keeps the search from trying each.
+ * A group of equivalent writes with unknown outcomes. The search tries only the earliest unused
+ * one.
  */
 export interface UnansweredClass {
-  /** The state it needs; `undefined`: takes effect in any. */
+  /** The required prior state, or `undefined` for an unconditional write. */
   readonly expect: KeyState | undefined;
   readonly to: KeyState;
-  /** When each member was called, ascending ranks. */
+  /** The call rank of each write in the group, ascending. */
   readonly calls: readonly number[];
 }
 
-/** All that may have touched one key, prepared for the search. */
+/** All operations that may have affected one key, prepared for the search. */
 export interface KeyHistory {
   readonly key: string;
-  /** Ascending by call. */
+  /** Sorted by call time. */
   readonly answered: readonly AnsweredOperation[];
   readonly unanswered: readonly UnansweredClass[];
-  /** The value behind each state, for explanations. */
+  /** The value of each state, for error messages. */
   readonly values: readonly string[];
 }
 
-/** Prepares the operations of one key: refused ones and stale reads are left out. */
+/** Prepares one key's operations for the search, dropping failed ones and stale reads. */
 export function prepareKeyHistory(
   key: string,
   operations: readonly HistoryOperation[],
@@ -103,9 +103,9 @@ function answeredAction(source: HistoryOperation, states: StateNumbers): Action 
   }
 }
 
-/** Gives states to values; those that no read and no comparison names share `UNSEEN`. */
+/** Assigns state numbers to values. Those never read or compared share `UNSEEN`. */
 class StateNumbers {
-  readonly values: string[] = ["(absent)", "(a value that nobody read)"];
+  readonly values: string[] = ["(absent)", "(a value that was never read)"];
   readonly #numbers = new Map<string, KeyState>();
 
   constructor(operations: readonly HistoryOperation[]) {
@@ -126,7 +126,7 @@ class StateNumbers {
   }
 }
 
-/** Replaces instants by their place in the order, so that the search compares small integers. */
+/** Maps timestamps to their ranks, so that the search compares small integers. */
 function rankInstants(
   operations: readonly HistoryOperation[],
 ): Map<HistoryOperation["call"], number> {
@@ -138,7 +138,7 @@ function rankInstants(
   let rank = -1;
   let previous: HistoryOperation["call"] | undefined;
   for (const instant of instants) {
-    // Loosely equal on purpose: 5 and 5n are one instant, though different keys of the map.
+    // 5 and 5n are different map keys, but must get the same rank.
     if (previous === undefined || compareInstants(previous, instant) !== 0) rank += 1;
     previous = instant;
     ranks.set(instant, rank);

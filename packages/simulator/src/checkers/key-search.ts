@@ -1,16 +1,16 @@
 import { assertNever } from "@d-engine/core";
 import type { Action, AnsweredOperation, KeyHistory, KeyState } from "./key-history.js";
 import { ABSENT } from "./key-history.js";
-import { SetName } from "./set-name.js";
+import { SetHash } from "./set-name.js";
 import type { SupplyMode } from "./unanswered-supply.js";
 import { UnansweredSupply } from "./unanswered-supply.js";
 
-/** How far the search came when it came furthest. */
+/** The deepest point that the search reached. */
 export interface Furthest {
   readonly ordered: number;
-  /** The key's value at that point, for people. */
+  /** The key's value at that point, formatted for display. */
   readonly state: string;
-  /** The answered operations that had to come next, and could not. */
+  /** The completed operations that had to come next but could not. */
   readonly stuck: readonly AnsweredOperation[];
 }
 
@@ -20,14 +20,12 @@ export type SearchResult =
   | { readonly kind: "undecided"; readonly steps: number; readonly furthest: Furthest };
 
 /**
- * Looks for an order of the operations on one key in which each takes effect between its call and
- * its return and every answer is right: the search of Wing and Gong with Lowe's memory of
- * configurations seen. `stepsMax` bounds the configurations visited.
+ * Searches for a linearization of one key's operations, using Wing and Gong's algorithm with Lowe's
+ * memoization. `stepsMax` limits the configurations visited.
  *
- * What keeps it fast with many unanswered writes: an answer that is right now and changes nothing
- * may come now; an unanswered write may wait until right before an answer that cannot be explained
- * without it, or never happen; and the first, relaxed search (see `SupplyMode`) remembers only
- * those unanswered writes that still matter. The exact one runs only where that leaves a doubt.
+ * Three optimizations handle many writes with unknown outcomes. Valid read-only operations are
+ * ordered immediately. An unknown write is deferred until a result requires it. A relaxed search
+ * (see `SupplyMode`) runs first, and the exact one only if that is inconclusive.
  */
 export function searchKeyHistory(history: KeyHistory, stepsMax: number): SearchResult {
   const relaxed = new KeySearch(history, "relaxed");
@@ -37,9 +35,9 @@ export function searchKeyHistory(history: KeyHistory, stepsMax: number): SearchR
   return { ...second, steps: first.steps + second.steps };
 }
 
-/** A point of the search to which it may come back. */
+/** A backtracking point. */
 interface Frame {
-  /** What may come next: the index of an operation, or `~index` of an unanswered class. */
+  /** The options here: an operation's index, or `~index` for an `UnansweredClass`. */
   readonly choices: readonly number[];
   next: number;
   readonly journalLength: number;
@@ -51,23 +49,23 @@ interface Frame {
 class KeySearch {
   readonly #history: KeyHistory;
   readonly #operations: readonly AnsweredOperation[];
-  /** Writes with a revision, in the order that their revisions demand. */
+  /** The writes that have a revision, in revision order. */
   readonly #byRevision: readonly number[];
   readonly #supply: UnansweredSupply;
-  readonly #taken: SetName;
+  readonly #taken: SetHash;
   readonly #seen = new Set<string>();
 
   readonly #ordered: Uint8Array;
-  /** What was taken so far, in order, for undoing. */
+  /** The choices made so far, for backtracking. */
   readonly #journal: number[] = [];
-  /** Every operation before this one is ordered. */
+  /** All operations before this index are already ordered. */
   #base = 0;
   #orderedCount = 0;
   #revisionsOrdered = 0;
   #state: KeyState = ABSENT;
 
   #candidates: number[] = [];
-  /** The earliest return among the operations that are not ordered. */
+  /** The earliest return time among the unordered operations. */
   #horizon = 0;
   #furthest: Furthest = { ordered: -1, state: "", stuck: [] };
 
@@ -81,7 +79,7 @@ class KeySearch {
       .sort((a, b) => operations[a]!.rev! - operations[b]!.rev!);
     this.#ordered = new Uint8Array(operations.length);
     const calls = history.unanswered.reduce((sum, each) => sum + each.calls.length, 0);
-    this.#taken = new SetName(operations.length + calls);
+    this.#taken = new SetHash(operations.length + calls);
     this.#supply = new UnansweredSupply(history, mode, this.#taken, operations.length);
   }
 
@@ -105,7 +103,7 @@ class KeySearch {
     return { kind: "ok", steps };
   }
 
-  /** The next untried choice, with the state put back to where it was open. */
+  /** Returns the next untried choice, and restores the state at that choice point. */
   #backtrack(frames: Frame[]): number | undefined {
     for (;;) {
       const frame = frames.at(-1);
@@ -144,8 +142,8 @@ class KeySearch {
   }
 
   /**
-   * Answered operations that are right now, earliest return first, then the unanswered writes
-   * that lead to a state in which one of the others becomes right.
+   * Lists the operations that are valid now, earliest return first, followed by the unknown writes
+   * that would make another operation valid.
    */
   #choices(): number[] {
     const legal: number[] = [];
@@ -155,7 +153,7 @@ class KeySearch {
       if (operation.rev !== undefined && this.#byRevision[this.#revisionsOrdered] !== index) {
         continue;
       }
-      if (isRightIn(operation.action, this.#state)) legal.push(index);
+      if (isValidIn(operation.action, this.#state)) legal.push(index);
       else wanted.push(operation.action);
     }
     legal.sort((a, b) => this.#operations[a]!.return - this.#operations[b]!.return);
@@ -163,8 +161,8 @@ class KeySearch {
   }
 
   /**
-   * Unanswered writes that can happen now and make one of these actions right, by themselves or
-   * as the first link of a chain of unanswered compare-and-swaps.
+   * Lists the available unknown writes that make one of these actions valid, directly or by
+   * starting a chain of unknown compare-and-swaps.
    */
   #useful(wanted: readonly Action[]): number[] {
     if (wanted.length === 0) return [];
@@ -175,7 +173,7 @@ class KeySearch {
       grew = false;
       for (const index of open) {
         const { expect, to } = this.#history.unanswered[index]!;
-        if (!states.has(to) && !wanted.some((action) => isRightIn(action, to))) continue;
+        if (!states.has(to) && !wanted.some((action) => isValidIn(action, to))) continue;
         open.delete(index);
         if (expect === undefined || expect === this.#state) useful.push(index);
         else if (!states.has(expect)) {
@@ -187,21 +185,21 @@ class KeySearch {
     return useful;
   }
 
-  /** Orders whatever is right now and changes nothing, until there is none left. */
+  /** Greedily orders all valid operations that leave the state unchanged. */
   #settle(): void {
     for (let moved = true; moved; ) {
       moved = false;
       this.#scan();
       for (const index of this.#candidates) {
         const action = this.#operations[index]!.action;
-        if (!changesNothing(action) || !isRightIn(action, this.#state)) continue;
+        if (!changesNothing(action) || !isValidIn(action, this.#state)) continue;
         this.#take(index);
         moved = true;
       }
     }
   }
 
-  /** Finds the operations that may come next: called before any open one has returned. */
+  /** Finds the candidates: operations called before any unordered operation returned. */
   #scan(): void {
     const operations = this.#operations;
     while (this.#base < operations.length && this.#ordered[this.#base] === 1) this.#base += 1;
@@ -230,7 +228,7 @@ class KeySearch {
     this.#ordered[choice] = 1;
     this.#orderedCount += 1;
     if (operation.rev !== undefined) this.#revisionsOrdered += 1;
-    this.#supply.met(operation.action);
+    this.#supply.markOrdered(operation.action);
     this.#state = stateAfter(operation.action, this.#state);
   }
 
@@ -246,7 +244,7 @@ class KeySearch {
       this.#ordered[choice] = 0;
       this.#orderedCount -= 1;
       if (operation.rev !== undefined) this.#revisionsOrdered -= 1;
-      this.#supply.unmet(operation.action);
+      this.#supply.markUnordered(operation.action);
     }
     this.#state = frame.state;
     this.#base = frame.base;
@@ -254,7 +252,7 @@ class KeySearch {
   }
 }
 
-function isRightIn(action: Action, state: KeyState): boolean {
+function isValidIn(action: Action, state: KeyState): boolean {
   switch (action.kind) {
     case "put":
       return true;

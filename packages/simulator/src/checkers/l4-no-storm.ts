@@ -1,46 +1,46 @@
-/** What happened in a stretch of time in which nobody called and nothing went wrong. */
-export interface IdleStretch {
+/** Measurements from a period without client calls or faults. */
+export interface IdlePeriod {
   readonly durationMs: number;
   readonly nodes: number;
   readonly voters: number;
-  /** Nodes that are broken for good: they may go on asking for votes. */
+  /** The number of permanently broken nodes, which may keep requesting votes. */
   readonly broken: number;
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
-  /** By how much the highest term of the healthy nodes rose. */
+  /** The increase in the healthy nodes' highest term. */
   readonly terms: number;
-  /** Handed to the network by anybody. */
+  /** The total number of messages sent. */
   readonly messages: number;
 }
 
 /**
- * L4: no storm. With a leader and without faults there is no election at all, as pre-vote keeps
- * broken nodes from disturbing; and there are no messages but these:
- * - a heartbeat to each other node, and its answer, each heartbeat interval;
- * - of each broken node a pre-vote to every other voter, and its answer, each election timeout;
- * - half as many again, for what nodes still do on behalf of callers that have given up.
+ * Stability: with a leader and no faults there are no elections, because pre-vote keeps broken
+ * nodes from disrupting the cluster. Only these messages are allowed:
+ * - a heartbeat and its response, per peer and heartbeat interval;
+ * - a pre-vote and its response, per broken node, other voter and election timeout;
+ * - 50% extra, for leftover work from callers that timed out.
  */
-export function stormIn(stretch: IdleStretch): string | undefined {
+export function findStorm(stretch: IdlePeriod): string | undefined {
   if (stretch.terms > 0) {
-    return `terms rose by ${stretch.terms} while nothing happened for ${stretch.durationMs} ms`;
+    return `the term rose by ${stretch.terms} during ${stretch.durationMs} idle ms`;
   }
   const max = messagesMax(stretch);
   if (stretch.messages <= max) return undefined;
   return (
-    `${stretch.messages} messages among ${stretch.nodes} nodes in ${stretch.durationMs} ms in ` +
-    `which nothing happened; at most ${max} are due`
+    `${stretch.messages} messages among ${stretch.nodes} nodes during ` +
+    `${stretch.durationMs} idle ms; expected at most ${max}`
   );
 }
 
-function messagesMax(stretch: IdleStretch): number {
+function messagesMax(stretch: IdlePeriod): number {
   const { nodes, voters, broken, electionTimeoutMs, heartbeatIntervalMs } = stretch;
   const durationMs = stretch.durationMs * fastestClock;
-  // One more of each: what was due when the stretch began.
+  // Add one of each for the round that was due when the period began.
   const rounds = Math.ceil(durationMs / heartbeatIntervalMs) + 1;
   const campaigns = Math.ceil(durationMs / electionTimeoutMs) + 1;
   const expected = 2 * (nodes - 1) * rounds + 2 * broken * (voters - 1) * campaigns;
   return Math.ceil(1.5 * expected);
 }
 
-/** How much faster than true time the clocks of a swarm go at most. */
+/** The fastest rate of a simulated clock, relative to world time. */
 const fastestClock = 1.05;

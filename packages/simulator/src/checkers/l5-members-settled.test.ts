@@ -15,33 +15,33 @@ const settled: SettledMembers = {
   roster: { has: (id) => id !== 3 },
 };
 
-describe("unsettledMembers (L5)", () => {
-  it("accepts members that are where the leader has them, and one that was removed", () => {
+describe("unsettledMembers", () => {
+  it("accepts members at their recorded addresses, and a removed node", () => {
     expect(unsettledMembers(settled)).toBeUndefined();
   });
 
-  it("accepts a leader that has moved while nobody else can reach it", () => {
+  it("accepts a leader that moved while no other member can reach it", () => {
     const healthy = [{ id: 1, address: "moved:1" }];
     expect(unsettledMembers({ ...settled, healthy })).toBeUndefined();
   });
 
   it.each([
     {
-      name: "a change that goes on",
+      name: "an unfinished membership change",
       change: { status: { ...settled.status, changeOutstanding: true } },
-      told: "has not ended",
+      message: "has not finished",
     },
     {
-      name: "a member that takes itself for removed",
+      name: "a member that believes it was removed",
       change: { roster: { has: () => true } },
-      told: "node 3 stopped as removed, but is a member",
+      message: "node 3 stopped as removed, but is still a member",
     },
     {
-      name: "a member that is elsewhere",
+      name: "a member whose recorded address is stale",
       change: { healthy: [members[0]!, { id: 2, address: "moved:1" }] },
-      told: "node 2 is at moved:1, and known to be at node-2:1",
+      message: "node 2 is at moved:1, but its recorded address is node-2:1",
     },
-  ])("reports $name", ({ change, told }) => {
-    expect(unsettledMembers({ ...settled, ...change })).toContain(told);
+  ])("reports $name", ({ change, message }) => {
+    expect(unsettledMembers({ ...settled, ...change })).toContain(message);
   });
 });

@@ -9,7 +9,7 @@ import { checkHistory } from "./linearizability.js";
 
 type Shape = Partial<HistoryOperation> & Pick<HistoryOperation, "op" | "call">;
 
-/** Fills in what a test does not care about; without a `return` the outcome is unknown. */
+/** Builds a history with defaults. An operation without `return` has an unknown outcome. */
 function history(...shapes: Shape[]): HistoryOperation[] {
   return shapes.map((shape, index) => ({
     client: String(index),
@@ -22,7 +22,7 @@ function history(...shapes: Shape[]): HistoryOperation[] {
 describe("checkHistory", () => {
   it.each([
     {
-      name: "a read after an acknowledged write sees it (I10)",
+      name: "rejects a read that misses an acknowledged write",
       operations: history(
         { op: "put", value: "a", call: 0, return: 1 },
         { op: "get", call: 2, return: 3 },
@@ -30,7 +30,7 @@ describe("checkHistory", () => {
       kind: "violation",
     },
     {
-      name: "a read during a write may see either value",
+      name: "allows a read during a write to see either value",
       operations: history(
         { op: "put", value: "a", call: 0, return: 10 },
         { op: "get", call: 2, return: 3 },
@@ -39,7 +39,7 @@ describe("checkHistory", () => {
       kind: "ok",
     },
     {
-      name: "a value once seen does not disappear again",
+      name: "rejects a value that disappears after it was read",
       operations: history(
         { op: "put", value: "a", call: 0, return: 10 },
         { op: "get", value: "a", call: 2, return: 3 },
@@ -48,7 +48,7 @@ describe("checkHistory", () => {
       kind: "violation",
     },
     {
-      name: "a write of unknown outcome may happen late",
+      name: "allows a write with an unknown outcome to take effect late",
       operations: history(
         { op: "put", value: "a", call: 0 },
         { op: "put", value: "b", call: 1, return: 2 },
@@ -58,7 +58,7 @@ describe("checkHistory", () => {
       kind: "ok",
     },
     {
-      name: "a write of unknown outcome happens once at most (C2)",
+      name: "rejects a write with an unknown outcome that takes effect twice",
       operations: history(
         { op: "put", value: "a", call: 0 },
         { op: "get", value: "a", call: 1, return: 2 },
@@ -68,7 +68,7 @@ describe("checkHistory", () => {
       kind: "violation",
     },
     {
-      name: "a refused write has no effect (C3)",
+      name: "rejects a failed write that takes effect",
       operations: history(
         { op: "put", value: "a", call: 0, return: 1, status: "fail" },
         { op: "get", value: "a", call: 2, return: 3 },
@@ -76,7 +76,7 @@ describe("checkHistory", () => {
       kind: "violation",
     },
     {
-      name: "of two equal compare-and-swaps one fails",
+      name: "rejects two successful compare-and-swaps from the same value",
       operations: history(
         { op: "cas", value: "a", call: 0, return: 5, done: true },
         { op: "cas", value: "b", call: 0, return: 5, done: true },
@@ -84,7 +84,7 @@ describe("checkHistory", () => {
       kind: "violation",
     },
     {
-      name: "a chain of unknown compare-and-swaps may explain a value",
+      name: "allows a chain of unknown compare-and-swaps to explain a value",
       operations: history(
         { op: "put", value: "a", call: 0 },
         { op: "cas", expect: "a", value: "b", call: 1 },
@@ -94,7 +94,7 @@ describe("checkHistory", () => {
       kind: "ok",
     },
     {
-      name: "an unknown write that nobody read may make a compare-and-swap fail",
+      name: "allows an unread, unknown write to make a compare-and-swap fail",
       operations: history(
         { op: "put", value: "a", call: 0, return: 1 },
         { op: "put", value: "b", call: 2 },
@@ -103,7 +103,7 @@ describe("checkHistory", () => {
       kind: "ok",
     },
     {
-      name: "a delete that found nothing tells that there was nothing",
+      name: "rejects a delete that misses an existing key",
       operations: history(
         { op: "put", value: "a", call: 0, return: 1 },
         { op: "delete", call: 2, return: 3, done: false },
@@ -111,7 +111,7 @@ describe("checkHistory", () => {
       kind: "violation",
     },
     {
-      name: "an empty value is not an absent one",
+      name: "distinguishes an empty value from a missing key",
       operations: history(
         { op: "put", value: "", call: 0, return: 1 },
         { op: "get", call: 2, return: 3 },
@@ -119,7 +119,7 @@ describe("checkHistory", () => {
       kind: "violation",
     },
     {
-      name: "revisions follow real time, over all keys",
+      name: "rejects revisions that contradict real-time order across keys",
       operations: history(
         { op: "put", key: "x", value: "a", rev: 8, call: 0, return: 1 },
         { op: "put", key: "y", value: "b", rev: 7, call: 2, return: 3 },
@@ -127,7 +127,7 @@ describe("checkHistory", () => {
       kind: "violation",
     },
     {
-      name: "revisions are unique",
+      name: "rejects duplicate revisions",
       operations: history(
         { op: "put", key: "x", value: "a", rev: 8, call: 0, return: 3 },
         { op: "put", key: "y", value: "b", rev: 8, call: 0, return: 3 },
@@ -135,7 +135,7 @@ describe("checkHistory", () => {
       kind: "violation",
     },
     {
-      name: "reads must agree with the order of the revisions",
+      name: "rejects a read that contradicts the revision order",
       operations: history(
         { op: "put", value: "a", rev: 8, call: 0, return: 3 },
         { op: "put", value: "b", rev: 7, call: 0, return: 3 },
@@ -144,7 +144,7 @@ describe("checkHistory", () => {
       kind: "violation",
     },
     {
-      name: "an eventual read may be behind",
+      name: "allows an eventual read to be stale",
       operations: history(
         { op: "put", value: "a", call: 0, return: 1 },
         { op: "get", stale: true, call: 2, return: 3 },
@@ -152,7 +152,7 @@ describe("checkHistory", () => {
       kind: "ok",
     },
     {
-      name: "eventual reads of one client at one node never go back",
+      name: "rejects eventual reads that go backward for one client on one node",
       operations: history(
         { op: "put", value: "a", call: 0, return: 1 },
         { op: "put", value: "b", call: 2, return: 3 },
@@ -162,7 +162,7 @@ describe("checkHistory", () => {
       kind: "violation",
     },
     {
-      name: "a write given up as unknown may take effect behind a later one, for eventual reads too",
+      name: "allows an eventual read to see a timed-out write after a later write",
       operations: history(
         { op: "put", value: "a", call: 0, return: 1, status: "unknown" },
         { op: "put", value: "b", call: 2, return: 3 },
@@ -172,7 +172,7 @@ describe("checkHistory", () => {
       kind: "ok",
     },
     {
-      name: "no value, before any was found, may be the state that nobody made",
+      name: "treats an initial empty read as the key's initial state",
       operations: history(
         { op: "put", value: "a", call: 0, return: 1, rev: 1 },
         { op: "delete", done: true, call: 2, return: 9, rev: 2 },
@@ -182,7 +182,7 @@ describe("checkHistory", () => {
       kind: "ok",
     },
     {
-      name: "no value, once one was found, is that of a delete, before which nobody goes back",
+      name: "rejects an eventual read that sees a value again after its deletion",
       operations: history(
         { op: "put", value: "a", call: 0, return: 1, rev: 1 },
         { op: "delete", done: true, call: 2, return: 9, rev: 2 },
@@ -193,7 +193,7 @@ describe("checkHistory", () => {
       kind: "violation",
     },
     {
-      name: "eventual reads at different nodes may",
+      name: "allows eventual reads on different nodes to go backward",
       operations: history(
         { op: "put", value: "a", call: 0, return: 1 },
         { op: "put", value: "b", call: 2, return: 3 },
@@ -203,7 +203,7 @@ describe("checkHistory", () => {
       kind: "ok",
     },
     {
-      name: "an eventual read finds only what somebody wrote",
+      name: "rejects an eventual read of a value that was never written",
       operations: history({ op: "get", value: "a", stale: true, call: 2, return: 3 }),
       kind: "violation",
     },
@@ -211,7 +211,7 @@ describe("checkHistory", () => {
     expect(checkHistory(operations).kind).toBe(kind);
   });
 
-  it("agrees with the brute-force twin on small histories, right and wrong ones", () => {
+  it("agrees with brute force on small valid and invalid histories", () => {
     const seen = { ok: 0, violation: 0 };
     fc.assert(
       fc.property(fc.integer({ min: 0 }), fc.boolean(), (seed, mutate) => {
@@ -228,10 +228,10 @@ describe("checkHistory", () => {
         const verdict = checkHistory(tried, { answeredMin: 0 });
         if (verdict.kind !== "ok" && verdict.kind !== "violation") throw new Error(verdict.kind);
         seen[verdict.kind] += 1;
-        // The twin judges one key by itself; the revision check may have found more.
+        // Brute force checks only one key, so the revision check may find more violations.
         const expected = isLinearizableByBruteForce(tried) ? "ok" : "violation";
         if (verdict.kind !== expected && !isRevisionBreach(verdict)) {
-          throw new Error(`twin says ${expected}, search says ${JSON.stringify(verdict)}`);
+          throw new Error(`brute force says ${expected}, search says ${JSON.stringify(verdict)}`);
         }
         if (!mutate) expect(verdict.kind).toBe("ok");
       }),
@@ -240,14 +240,14 @@ describe("checkHistory", () => {
     expect(Math.min(seen.ok, seen.violation)).toBeGreaterThan(repeats(500));
   });
 
-  it("judges 100,000 operations with many unknown outcomes in seconds", () => {
+  it("checks 100,000 operations with many unknown outcomes in seconds", () => {
     const options = { clients: 40, keys: 50, values: undefined, unknown: 0.1, revisions: false };
     const operations = randomHistory(new Prng(1), { ...options, operations: 100_000 });
     const verdict = checkHistory(operations, { answeredMin: 80_000 });
     expect(verdict).toMatchObject({ kind: "ok", counts: { operations: 100_000, keys: 50 } });
   });
 
-  it("finds one wrong answer among 20,000 and says which", () => {
+  it("pinpoints one wrong result among 20,000", () => {
     const options = { clients: 20, keys: 10, values: undefined, unknown: 0.1, revisions: true };
     const operations = randomHistory(new Prng(2), { ...options, operations: 20_000 });
     const at = operations.findIndex(
@@ -262,7 +262,7 @@ describe("checkHistory", () => {
     }
   });
 
-  it("says how far it came when it gives up", () => {
+  it("reports its progress when it hits the step limit", () => {
     const operations = randomHistory(new Prng(3), {
       operations: 2_000,
       clients: 30,
@@ -276,7 +276,7 @@ describe("checkHistory", () => {
     if (verdict.kind === "undecided") expect(verdict.explanation).toMatch(/\d+ of \d+ answers/);
   });
 
-  it("takes a history with too few answers for a failure", () => {
+  it("does not pass a history with too few completed operations", () => {
     const operations = history({ op: "put", value: "a", call: 0, return: 1 });
     expect(checkHistory(operations, { answeredMin: 2 }).kind).toBe("tooFew");
     expect(checkHistory(operations, { readsMin: 1 }).kind).toBe("tooFew");
@@ -288,7 +288,7 @@ function isRevisionBreach(verdict: { kind: string; explanation?: string }): bool
   return verdict.explanation?.includes("revision") === true && verdict.kind === "violation";
 }
 
-/** Changes one answer: what was read, whether it was set, when it came, or that it came. */
+/** Corrupts one operation's value, success flag, timing or status. */
 function mutateAnswer(random: Prng, operations: readonly HistoryOperation[]): HistoryOperation[] {
   const answered = operations.filter(({ status }) => status === "ok");
   if (answered.length === 0) return [...operations];

@@ -7,17 +7,17 @@ import { checkRevisionOrder } from "./revision-order.js";
 import { checkStaleReads } from "./stale-reads.js";
 
 export interface LinearizabilityOptions {
-  /** Configurations that may be visited for one key before it is given up as undecided. */
+  /** The most configurations to visit per key before reporting `undecided`. */
   readonly stepsMaxPerKey?: number;
-  /** Answered operations below which the history proves nothing. */
+  /** The minimum number of completed operations. Fewer yield `tooFew`. */
   readonly answeredMin?: number;
-  /** Acknowledged writes below which the history proves nothing. */
+  /** The minimum number of acknowledged writes. Fewer yield `tooFew`. */
   readonly writesMin?: number;
-  /** Answered reads, eventual ones left out, below which the history proves nothing. */
+  /** The minimum number of completed reads, not counting eventual ones. */
   readonly readsMin?: number;
 }
 
-/** Feeds the defaults of the checker and of its command line. */
+/** The defaults of both the checker and its command line. */
 export const LINEARIZABILITY_DEFAULTS: Required<LinearizabilityOptions> = Object.freeze({
   stepsMaxPerKey: 500_000,
   answeredMin: 1,
@@ -35,7 +35,7 @@ export interface HistoryCounts {
   readonly failed: number;
 }
 
-/** `undecided` and `tooFew` are not successes: nothing was proved. */
+/** `undecided` and `tooFew` are inconclusive, so do not treat them as success. */
 export type HistoryVerdict = { readonly counts: HistoryCounts } & (
   | { readonly kind: "ok"; readonly steps: number }
   | { readonly kind: "violation"; readonly key: string | undefined; readonly explanation: string }
@@ -44,10 +44,9 @@ export type HistoryVerdict = { readonly counts: HistoryCounts } & (
 );
 
 /**
- * Judges a history of single-key operations: strict serializability of each key (C1, I10; every
- * operation touches one key, so that keys may be judged one by one), an order of revisions over
- * all keys that agrees with real time, eventual reads that never go back. A breach that was found
- * is reported before anything that could not be decided.
+ * Checks a history of single-key operations: each key is linearizable, revisions follow real time
+ * across all keys, and eventual reads never go backward. A violation takes precedence over an
+ * undecided key.
  */
 export function checkHistory(
   operations: readonly HistoryOperation[],
@@ -71,7 +70,7 @@ export function checkHistory(
     const result = searchKeyHistory(prepared, limits.stepsMaxPerKey);
     steps += result.steps;
     if (result.kind === "impossible") {
-      // Shorter histories take fewer steps; one that takes many more is not worth the wait.
+      // Prefixes should take fewer steps, so cap the time spent on the explanation.
       const stepsMax = Math.min(limits.stepsMaxPerKey, 2 * result.steps + 1_000);
       const explanation = explainImpossible(key, own, result.furthest, stepsMax);
       return { kind: "violation", counts, key, explanation };
@@ -80,7 +79,7 @@ export function checkHistory(
       const { ordered } = result.furthest;
       undecided.push(
         `key ${key}: gave up after ${result.steps - 1} configurations with ${ordered} of ` +
-          `${prepared.answered.length} answers in order; raise stepsMaxPerKey or use more keys`,
+          `${prepared.answered.length} operations ordered; raise stepsMaxPerKey or use more keys`,
       );
     }
   }
@@ -95,9 +94,9 @@ function findShortage(
   limits: Required<LinearizabilityOptions>,
 ): string | undefined {
   const demands = [
-    ["answered operations", counts.answered, limits.answeredMin],
+    ["completed operations", counts.answered, limits.answeredMin],
     ["acknowledged writes", counts.writes, limits.writesMin],
-    ["answered reads", counts.reads, limits.readsMin],
+    ["completed reads", counts.reads, limits.readsMin],
   ] as const;
   const short = demands.filter(([, have, need]) => have < need);
   if (short.length === 0) return undefined;

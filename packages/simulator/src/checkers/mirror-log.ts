@@ -8,17 +8,17 @@ import {
   type Term,
 } from "@d-engine/core";
 
-/** An entry as checkers know it: where, which term, and a hash of what it carries. */
+/** A log entry as the checkers see it: its term and payload hash. */
 export interface MirrorEntry {
   readonly term: Term;
   readonly hash: number;
 }
 
-/** The log of one node, written or durable. Purging forgets nothing of it, a reset does. */
+/** A copy of one node's written or durable log. It ignores purges, but not resets. */
 export class MirrorLog {
   readonly entries: MirrorEntry[] = [];
   hardState: HardState | undefined;
-  /** The position before the first entry: (0, 0), or the label of a snapshot. */
+  /** The position before the first entry: (0, 0), or a snapshot's last entry. */
   base: LogId = LOG_ORIGIN;
 
   get lastIndex(): LogIndex {
@@ -33,12 +33,12 @@ export class MirrorLog {
     return index === this.base.index ? this.base.term : this.at(index)?.term;
   }
 
-  /** Whether a snapshot stands for the entry, whatever its term is. */
+  /** Whether a snapshot covers this index, regardless of term. */
   covers(index: number): boolean {
     return index < this.base.index;
   }
 
-  /** Whether the entry of this term is here, by itself or inside a snapshot. */
+  /** Whether the entry is present, in the log or in a snapshot. */
   holds(index: number, term: number): boolean {
     return this.covers(index) || this.termAt(index) === term;
   }
@@ -53,14 +53,14 @@ export class MirrorLog {
     this.hardState = hardState ?? this.hardState;
   }
 
-  /** Goes on right behind a snapshot, without what was there before (rule R9). */
+  /** Discards all entries and continues right after a snapshot. */
   restart(label: LogId): void {
     this.entries.length = 0;
     this.base = label;
   }
 
-  /** Lays a snapshot over what a log holds, as opening it does (rule R9). */
-  lay(label: LogId | undefined): void {
+  /** Reconciles the log with a snapshot, as opening the log does (rule: log-replay). */
+  applySnapshot(label: LogId | undefined): void {
     if (label === undefined || this.holds(label.index, label.term)) return;
     this.restart(label);
     const { hardState } = this;
@@ -81,11 +81,11 @@ export function mirrorEntry(entry: Entry): MirrorEntry {
   return { term: entry.term, hash: payloadHash(entry) };
 }
 
-/** 1 for a noop, otherwise a hash of the command, or of the change, above that. */
+/** Returns 1 for a no-op, and a larger hash for a command or membership change. */
 export function payloadHash({ payload }: Entry): number {
   if (payload.kind === "noop") return 1;
   if (payload.kind === "command") return hashBytes(payload.command);
-  // Named, so that the order in which a decoder sets the fields does not matter.
+  // List the fields, so that the decoder's field order does not affect the hash.
   return hashBytes(new TextEncoder().encode(JSON.stringify(payload.change, changeFields)));
 }
 

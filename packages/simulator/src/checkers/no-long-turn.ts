@@ -1,9 +1,9 @@
 import type { WorkPrice } from "../world/turn-cost.js";
 
-/** As long may one turn of a node's event loop take: heartbeats, votes and other callers wait for it. */
+/** The limit for one event-loop iteration, which delays heartbeats, votes and callers. */
 export const TURN_MS_MAX = 50;
 
-/** Looks at the turns of one node. */
+/** Reports a node's event-loop iterations that exceed `TURN_MS_MAX`. */
 export function noLongTurn(
   nodeId: number,
   report: (message: string) => void,
@@ -11,6 +11,6 @@ export function noLongTurn(
   return (tookMs, work) => {
     if (tookMs <= TURN_MS_MAX) return;
     const steps = work.map(([kind, count]) => `${kind} (${count})`).join(", ");
-    report(`one turn of node ${nodeId} took ${tookMs} ms: ${steps}`);
+    report(`an event-loop iteration of node ${nodeId} took ${tookMs} ms: ${steps}`);
   };
 }

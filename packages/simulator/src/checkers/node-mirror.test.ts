@@ -38,24 +38,24 @@ describe("NodeMirror.reopen", () => {
   };
 
   it.each([
-    { name: "what was durable", last: 2 },
-    { name: "a part of a write that was divided", last: 4 },
-    { name: "all of what was pending", last: 5 },
+    { name: "exactly the durable entries", last: 2 },
+    { name: "part of a split write", last: 4 },
+    { name: "all pending entries", last: 5 },
   ])("accepts $name", ({ last }) => {
     const found = noops(1, last + 1, 1);
     expect(durableTwoPendingThree().reopen(log(found))).toBeUndefined();
   });
 
   it.each([
-    { name: "less than was durable", found: noops(1, 2, 1) },
-    { name: "more than was written", found: noops(1, 7, 1) },
-    { name: "something else", found: [...noops(1, 3, 1), ...noops(3, 4, 2)] },
-  ])("tells of $name", ({ found }) => {
+    { name: "a log that lost durable entries", found: noops(1, 2, 1) },
+    { name: "entries that were never written", found: noops(1, 7, 1) },
+    { name: "entries from a different term", found: [...noops(1, 3, 1), ...noops(3, 4, 2)] },
+  ])("reports $name", ({ found }) => {
     expect(durableTwoPendingThree().reopen(log(found))).toMatch(/found .* durable was/);
   });
 });
 
-describe("NodeMirror.reopen beside a snapshot (rule R9)", () => {
+describe("NodeMirror.reopen with a snapshot", () => {
   const mirrorOfSix = (): NodeMirror => {
     const mirror = new NodeMirror(1);
     mirror.write(write(1, noops(1, 7, 1)));
@@ -64,7 +64,7 @@ describe("NodeMirror.reopen beside a snapshot (rule R9)", () => {
   };
   const hardState = { term: 1 as Term, votedFor: undefined, minElectionTimeoutMs: 0 };
 
-  it("accepts a log whose beginning is gone or not, once it was purged", () => {
+  it("accepts a purged log whether or not its prefix is gone", () => {
     const found = log(noops(5, 7, 1), at(4), at(5));
     expect(mirrorOfSix().reopen(found)).toMatch(/purged to 0/);
     for (const first of [1, 3, 5]) {
@@ -75,7 +75,7 @@ describe("NodeMirror.reopen beside a snapshot (rule R9)", () => {
     }
   });
 
-  it("accepts only an empty log where the snapshot is not part of what it held", () => {
+  it("accepts only an empty log when the snapshot does not match the old log", () => {
     const empty = { ...log([], at(9), at(9)), hardState };
     expect(mirrorOfSix().reopen(empty)).toBeUndefined();
     expect(mirrorOfSix().reopen(log(noops(1, 7, 1), at(0, 0), at(9)))).toMatch(/durable was/);
@@ -83,7 +83,7 @@ describe("NodeMirror.reopen beside a snapshot (rule R9)", () => {
     expect(mirrorOfSix().reopen(kept)).toMatch(/durable was|purged/);
   });
 
-  it("accepts a reset that was written, with or without what followed it", () => {
+  it("accepts a pending reset, with or without the entries after it", () => {
     for (const last of [8, 10]) {
       const mirror = mirrorOfSix();
       mirror.write({ ...write(2, noops(9, 11, 1)), hardState, reset: at(8) });
@@ -94,7 +94,7 @@ describe("NodeMirror.reopen beside a snapshot (rule R9)", () => {
 });
 
 describe("NodeMirror.wasDurable", () => {
-  it("remembers what a sync replaced", () => {
+  it("remembers entries that a later sync replaced", () => {
     const mirror = new NodeMirror(1);
     mirror.write(write(1, noops(1, 3, 1)));
     mirror.write(write(2, noops(2, 3, 2)));

@@ -8,16 +8,16 @@ import {
 } from "@d-engine/core";
 import { type MirrorEntry, MirrorLog, mirrorEntry } from "./mirror-log.js";
 
-/** What a node found when it opened its log, and the snapshot that it found beside it. */
+/** The log and snapshot that a node found on startup. */
 export interface Reopened extends Pick<RecoveredLog, "hardState" | "base"> {
-  /** All that is retained, right behind `base`. */
+  /** All retained entries, starting right after `base`. */
   readonly entries: readonly Entry[];
   readonly snapshot: LogId | undefined;
 }
 
 /**
- * What one data directory of a node was given and what of it is durable, as its log store was told
- * and answered. Outlives the node's processes: it is what the disk must hold.
+ * Tracks what was written to one data directory, and how much of it is durable. It outlives the
+ * node's processes, and defines what the disk must hold after a restart.
  */
 export class NodeMirror {
   readonly nodeId: number;
@@ -25,14 +25,14 @@ export class NodeMirror {
   readonly durable = new MirrorLog();
   /** Writes that are not durable yet, oldest first. */
   readonly pending: LogWrite[] = [];
-  /** The newest snapshot that is durable: opening the log lays it over what is there (rule R9). */
+  /** The newest durable snapshot, which is reconciled with the log on startup. */
   #snapshot: LogId | undefined;
-  /** How far the log was ever told to forget its beginning. */
+  /** The highest index that the log was ever asked to purge. */
   #purgedTo = LOG_ORIGIN.index as number;
   readonly #replaced = new Set<string>();
-  /** The directory that was lost in place of which this one was made. */
+  /** The lost directory that this one replaces. */
   former: NodeMirror | undefined;
-  /** Somebody put an older copy there: what it holds is known when it is opened. */
+  /** The directory was overwritten with an older copy, so its contents are unknown until opened. */
   isCopy = false;
 
   constructor(nodeId: number) {
@@ -52,12 +52,12 @@ export class NodeMirror {
     }
   }
 
-  /** A snapshot is durable under its name. */
+  /** Records that a snapshot is durable under its final name. */
   saved(label: LogId): void {
     if (label.index > (this.#snapshot?.index ?? 0)) this.#snapshot = label;
   }
 
-  /** Whether the entry would be there after a crash, in the log or in a snapshot. */
+  /** Whether the entry would survive a crash, in the log or in a snapshot. */
   survives(index: number, term: number): boolean {
     const { durable } = this;
     const label = this.#snapshot;
@@ -65,17 +65,17 @@ export class NodeMirror {
     return durable.holds(index, term) || index < label.index || label.term === term;
   }
 
-  /** The same, or it would be if the directory were not lost. */
+  /** Like `survives`, but also counts this node's lost directories. */
   survived(index: number, term: number): boolean {
     return this.survives(index, term) || this.former?.survived(index, term) === true;
   }
 
-  /** The log was told to give up what is at or below this. */
+  /** Records a request to purge entries up to and including `upTo`. */
   purged(upTo: LogId): void {
     this.#purgedTo = Math.max(this.#purgedTo, upTo.index);
   }
 
-  /** Whether the entry was durable once and has been replaced since. */
+  /** Whether the entry was once durable and has since been replaced. */
   wasDurable(index: number, term: number): boolean {
     return this.#replaced.has(`${index}/${term}`);
   }
@@ -91,10 +91,9 @@ export class NodeMirror {
   }
 
   /**
-   * The node opened its log again. It must hold what was durable, and may hold, in order, more of
-   * what was pending: whole writes, and of the next one its hard state, its reset and some first
-   * entries, as a write that exceeds a batch is divided; over any of these the snapshot is laid.
-   * What was to be purged may be there or not. Says what is wrong, if anything.
+   * Checks a reopened log, and describes any mismatch. The log must hold everything durable, and
+   * may hold a prefix of the pending writes, ending within a write because large ones are split.
+   * The snapshot is applied on top. Purged entries may or may not be present.
    */
   reopen(found: Reopened): string | undefined {
     const log = new MirrorLog();
@@ -114,7 +113,7 @@ export class NodeMirror {
     return explained ? undefined : mismatch;
   }
 
-  /** Whether some beginning of what is pending makes `log` what was `found`. Changes `log`. */
+  /** Whether some prefix of the pending writes turns `log` into `found`. Mutates `log`. */
   #continues(log: MirrorLog, found: MirrorLog, snapshot: LogId | undefined): boolean {
     for (const { hardState, reset, entries } of this.pending) {
       log.take({ hardState, reset, entries: [] });
@@ -130,7 +129,7 @@ export class NodeMirror {
   #differs(found: MirrorLog, before: MirrorLog, snapshot: LogId | undefined): string | undefined {
     const expected = new MirrorLog();
     expected.copyFrom(before);
-    expected.lay(snapshot);
+    expected.applySnapshot(snapshot);
     const a = found.hardState;
     const b = expected.hardState;
     if (a?.term !== b?.term || a?.votedFor !== b?.votedFor) {
@@ -138,10 +137,10 @@ export class NodeMirror {
     }
     const { index, term } = found.base;
     if (index > Math.max(this.#purgedTo, expected.base.index) || index < expected.base.index) {
-      return `found a log behind ${index}, it was behind ${expected.base.index} and purged to ${this.#purgedTo}`;
+      return `found a log starting after ${index}, but it started after ${expected.base.index} and was purged to ${this.#purgedTo}`;
     }
     if (expected.termAt(index) !== term) {
-      return `found a log behind term ${term} at ${index}, it was ${expected.termAt(index)}`;
+      return `found a log starting after term ${term} at ${index}, expected term ${expected.termAt(index)}`;
     }
     const last = Math.max(found.lastIndex, expected.lastIndex);
     for (let at = index + 1; at <= last; at += 1) {

@@ -2,8 +2,8 @@ import type { HistoryOperation } from "./history.js";
 import { compareInstants, describeOperation, isAcknowledgedWrite, precedes } from "./history.js";
 
 /**
- * Checks that revisions are unique and follow real time: a write that was answered before another
- * was called has the smaller one. Returns an explanation of the first breach, over all keys.
+ * Checks that revisions are unique and follow real-time order across all keys. Returns an
+ * explanation of the first violation.
  */
 export function checkRevisionOrder(operations: readonly HistoryOperation[]): string | undefined {
   const writes = operations.filter(
@@ -17,7 +17,7 @@ function findDuplicate(writes: readonly HistoryOperation[]): string | undefined 
   for (const write of writes) {
     const owner = owners.get(write.rev!);
     if (owner !== undefined) {
-      return explain(`two writes were answered with revision ${write.rev}`, owner, write);
+      return explain(`two writes returned revision ${write.rev}`, owner, write);
     }
     owners.set(write.rev!, write);
   }

@@ -1,10 +1,10 @@
 import type { Member, MembershipConfiguration, RaftStatus } from "@d-engine/core";
 import { quorumVote, voterSetsOf } from "@d-engine/core/testing";
 
-/** The members as of the newest entry that any node knows to be committed, and what may follow. */
+/** Tracks the newest committed membership, and the uncommitted ones that may follow it. */
 export class Roster {
   #committed: MembershipConfiguration;
-  /** In effect somewhere and not known to be committed; some are overwritten by now. */
+  /** Configurations that are active on some node but not committed. Some may be overwritten. */
   readonly #pending = new Map<string, MembershipConfiguration>();
 
   constructor(bootstrap: MembershipConfiguration) {
@@ -27,14 +27,14 @@ export class Roster {
   }
 
   /**
-   * Whether these nodes can decide, whichever of the configurations comes to be in effect: also one
-   * for which learners without them are promoted, by a leader that has not missed them yet.
+   * Whether these nodes form a quorum in every possible configuration, even if a leader promotes
+   * learners that are not among them.
    */
   isQuorum(has: (id: number) => boolean): boolean {
     return this.isQuorumWithout([], has);
   }
 
-  /** The same for these configurations without the nodes `removed`. */
+  /** Like `isQuorum`, after removing the nodes in `removed`. */
   isQuorumWithout(removed: readonly number[], has: (id: number) => boolean): boolean {
     return this.#possible.every((configuration) => {
       const members = configuration.members.filter(({ id }) => !removed.includes(id));
@@ -51,7 +51,7 @@ export class Roster {
     return [this.#committed, ...this.#pending.values()];
   }
 
-  /** Whether the node belongs to the cluster, a voter that is leaving included. */
+  /** Whether the node is a member, including an outgoing voter. */
   has(id: number): boolean {
     const { members, outgoingVoters } = this.#committed;
     return (
@@ -60,7 +60,7 @@ export class Roster {
   }
 }
 
-/** A majority of each half. */
+/** Whether the nodes form a majority, in both halves of a joint configuration. */
 export function isQuorumOf(
   configuration: MembershipConfiguration,
   has: (id: number) => boolean,

@@ -1,21 +1,20 @@
 import { Prng } from "../prng.js";
 
 /**
- * Names a changing set by 128 random bits, one exclusive or for each change (Zobrist): comparing
- * the sets themselves would cost their length each time. Two sets share a name with a chance of
- * 2^-128 a pair, far below that of a broken machine.
+ * A 128-bit Zobrist hash of a changing set, updated with one XOR per change. Two sets collide with
+ * a negligible probability of 2^-128.
  */
-export class SetName {
+export class SetHash {
   readonly #words: Int32Array;
   readonly #sum = new Int32Array(4);
 
-  /** For sets of numbers from 0 to `size - 1`. */
+  /** The set can hold the integers from 0 to `size - 1`. */
   constructor(size: number) {
     const random = new Prng(size);
     this.#words = Int32Array.from({ length: size * 4 }, () => random.uint32());
   }
 
-  /** Adds the element, or removes it when it is in the set. */
+  /** Toggles the element's membership. */
   flip(element: number): void {
     for (let word = 0; word < 4; word += 1) {
       this.#sum[word]! ^= this.#words[element * 4 + word]!;

@@ -2,9 +2,8 @@ import type { HistoryOperation } from "./history.js";
 import { compareInstants, describeOperation, precedes } from "./history.js";
 
 /**
- * Checks eventual reads of one key: each answers a state that the key may have had, and those of
- * one client at one node never go back. Only certain breaches are reported: where several writes
- * carry the same value, the read is taken for the one that excuses it.
+ * Checks that eventual reads of one key return a possible past state, and never go backward for one
+ * client on one node. If several writes share a value, the read gets the benefit of the doubt.
  */
 export function checkStaleReads(operations: readonly HistoryOperation[]): string | undefined {
   const writers = new Map<string, HistoryOperation[]>();
@@ -32,16 +31,16 @@ function checkSession(
   writers: ReadonlyMap<string, readonly HistoryOperation[]>,
   deletes: readonly HistoryOperation[],
 ): string | undefined {
-  /** The last read in order whose value has one writer only. */
+  /** The latest read whose value has exactly one writer. */
   let certain: { readonly read: HistoryOperation; readonly write: HistoryOperation } | undefined;
-  // Until a value was found, no value may be the state that nobody made (seed 505574).
+  // Until a value is read, an empty result may be the initial state (seed 505574).
   let isBeginning = true;
   for (const read of reads) {
     const sources = (read.value === undefined ? deletes : (writers.get(read.value) ?? [])).filter(
       (write) => !precedes(read, write),
     );
     if (read.value !== undefined && sources.length === 0) {
-      return `an eventual read found a value that nobody had written:\n  ${describeOperation(read)}`;
+      return `an eventual read returned a value that was never written:\n  ${describeOperation(read)}`;
     }
     if (certain !== undefined && precedes(certain.read, read)) {
       const seen = certain.write;
@@ -61,7 +60,7 @@ function checkSession(
   return undefined;
 }
 
-/** Whether `a` certainly took effect before `b`. */
+/** Whether `a` definitely took effect before `b`. */
 function comesBefore(a: HistoryOperation, b: HistoryOperation): boolean {
   if (precedes(a, b)) return true;
   return a.rev !== undefined && b.rev !== undefined && a.rev < b.rev;

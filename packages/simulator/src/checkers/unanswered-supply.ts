@@ -1,31 +1,30 @@
 import type { Action, KeyHistory, KeyState, UnansweredClass } from "./key-history.js";
 import { ABSENT } from "./key-history.js";
-import type { SetName } from "./set-name.js";
+import type { SetHash } from "./set-name.js";
 
 /**
- * How the search counts unanswered writes. `exact`: each happens once at most. `relaxed`: one
- * whose value no later answer needs may happen again and again, so that its use need not be
- * remembered. What is impossible when relaxed is impossible; what is possible must be looked at
- * for overdrafts.
+ * How the search counts writes with unknown outcomes. `exact` uses each at most once. `relaxed` may
+ * reuse a write that no later result needs, which saves tracking it. A relaxed failure is final,
+ * but a relaxed success must be checked for overdrafts.
  */
 export type SupplyMode = "exact" | "relaxed";
 
-/** Which unanswered writes have happened so far in the order that the search is building. */
+/** Tracks which writes with unknown outcomes the search has used so far. */
 export class UnansweredSupply {
   readonly #classes: readonly UnansweredClass[];
   readonly #mode: SupplyMode;
-  readonly #taken: SetName;
+  readonly #taken: SetHash;
   readonly #firstElement: readonly number[];
   readonly #byResult = new Map<KeyState, number[]>();
   readonly #used: number[];
-  /** Answers still to come that can only follow this state. */
+  /** For each state, the number of remaining operations that require it. */
   readonly #needs: number[];
-  /** For each overdrawn use whether it was one, newest last. */
+  /** For each use, whether it was an overdraft. Newest last. */
   readonly #overdrafts: boolean[] = [];
   #overdrawn = 0;
 
-  /** Names its part of what was taken by elements of `taken` from `firstElement` on. */
-  constructor(history: KeyHistory, mode: SupplyMode, taken: SetName, firstElement: number) {
+  /** Records its uses in `taken`, as elements numbered from `firstElement`. */
+  constructor(history: KeyHistory, mode: SupplyMode, taken: SetHash, firstElement: number) {
     this.#classes = history.unanswered;
     this.#mode = mode;
     this.#taken = taken;
@@ -38,15 +37,15 @@ export class UnansweredSupply {
       next += calls.length;
       return next - calls.length;
     });
-    for (const { action } of history.answered) this.unmet(action);
+    for (const { action } of history.answered) this.markUnordered(action);
   }
 
-  /** Whether more happened than was called: then the order found proves nothing. */
+  /** Whether more writes were used than were called, which invalidates the order found. */
   get overdrawn(): boolean {
     return this.#overdrawn > 0;
   }
 
-  /** The classes of which one more may happen now, before the answer at `horizon`. */
+  /** Returns the classes with an unused write that was called by `horizon`. */
   available(horizon: number): Set<number> {
     const open = new Set<number>();
     for (let index = 0; index < this.#classes.length; index += 1) {
@@ -67,7 +66,7 @@ export class UnansweredSupply {
     this.#used[index] = nth + 1;
   }
 
-  /** Takes back the newest use, which must be of this class. */
+  /** Undoes the latest use, which must be of this class. */
   undoUse(index: number): void {
     if (this.#overdrafts.pop() === true) this.#overdrawn -= 1;
     const nth = this.#used[index]! - 1;
@@ -77,14 +76,14 @@ export class UnansweredSupply {
     }
   }
 
-  /** An answer got its place in the order. */
-  met(action: Action): void {
+  /** Records that an operation was added to the order. */
+  markOrdered(action: Action): void {
     const state = neededState(action);
     if (state !== undefined) this.#drop(state);
   }
 
-  /** An answer lost its place in the order again. */
-  unmet(action: Action): void {
+  /** Records that an operation was removed from the order. */
+  markUnordered(action: Action): void {
     const state = neededState(action);
     if (state !== undefined) this.#raise(state);
   }
@@ -93,7 +92,7 @@ export class UnansweredSupply {
     return this.#mode === "exact" || this.#needs[to]! > 0;
   }
 
-  /** A compare-and-swap whose result is needed makes what it expects needed. */
+  /** Marks a state as needed, along with the inputs of compare-and-swaps that produce it. */
   #raise(state: KeyState): void {
     const counted = this.#counts(state);
     this.#needs[state]! += 1;
@@ -122,7 +121,7 @@ export class UnansweredSupply {
   }
 }
 
-/** The one state that an answer can follow, where there is only one. */
+/** The state that an action requires, if it requires exactly one. */
 function neededState(action: Action): KeyState | undefined {
   switch (action.kind) {
     case "get":

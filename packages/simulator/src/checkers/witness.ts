@@ -2,9 +2,9 @@ import type { Envelope, HardState, LogId, LogWrite, RaftStatus } from "@d-engine
 import type { StoredCommand } from "./equal-stores.js";
 import type { NodeMirror } from "./node-mirror.js";
 
-/** One broken promise. The first one ends a run. */
+/** A violated invariant. The first one ends the run. */
 export interface Violation {
-  /** The invariant's number in the list, `I1` to `L6`, or a short name of another rule. */
+  /** The invariant's code, such as `I1` or `L6`, or a short name for another check. */
   readonly rule: string;
   readonly message: string;
 }
@@ -12,44 +12,44 @@ export interface Violation {
 /** One applied entry, as the state machine saw it. */
 export interface AppliedEntry {
   readonly index: number;
-  /** Over the command's bytes; 0 for an entry without one. */
+  /** A hash of the command, or 0 for an entry without one. */
   readonly hash: number;
-  /** Identity that a client gave to this attempt, when the command carries one. */
+  /** The client's id for this attempt, if the command carries one. */
   readonly attempt: string | undefined;
-  /** What the key-value store made of it, when that is the state machine. */
+  /** The entry's result, if the state machine is the key-value store. */
   readonly stored?: StoredCommand;
 }
 
 /**
- * One checker of one invariant. It hears of everything that nodes write, send, apply and become,
- * and answers with what is wrong, or with nothing.
+ * Checks one invariant. Each hook observes a node and returns a description of the violation, or
+ * `undefined`.
  */
 export interface Checker {
   readonly rule: string;
-  /** A batch is handed to the log; `mirror` shows the log before it. */
+  /** Called before a batch is written. `mirror` does not include the batch yet. */
   writing?(mirror: NodeMirror, write: LogWrite): string | undefined;
-  /** A message is handed to the network. */
+  /** Called when a node sends a message. */
   sending?(mirror: NodeMirror, envelope: Envelope): string | undefined;
   applied?(mirror: NodeMirror, entry: AppliedEntry): string | undefined;
-  /** The state was replaced by that of a snapshot up to `index`. */
+  /** Called when a snapshot up to `index` has replaced the node's state. */
   restored?(mirror: NodeMirror, index: number): string | undefined;
-  /** A snapshot of the node's own, or one that it received, is durable under its name. */
+  /** Called when a created or received snapshot has become durable. */
   snapshot?(mirror: NodeMirror, lastIncluded: LogId): string | undefined;
-  /** After an event in this node. */
+  /** Called after each event on the node. */
   stepped?(mirror: NodeMirror, status: RaftStatus, before: RaftStatus | undefined): Verdict;
-  /** A node opened its log; `mirror` shows what it must at least hold. */
+  /** Called when a node has opened its log. `mirror` shows the minimum that it must hold. */
   recovered?(mirror: NodeMirror, hardState: HardState | undefined): string | undefined;
 }
 
 type Occasion = Exclude<keyof Checker, "rule">;
 type Verdict = string | undefined;
 
-/** Passes everything on to the checkers and keeps the first violation. */
+/** Forwards events to the checkers, and keeps the first violation. */
 export class Witness {
   violation: Violation | undefined;
   /** Whether any node has ever committed an entry. */
   hasSeenCommit = false;
-  /** By what they want to hear of. */
+  /** The checkers, grouped by the hooks that they implement. */
   readonly #checkers: Readonly<Record<Occasion, readonly Checker[]>>;
 
   constructor(checkers: readonly Checker[]) {
@@ -108,7 +108,7 @@ export class Witness {
     }
   }
 
-  /** For what is found outside the checkers: a node that stopped by itself, say. */
+  /** Reports a violation found outside the checkers, such as an unexpected node exit. */
   report(rule: string, message: string): void {
     this.violation ??= { rule, message };
   }

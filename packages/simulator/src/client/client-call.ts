@@ -17,12 +17,12 @@ export interface ClientCallSetup {
   readonly place: ClientPlace;
   readonly connection: Connection;
   readonly address: string;
-  /** As the node is when the call arrives; `undefined` before it serves. */
+  /** Returns the node's methods on arrival, or `undefined` if it is not serving yet. */
   readonly methods: () => ServedMethods | undefined;
   readonly onBug: (error: unknown) => void;
-  /** Told when something of the node has reached the client. */
+  /** Called when anything from the node reaches the client. */
   readonly onHeard: () => void;
-  /** One way through the network, from now on. */
+  /** Returns the current one-way network delay. */
   readonly delayMs: () => number;
 }
 
@@ -33,7 +33,7 @@ export class ClientCall implements OpenCall, Breakable {
   readonly #listener: CallListener;
   readonly #served: SimulatedServedCall;
   readonly #deadline: ScheduledEvent | undefined;
-  /** What arrived while the client did not read. */
+  /** Deliveries buffered while the client is paused. */
   readonly #unread: (() => void)[] = [];
   #paused = false;
   #isOver = false;
@@ -58,7 +58,7 @@ export class ClientCall implements OpenCall, Breakable {
     this.#send(() => this.#served.start());
     if (timeoutMs === undefined) return;
     this.#deadline = world.scheduleAt(place.nowMs + timeoutMs, () =>
-      place.enter(() => this.#giveUp("DEADLINE_EXCEEDED", "no answer in time")),
+      place.enter(() => this.#abort("DEADLINE_EXCEEDED", "no response before the deadline")),
     );
   }
 
@@ -78,8 +78,8 @@ export class ClientCall implements OpenCall, Breakable {
 
   cancel(): void {
     const { world, place } = this.#setup;
-    // Told in a turn of its own, as over gRPC.
-    world.schedule(0, () => place.enter(() => this.#giveUp("CANCELLED", "cancelled")));
+    // Report the cancellation asynchronously, as gRPC does.
+    world.schedule(0, () => place.enter(() => this.#abort("CANCELLED", "cancelled")));
   }
 
   pause(): void {
@@ -96,10 +96,10 @@ export class ClientCall implements OpenCall, Breakable {
   }
 
   lost(why: string): void {
-    this.#giveUp("UNAVAILABLE", why);
+    this.#abort("UNAVAILABLE", why);
   }
 
-  /** Runs something at the node, one way later. */
+  /** Runs `work` on the node after the network delay. */
   #send(work: () => void): void {
     const { toNode, process } = this.#setup.connection;
     toNode.push(() => process.enter(work));
@@ -110,13 +110,13 @@ export class ClientCall implements OpenCall, Breakable {
     world.schedule(delayMs(), () => connection.process.enter(() => this.#served.over()));
   }
 
-  #giveUp(status: keyof typeof CALL_STATUS, details: string): void {
+  #abort(status: keyof typeof CALL_STATUS, details: string): void {
     if (this.#isOver) return;
     if (!this.#setup.connection.isBroken) this.hangUp();
-    this.#over({ code: CALL_STATUS[status], details, metadata: { get: () => [] } });
+    this.#finish({ code: CALL_STATUS[status], details, metadata: { get: () => [] } });
   }
 
-  #over(end: CallEnd): void {
+  #finish(end: CallEnd): void {
     if (this.#isOver) return;
     this.#isOver = true;
     if (this.#deadline !== undefined) this.#deadline.cancelled = true;
@@ -139,12 +139,12 @@ export class ClientCall implements OpenCall, Breakable {
       ended: (end) =>
         this.#deliver(() => {
           this.#setup.onHeard();
-          this.#over(end);
+          this.#finish(end);
         }),
     };
   }
 
-  /** Brings something of the node to the client one way later, while it reads. */
+  /** Runs `take` on the client after the network delay, or buffers it while paused. */
   #deliver(take: () => void): void {
     const { place, connection } = this.#setup;
     connection.toClient.push(() =>

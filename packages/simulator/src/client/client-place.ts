@@ -1,22 +1,22 @@
 import type { Process } from "../world/process.js";
 import type { World } from "../world/world.js";
 
-/** Where a client runs, and how time passes there. */
+/** The machine and process that a client runs in. */
 export interface ClientPlace {
   /** Shown in the trace. */
   readonly name: string;
-  /** A node whose links the client shares; 0 for a machine without one. */
+  /** The node whose network links the client shares, or 0 for none. */
   readonly machine: number;
-  /** True time as far as the client has come. */
+  /** The client's current world time. */
   readonly nowMs: number;
-  /** Runs what reaches the client, unless it has ended. */
+  /** Runs `work` in the client, unless the client has exited. */
   enter(work: () => void): void;
-  /** Calls `listener` when the client ends, if it ever does. */
+  /** Calls `listener` if the client exits. */
   whenEnded(listener: () => void): void;
 }
 
-/** A program of its own, which nothing in the run stops. */
-export function outsideOf(world: World, name: string, machine: number): ClientPlace {
+/** A standalone client process, which faults never stop. */
+export function standaloneClient(world: World, name: string, machine: number): ClientPlace {
   return {
     name,
     machine,
@@ -28,8 +28,8 @@ export function outsideOf(world: World, name: string, machine: number): ClientPl
   };
 }
 
-/** The program that a node runs in: it stalls and ends with it. */
-export function insideOf(process: Process): ClientPlace {
+/** A client inside a node's process, which stalls and exits with it. */
+export function embeddedClient(process: Process): ClientPlace {
   return {
     name: `node ${process.nodeId}`,
     machine: process.nodeId,

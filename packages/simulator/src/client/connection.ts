@@ -6,11 +6,11 @@ import type { World } from "../world/world.js";
 import type { ClientPlace } from "./client-place.js";
 import { Pipe } from "./pipe.js";
 
-/** What breaks together with a connection. */
+/** A call that fails when its connection breaks. */
 export interface Breakable {
-  /** Tells the client why, if it is still there. */
+  /** Fails the call on the client's side. */
   lost(why: string): void;
-  /** Tells the node, one way later, that nobody is there any more. */
+  /** Notifies the node, after the network delay, that the client is gone. */
   hangUp(): void;
 }
 
@@ -23,18 +23,18 @@ export interface ConnectionSetup {
   readonly onBroken: () => void;
 }
 
-/** As over gRPC: how often an idle connection asks for a sign of life, and how long it waits for one. */
+/** The keepalive ping interval and timeout, as in the real gRPC client. */
 const keepAliveMs = 30_000;
 const keepAliveTimeoutMs = 5_000;
 
-/** One connection between a client and a process: it breaks where something is lost, or either ends. */
+/** A client's connection to a process. It breaks on packet loss, or when either side exits. */
 export class Connection {
   readonly process: Process;
   readonly toNode: Pipe;
   readonly toClient: Pipe;
   readonly #setup: ConnectionSetup;
   readonly #calls = new Set<Breakable>();
-  #look: ScheduledEvent | undefined;
+  #keepAliveTimer: ScheduledEvent | undefined;
   #isBroken = false;
 
   constructor(setup: ConnectionSetup) {
@@ -55,7 +55,7 @@ export class Connection {
     const nodeNowMs = (): number => (process.alive ? process.nowMs : world.nowMs);
     this.toClient = new Pipe({ ...way, from: there, to: here, nowMs: nodeNowMs });
     process.whenEnded(() => this.toClient.push(() => this.break("the node went away")));
-    place.whenEnded(() => this.break("the client has ended"));
+    place.whenEnded(() => this.break("the client exited"));
   }
 
   get isBroken(): boolean {
@@ -64,7 +64,7 @@ export class Connection {
 
   add(call: Breakable): void {
     this.#calls.add(call);
-    if (this.#look === undefined) this.#lookLater();
+    if (this.#keepAliveTimer === undefined) this.#scheduleKeepAlive();
   }
 
   remove(call: Breakable): void {
@@ -74,7 +74,7 @@ export class Connection {
   break(why: string): void {
     if (this.#isBroken) return;
     this.#isBroken = true;
-    if (this.#look !== undefined) this.#look.cancelled = true;
+    if (this.#keepAliveTimer !== undefined) this.#keepAliveTimer.cancelled = true;
     this.toClient.close();
     this.toNode.close();
     this.#setup.onBroken();
@@ -84,23 +84,23 @@ export class Connection {
     }
   }
 
-  /** Asks for signs of life as long as somebody waits for something. */
-  #lookLater(): void {
+  /** Schedules keepalive checks while calls are open. */
+  #scheduleKeepAlive(): void {
     const { world, network, place, process } = this.#setup;
     const isCut = (): boolean =>
       network.isCut(place.machine, process.nodeId) || network.isCut(process.nodeId, place.machine);
-    this.#look = world.schedule(keepAliveMs, () => {
+    this.#keepAliveTimer = world.schedule(keepAliveMs, () => {
       if (this.#calls.size === 0) {
-        this.#look = undefined;
+        this.#keepAliveTimer = undefined;
         return;
       }
       if (!isCut()) {
-        this.#lookLater();
+        this.#scheduleKeepAlive();
         return;
       }
-      this.#look = world.schedule(keepAliveTimeoutMs, () => {
-        if (isCut()) this.break("no sign of life");
-        else this.#lookLater();
+      this.#keepAliveTimer = world.schedule(keepAliveTimeoutMs, () => {
+        if (isCut()) this.break("keepalive timed out");
+        else this.#scheduleKeepAlive();
       });
     });
   }

@@ -2,7 +2,7 @@ import type { TransportRequest } from "@d-engine/client/internal";
 import { decodeKvQuery, decodeWriteCommand } from "@d-engine/codec";
 import { assertNever } from "@d-engine/core";
 
-/** The request for people to read. */
+/** Formats a request for the trace. */
 export function describeRequest(request: TransportRequest): string {
   switch (request.kind) {
     case "write": {
@@ -26,7 +26,7 @@ export function describeRequest(request: TransportRequest): string {
 
 const shownBytes = 60;
 
-/** Printable ASCII as it is, everything else as a dot. */
+/** Shows printable ASCII, and replaces other bytes with dots. */
 function textOf(bytes: Uint8Array): string {
   const shown = Array.from(bytes.subarray(0, shownBytes), (byte) =>
     byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : ".",

@@ -6,26 +6,25 @@ export interface PipeSetup {
   readonly network: Network;
   readonly from: number;
   readonly to: number;
-  /** True time as far as the sender has come. */
+  /** The sender's current world time. */
   readonly nowMs: () => number;
-  /** Whether what is sent now is lost, and the connection with it. */
+  /** Decides whether the next message is lost, which breaks the connection. */
   readonly loses: () => boolean;
   readonly onLoss: () => void;
 }
 
-/** Pauses before what met a cut link is sent again, as TCP makes them. */
+/** The TCP-like retransmission backoff over a cut link. */
 const resendFirstMs = 200;
 const resendMaxMs = 3_000;
 
 /**
- * One direction of a connection: everything arrives once, in order, one delay after it was sent. What
- * meets a cut link arrives when that is mended, with all that waits behind it: late, and never out of
- * order. So a request may take effect long after its caller has given up.
+ * One direction of a connection, with ordered, exactly-once delivery. A cut link holds all messages
+ * until it heals, so a request may take effect long after its caller timed out.
  */
 export class Pipe {
   readonly #setup: PipeSetup;
-  readonly #underWay: (() => void)[] = [];
-  /** How many of these have had the time to arrive. */
+  readonly #inFlight: (() => void)[] = [];
+  /** The number of in-flight messages whose delay has elapsed. */
   #due = 0;
   #lastArrivalMs = 0;
   #resendMs = resendFirstMs;
@@ -39,7 +38,7 @@ export class Pipe {
   push(arrive: () => void): void {
     if (this.#closed) return;
     const { world, network, from, to, nowMs, loses, onLoss } = this.#setup;
-    this.#underWay.push(loses() ? onLoss : arrive);
+    this.#inFlight.push(loses() ? onLoss : arrive);
     this.#lastArrivalMs = Math.max(this.#lastArrivalMs, nowMs() + network.delayMs(from, to));
     world.scheduleAt(this.#lastArrivalMs, () => {
       this.#due += 1;
@@ -47,10 +46,10 @@ export class Pipe {
     });
   }
 
-  /** Nothing arrives any more. */
+  /** Drops all in-flight and future messages. */
   close(): void {
     this.#closed = true;
-    this.#underWay.length = 0;
+    this.#inFlight.length = 0;
   }
 
   #deliver(): void {
@@ -68,7 +67,7 @@ export class Pipe {
       }
       this.#resendMs = resendFirstMs;
       this.#due -= 1;
-      this.#underWay.shift()?.();
+      this.#inFlight.shift()?.();
     }
   }
 }

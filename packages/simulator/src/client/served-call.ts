@@ -10,14 +10,14 @@ import {
 } from "@d-engine/node";
 import type { CallEnd, CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 
-/** How one method of a node is served. */
+/** The handlers of one gRPC method. */
 export interface ServedMethod {
   readonly serve: ServeStream | undefined;
   readonly answer: ServeUnary | undefined;
   readonly ownCodes: boolean;
 }
 
-/** What a node answers, by the paths of the methods. */
+/** A node's methods, by path. */
 export type ServedMethods = ReadonlyMap<string, ServedMethod>;
 
 export function methodsOf(services: readonly ServedService[]): ServedMethods {
@@ -30,7 +30,7 @@ export function methodsOf(services: readonly ServedService[]): ServedMethods {
   return new Map(methods);
 }
 
-/** The client's end of a call, as the node reaches it: everything arrives there one way later. */
+/** The node's view of the client. Everything sent to it arrives after the network delay. */
 export interface ClientEnd {
   greeted(headers: ReceivedHeaders): void;
   received(message: Uint8Array, taken: (() => void) | undefined): void;
@@ -42,15 +42,15 @@ export interface ServedCallSetup {
   readonly headers: CallHeaders;
   readonly timeoutMs: number | undefined;
   readonly authority: string;
-  /** Tells connections apart. */
+  /** Identifies the connection. */
   readonly connection: string;
-  /** As the node is when the call arrives. */
+  /** Looks up the method when the call arrives. */
   readonly method: () => ServedMethod | undefined;
   readonly client: ClientEnd;
   readonly onBug: (error: unknown) => void;
 }
 
-/** The node's end of a simulated call: the production services, unary ones among them. */
+/** The node's end of a simulated call, which runs the production services. */
 export class SimulatedServedCall extends CarriedCall {
   readonly path: string;
   readonly caller = ANONYMOUS;
@@ -58,7 +58,7 @@ export class SimulatedServedCall extends CarriedCall {
   readonly connection: string;
   readonly headers: ReceivedHeaders;
   readonly #setup: ServedCallSetup;
-  /** What arrived while the node did not read. */
+  /** Deliveries buffered while the node is paused. */
   readonly #unread: (() => void)[] = [];
   #paused = false;
 
@@ -71,16 +71,16 @@ export class SimulatedServedCall extends CarriedCall {
     this.headers = receivedOf(setup.headers);
   }
 
-  /** The call has arrived. */
+  /** Dispatches the call on arrival. */
   start(): void {
     const { method, timeoutMs } = this.#setup;
     const { answer, serve } = method() ?? {};
     if (answer !== undefined) this.begin(unaryAsStream(answer, timeoutMs));
     else if (serve !== undefined) this.begin(serve);
-    else this.end(new EngineError("UNIMPLEMENTED", `${this.path} is unknown`));
+    else this.end(new EngineError("UNIMPLEMENTED", `unknown method ${this.path}`));
   }
 
-  /** Something of the client has arrived. */
+  /** Runs a delivery from the client, or buffers it while paused. */
   arrived(take: () => void): void {
     if (this.#paused) this.#unread.push(take);
     else take();
@@ -118,7 +118,7 @@ export class SimulatedServedCall extends CarriedCall {
   }
 }
 
-/** A unary call is one of a stream that carries a message each way. */
+/** Adapts a unary handler to a stream with one message in each direction. */
 function unaryAsStream(answer: ServeUnary, timeoutMs: number | undefined): ServeStream {
   return (call) => {
     const gone = new AbortController();

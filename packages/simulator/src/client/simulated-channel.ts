@@ -20,32 +20,32 @@ export interface ChannelSetup {
   readonly network: Network;
   readonly random: Prng;
   readonly place: ClientPlace;
-  /** Told of errors that are bugs of the node's services. */
+  /** Called with errors that indicate a bug in the node's services. */
   readonly onBug: (error: unknown) => void;
-  /** Told of the process that something was heard of. */
+  /** Called with the process whenever data from it arrives. */
   readonly onHeard: (process: Process) => void;
 }
 
-/** Who has an address at this moment; `undefined`: nobody is there. */
+/** Returns the node currently at an address, if any. */
 export type FindNode = (address: string) => SimulatedNode | undefined;
 
-/** A connection that is not answered is asked for again, and then given up. */
+/** The delay between connection attempts, and their limit. */
 const connectAgainMs = 1_000;
 const connectAttempts = 3;
-/** Pauses after a failure double from the first to the last, as over gRPC. */
-const pauseFirstMs = 50;
-const pauseMaxMs = 500;
+/** Exponential reconnect backoff, as in the real gRPC client. */
+const backoffFirstMs = 50;
+const backoffMaxMs = 500;
 
 /**
- * A client's way to one node through the simulated network, as a connection over gRPC behaves: late and
- * breaking, never repeating or out of order. A link that is cut holds everything back; where messages
- * are lost the connection breaks, before or after the node has executed a call.
+ * A client's simulated gRPC channel to one node. Messages may be delayed, but never duplicated or
+ * reordered. A cut link holds them back. Packet loss breaks the connection, before or after the
+ * node has executed a call.
  */
 export class SimulatedChannel implements NodeChannel {
   readonly #setup: ChannelSetup;
   readonly #address: string;
   readonly #find: FindNode;
-  /** Who answered there last. */
+  /** The node that last accepted a connection at this address. */
   #node: SimulatedNode | undefined;
   #connection: Connection | undefined;
   #connecting: Promise<boolean> | undefined;
@@ -76,7 +76,7 @@ export class SimulatedChannel implements NodeChannel {
   }
 
   renew(): void {
-    this.#connection?.break("given up by the client");
+    this.#connection?.break("closed by the client");
   }
 
   close(): void {
@@ -108,7 +108,7 @@ export class SimulatedChannel implements NodeChannel {
     if (connection === undefined || node === undefined) {
       const end = { code: CALL_STATUS.UNAVAILABLE, details: "no connection" };
       this.#later(0, () => listener.ended({ ...end, metadata: { get: () => [] } }));
-      return nowhere;
+      return noopCall;
     }
     const setup = {
       ...{ world, place, connection, onBug },
@@ -128,19 +128,19 @@ export class SimulatedChannel implements NodeChannel {
     this.#connecting = this.#attempt(node).then((isUp) => {
       this.#connecting = undefined;
       if (isUp) this.#failures = 0;
-      else this.#pause();
+      else this.#backOff();
       return isUp;
     });
     return this.#connecting;
   }
 
-  #pause(): void {
-    const pauseMs = Math.min(pauseMaxMs, pauseFirstMs * 2 ** this.#failures);
+  #backOff(): void {
+    const pauseMs = Math.min(backoffMaxMs, backoffFirstMs * 2 ** this.#failures);
     this.#failures += 1;
     this.#notBeforeMs = this.#setup.place.nowMs + pauseMs;
   }
 
-  /** Greets the node; both ways through the network are needed. */
+  /** Performs the handshake, which needs the link to work in both directions. */
   async #attempt(node: SimulatedNode): Promise<boolean> {
     const { network, place } = this.#setup;
     const [here, there] = [place.machine, node.id];
@@ -181,8 +181,8 @@ export class SimulatedChannel implements NodeChannel {
   }
 }
 
-/** A call that never began. */
-const nowhere: OpenCall = {
+/** A no-op call, returned when there is no connection. */
+const noopCall: OpenCall = {
   send: () => undefined,
   end: () => undefined,
   cancel: () => undefined,

@@ -9,7 +9,7 @@ import type {
 } from "@d-engine/rpc";
 import type { Prng } from "../prng.js";
 
-/** Small enough that a client replaces its operation stream every few calls. 16 KiB are its reserve. */
+/** Makes a client replace its operation stream every few calls. It reserves 16 KiB of this. */
 export const SIMULATED_PROXY_LIMITS = Object.freeze({ bytesMax: 16 * 1024 + 512, ageMsMax: 1_500 });
 
 const delayMsMax = 20;

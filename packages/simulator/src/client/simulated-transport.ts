@@ -13,30 +13,29 @@ import type { Prng } from "../prng.js";
 import type { ClusterPlan } from "../swarm/plan.js";
 import type { Process } from "../world/process.js";
 import { WorldClock } from "../world/world-clock.js";
-import { outsideOf } from "./client-place.js";
+import { standaloneClient } from "./client-place.js";
 import { describeRequest } from "./describe-request.js";
 import { SimulatedChannel } from "./simulated-channel.js";
 import { SIMULATED_PROXY_LIMITS, SimulatedProxy } from "./simulated-proxy.js";
 
 export interface SimulatedTransportSetup {
   readonly cluster: Cluster<ClusterPlan>;
-  /** Shown in the trace. */
   readonly name: string;
-  /** A node whose links the client shares, as a program on the same machine; 0 for none. */
+  /** The node whose machine and network links the client shares, or 0 for none. */
   readonly place: number;
   readonly random: Prng;
-  /** The cluster that the client means. @defaultValue the one under test */
+  /** The cluster id that the client expects. @defaultValue the cluster under test */
   readonly clusterId?: string;
   /** Whether the client reaches the nodes through a proxy with small limits. @defaultValue false */
   readonly isProxied?: boolean;
 }
 
-/** Of the clients, as many use sessions; the others make a call for each operation. */
+/** The share of clients that use operation streams. The rest make one call per operation. */
 const sessionChance = 0.8;
 
 /**
- * The production connections of a client, sessions and streams among them, on simulated channels to the
- * production services of the nodes.
+ * The production client connections, running over simulated channels to the nodes' production
+ * services.
  */
 export class SimulatedTransport extends NodeConnections {
   readonly #setup: SimulatedTransportSetup;
@@ -48,7 +47,7 @@ export class SimulatedTransport extends NodeConnections {
     const last: { process: Process | undefined } = { process: undefined };
     const channel = {
       ...{ world, network, random },
-      place: outsideOf(world, name, place),
+      place: standaloneClient(world, name, place),
       onBug: (error: unknown) => witness.report("client", String(error)),
       onHeard: (process: Process) => {
         last.process = process;
@@ -70,7 +69,7 @@ export class SimulatedTransport extends NodeConnections {
     this.#setup = setup;
   }
 
-  /** As the connections do, and tells the trace. */
+  /** Makes the call and records it in the trace. */
   override async call<Method extends TransportMethod>(
     address: string,
     request: TransportRequestOf<Method>,
@@ -86,12 +85,12 @@ export class SimulatedTransport extends NodeConnections {
     return answer;
   }
 
-  /** Connections come about by calls: idle ones would cost events, and show nothing. */
+  /** Connects only on demand, because idle connections add events without testing anything. */
   override retain(): void {
     return;
   }
 
-  /** The run of a node whose answer arrived last. */
+  /** The node and incarnation that responded last. */
   get lastAnswerer(): { readonly id: number; readonly incarnation: number } | undefined {
     const { process } = this.#last;
     return process && { id: process.nodeId, incarnation: process.incarnation };

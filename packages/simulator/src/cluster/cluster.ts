@@ -11,18 +11,18 @@ import { DRIVER_DEFAULTS, type GivenAddress } from "@d-engine/node";
 import type { DiskContents } from "@d-engine/storage/testing";
 import { AppliedOnce } from "../checkers/c2-applied-once.js";
 import { EqualStores } from "../checkers/equal-stores.js";
-import { oneLeaderATerm } from "../checkers/i1-one-leader-a-term.js";
-import { leaderOnlyAppends } from "../checkers/i2-leader-only-appends.js";
+import { electionSafety } from "../checkers/i1-one-leader-a-term.js";
+import { leaderAppendOnly } from "../checkers/i2-leader-only-appends.js";
 import { logMatching } from "../checkers/i3-log-matching.js";
 import { leaderCompleteness } from "../checkers/i4-leader-completeness.js";
 import { stateMachineSafety } from "../checkers/i5-state-machine-safety.js";
-import { nothingGoesBack } from "../checkers/i6-nothing-goes-back.js";
-import { durableOnAMajority } from "../checkers/i7-durable-on-a-majority.js";
-import { oneChange } from "../checkers/i8-one-change.js";
+import { monotonicState } from "../checkers/i6-nothing-goes-back.js";
+import { durability } from "../checkers/i7-durable-on-a-majority.js";
+import { quorumOverlap } from "../checkers/i8-one-change.js";
 import { nodeInvariants } from "../checkers/i9-node-invariants.js";
-import { nothingUnsyncedIsTold } from "../checkers/i11-nothing-unsynced-is-told.js";
+import { syncBeforeSend } from "../checkers/i11-nothing-unsynced-is-told.js";
 import { EqualStates } from "../checkers/i12-equal-states.js";
-import { OneDirectoryAMember } from "../checkers/i13-one-directory-a-member.js";
+import { OneDirectoryPerMember } from "../checkers/i13-one-directory-a-member.js";
 import { quorumKept } from "../checkers/i14-quorum-kept.js";
 import { noLongTurn } from "../checkers/no-long-turn.js";
 import { NodeMirror } from "../checkers/node-mirror.js";
@@ -34,29 +34,29 @@ import { Prng } from "../prng.js";
 import type { ClusterPlan, Plan } from "../swarm/plan.js";
 import type { Process } from "../world/process.js";
 import type { StallProfile } from "../world/process-clock.js";
-import { usualPrice } from "../world/turn-cost.js";
+import { defaultPrice } from "../world/turn-cost.js";
 import { World } from "../world/world.js";
 import { Coverage } from "./coverage.js";
 import { ANY_NODE, addressOf } from "./node-outside.js";
 import type { CreateMachine, SimulatedNodeSetup } from "./node-setup.js";
 import { ObservedStore } from "./observed-store.js";
 import { SimulatedNode } from "./simulated-node.js";
-import { strangerOf, takesNothingOfStrangers } from "./stranger.js";
+import { rejectsForeignWrites, strangerOf } from "./stranger.js";
 
-/** Machines with copies have numbers from here on, and those of other clusters. */
+/** The first machine ids for cloned nodes, and for nodes of other clusters. */
 const twinsFrom = 1_000;
 const strangersFrom = 2_000;
 
-/** Many times what the longest run takes. */
+/** Far more events than the longest healthy run needs. */
 const eventsMax = 2_000_000;
 
-/** The production store, whose written values name the attempts that wrote them. */
+/** The production store. Written values identify the attempts that wrote them. */
 const createStore: CreateMachine = (_nodeId, watch) => new ObservedStore(watch);
 
 /**
- * All nodes of a plan in one world, each watched by every checker.
+ * All nodes of a plan in one simulated world, observed by every checker.
  *
- * @typeParam P what it was made from: a whole run's plan, or no more than the cluster itself
+ * @typeParam P the plan type: a full run's plan, or only the cluster's part
  */
 export class Cluster<P extends ClusterPlan = Plan> {
   readonly plan: P;
@@ -66,28 +66,28 @@ export class Cluster<P extends ClusterPlan = Plan> {
   readonly witness: Witness;
   readonly coverage = new Coverage();
   readonly appliedOnce = new AppliedOnce();
-  readonly oneDirectory = new OneDirectoryAMember();
+  readonly oneDirectory = new OneDirectoryPerMember();
   readonly equalStates = new EqualStates();
   readonly equalStores = new EqualStores(() => this.world.nowMs);
-  /** Node n is at n - 1; the last ones may be no members yet. */
+  /** Node n is at index n - 1. The last ones may not be members yet. */
   readonly nodes: readonly SimulatedNode[];
-  /** Copies of nodes that run beside them. */
+  /** Clones that run alongside their original nodes. */
   readonly twins: SimulatedNode[] = [];
   /** Nodes of other clusters. */
   readonly strangers: SimulatedNode[] = [];
-  /** The newest stranger at each address that had one. */
+  /** The newest foreign node at each address. */
   readonly #strangerAt = new Map<string, SimulatedNode>();
   readonly roster: Roster;
   readonly #members: readonly Member[];
   readonly #mirrors = new Map<number, NodeMirror>();
   readonly stalls: StallProfile;
-  /** Told of a node's status after each event in it, and of that before. */
+  /** Called with a node's status after each event on it. */
   onStepped: ((node: SimulatedNode, status: RaftStatus) => void) | undefined;
-  /** Told when a process ended by itself. */
+  /** Called when a node's process exits on its own. */
   onNodeEnded: ((node: SimulatedNode) => void) | undefined;
-  /** How often somebody was looked for by the name that leads to any node. */
-  #named = 0;
-  /** The entry that admitted the directory of each process. */
+  /** The round-robin counter for `ANY_NODE` lookups. */
+  #anyNodeLookups = 0;
+  /** The index of the entry that admitted each process's data directory. */
   readonly #admittedBy = new WeakMap<Process, LogIndex | undefined>();
   readonly #touched = new Set<SimulatedNode>();
   readonly #createMachine: CreateMachine;
@@ -103,19 +103,19 @@ export class Cluster<P extends ClusterPlan = Plan> {
     const mirrors = this.#mirrors;
     this.#members = members;
     this.witness = new Witness([
-      oneLeaderATerm(),
-      leaderOnlyAppends(),
+      electionSafety(),
+      leaderAppendOnly(),
       logMatching(),
       leaderCompleteness(),
       stateMachineSafety(),
-      nothingGoesBack(),
-      durableOnAMajority(mirrors),
-      oneChange(),
+      monotonicState(),
+      durability(mirrors),
+      quorumOverlap(),
       nodeInvariants(),
-      nothingUnsyncedIsTold(),
+      syncBeforeSend(),
       this.oneDirectory,
       quorumKept(plan.raft.electionTimeoutMs),
-      takesNothingOfStrangers(),
+      rejectsForeignWrites(),
       this.appliedOnce,
       this.equalStores,
     ]);
@@ -138,10 +138,7 @@ export class Cluster<P extends ClusterPlan = Plan> {
     return this.nodes[id - 1]!;
   }
 
-  /**
-   * Starts a copy of a node's volume on a machine of its own, with the same settings. Nobody has its address;
-   * it calls the others.
-   */
+  /** Starts a clone of a node on a new machine. It calls its peers, but they cannot call it. */
   addTwin(node: SimulatedNode, volume: DiskContents): void {
     const id = twinsFrom + this.twins.length;
     const twin = this.#makeNode(id, this.#members, this.#mirrors, node.id);
@@ -152,7 +149,7 @@ export class Cluster<P extends ClusterPlan = Plan> {
     twin.start();
   }
 
-  /** The address of a node leads to a new node of another cluster, until that one ends. */
+  /** Routes a node's address to a new node of another cluster, until that node exits. */
   addStranger(node: SimulatedNode): SimulatedNode {
     const id = strangersFrom + this.strangers.length;
     const setup = this.#setupOf(id, this.#members, new Map());
@@ -166,8 +163,8 @@ export class Cluster<P extends ClusterPlan = Plan> {
   }
 
   /**
-   * What clients are given: where the nodes are, and a name that leads to any. Who knows addresses alone cannot
-   * find members that have all moved while it was cut off.
+   * The clients' endpoints: each node's address, plus a load-balanced name. Without that name, a
+   * client could not find members that all moved while it was cut off.
    */
   get endpoints(): readonly string[] {
     return [...this.nodes.map(({ address }) => address), ANY_NODE];
@@ -175,11 +172,11 @@ export class Cluster<P extends ClusterPlan = Plan> {
 
   #nextRunning(): SimulatedNode | undefined {
     const running = this.nodes.filter(({ program }) => program !== undefined);
-    this.#named += 1;
-    return running[this.#named % running.length];
+    this.#anyNodeLookups += 1;
+    return running[this.#anyNodeLookups % running.length];
   }
 
-  /** Who is found at an address at this moment; a node that does not run is found, too. */
+  /** Returns the node currently at an address, even if it is not running. */
   nodeAt(address: string): SimulatedNode | undefined {
     const stranger = this.#strangerAt.get(address);
     if (stranger?.process !== undefined) return stranger;
@@ -187,18 +184,18 @@ export class Cluster<P extends ClusterPlan = Plan> {
     return this.nodes.find((node) => node.address === address);
   }
 
-  /** Where the others are at this moment, as somebody writes it into the settings of a node. */
+  /** The other nodes' current addresses, as an operator would configure them. */
   #addressesFor(id: number): readonly GivenAddress[] {
     const others = this.nodes.filter((node) => node.id !== id && node.isEnrolled);
     return others.map((node) => ({ id: node.id as NodeId, address: node.address }));
   }
 
-  /** Whether a command of a client was ever committed. */
+  /** Whether any client command has been committed. */
   get isFounded(): boolean {
     return this.equalStores.journal.length > 0;
   }
 
-  /** The node that leads in the highest term, if any; in a partition others may lead too. */
+  /** The leader with the highest term, if any. A partition may leave stale leaders too. */
   get leader(): SimulatedNode | undefined {
     let best: SimulatedNode | undefined;
     let bestTerm = -1;
@@ -251,7 +248,7 @@ export class Cluster<P extends ClusterPlan = Plan> {
       replaceAfterMs: plan.replaceAfterMs,
       stalls: this.stalls,
       price: {
-        stepMs: plan.stepMs ?? usualPrice.stepMs,
+        stepMs: plan.stepMs ?? defaultPrice.stepMs,
         onTurn: noLongTurn(id, (message) => this.witness.report("long turn", message)),
       },
       random,
@@ -272,7 +269,7 @@ export class Cluster<P extends ClusterPlan = Plan> {
 
   #accepted(from: Process, to: Process, message: Message): void {
     const sender = this.nodes[from.nodeId - 1];
-    // What was on its way when its process ended may come from a directory that is gone.
+    // A message from an exited process may come from a directory that no longer exists.
     if (from === sender?.process) this.#admittedBy.set(from, sender.joinedAt);
     if (!this.oneDirectory.hasAdded(from.nodeId)) return;
     const receiver = this.nodes[to.nodeId - 1];
@@ -284,7 +281,7 @@ export class Cluster<P extends ClusterPlan = Plan> {
     if (verdict !== undefined) this.witness.report("I13", `node ${to.nodeId}: ${verdict}`);
   }
 
-  /** Looks at every node in which something happened since the event before. */
+  /** Runs the checkers on every node that the last event touched. */
   #check(): void {
     for (const node of this.#touched) {
       const { driver, machine } = node;
@@ -299,12 +296,15 @@ export class Cluster<P extends ClusterPlan = Plan> {
     }
     this.#touched.clear();
     if (this.world.events > eventsMax) {
-      this.witness.report("L4", `${eventsMax} events happened: a storm that does not end`);
+      this.witness.report(
+        "L4",
+        `the run exceeded ${eventsMax} events, which suggests an endless message storm`,
+      );
     }
     if (this.witness.violation !== undefined) this.world.stop();
   }
 
-  /** Compares the node's state with every other that applied the same entries (I12). */
+  /** Compares the node's state with that of other nodes at the same applied index. */
   compareState(node: SimulatedNode, machine = node.machine): void {
     const hash = this.world.aside(() => machine?.stateHash());
     if (machine === undefined || hash === undefined) return;

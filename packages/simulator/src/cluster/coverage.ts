@@ -1,10 +1,7 @@
 import type { Message, RaftStatus } from "@d-engine/core";
 import type { DriverMetrics } from "@d-engine/node";
 
-/**
- * How often the rare branches were reached. A run over many seeds that leaves one at zero does
- * not test what it claims to.
- */
+/** Counts how often each rare branch was reached. A zero after many seeds is a testing gap. */
 export class Coverage {
   readonly counts = new Map<string, number>(coverageNames.map((name) => [name, 0]));
 

@@ -11,7 +11,7 @@ import {
   type PeerWay,
   STREAM_DEFAULTS,
 } from "@d-engine/node";
-import { insideOf } from "../client/client-place.js";
+import { embeddedClient } from "../client/client-place.js";
 import { methodsOf, type ServedMethods } from "../client/served-call.js";
 import { SimulatedChannel } from "../client/simulated-channel.js";
 import type { Network } from "../network/network.js";
@@ -28,27 +28,27 @@ export interface MemberProgramSetup {
   readonly random: Prng;
   readonly member: Member<unknown, PeerWay>;
   readonly store: KvStateMachine;
-  /** Where clients find the node. */
+  /** The address that clients connect to. */
   readonly address: string;
-  /** The node of an address, whoever is there. */
+  /** Returns the node currently at an address. */
   readonly nodeAt: (address: string) => SimulatedNode | undefined;
   readonly onBug: (error: unknown) => void;
 }
 
-/** What calls of a node to others are made with. */
+/** The dependencies of a node's outgoing calls. */
 export type ChannelSetup = Pick<
   MemberProgramSetup,
   "world" | "network" | "process" | "random" | "nodeAt" | "onBug"
 >;
 
-/** Connects a process to whatever node listens at an address. */
+/** Returns a factory for channels from a process to any address. */
 export function channelsOf({ world, network, process, random, nodeAt, onBug }: ChannelSetup) {
   const onHeard = (): void => undefined;
-  const channel = { world, network, random, place: insideOf(process), onBug, onHeard };
+  const channel = { world, network, random, place: embeddedClient(process), onBug, onHeard };
   return (address: string): SimulatedChannel => new SimulatedChannel(address, nodeAt, channel);
 }
 
-/** The same for who connects for one call, and waits for nothing else. */
+/** Wraps a channel factory to wait for the connection, for one-off calls. */
 export function connecting(channels: ReturnType<typeof channelsOf>) {
   return async (address: string): Promise<SimulatedChannel> => {
     const channel = channels(address);
@@ -57,23 +57,20 @@ export function connecting(channels: ReturnType<typeof channelsOf>) {
   };
 }
 
-/**
- * A program that runs a key-value node in its process, as an embedded engine does: the node, what it
- * answers to others, and the clients that the program has of it.
- */
+/** Runs a key-value node in-process, like an embedded engine, with its services and clients. */
 export class MemberProgram {
   readonly kv: KvNode;
   readonly methods: ServedMethods;
   readonly founding: Member<unknown, PeerWay>["founding"];
-  /** Of this node alone. */
+  /** A client that talks only to this node. */
   readonly local: EmbeddedClient;
-  /** Forwards to the leader what only that can do. */
+  /** A client that forwards leader-only operations to the leader. */
   readonly client: ForwardingClient;
 
   constructor(setup: MemberProgramSetup) {
     const { member, store, clock, address, onBug } = setup;
     const { driver } = member;
-    // Its results are those of the store that it feeds.
+    // The cast is safe, because the driver's results come from this store.
     this.kv = new KvNode(driver as never, store, member.features);
     this.founding = member.founding;
     const { services } = new MemberServices({

@@ -8,22 +8,22 @@ import {
   type NodeIdentity,
 } from "@d-engine/core";
 
-/** Where the node of a machine listens, whoever it is. */
+/** The default address of a machine's node. */
 export function addressOf(id: number): string {
   return `node-${id}:9081`;
 }
 
-/** A name that leads to whichever node runs, as that of a load balancer does. */
+/** A load-balanced name that resolves to any running node. */
 export const ANY_NODE = "any:9081";
 
-/** Whether a fault of the run explains why the node stopped, or did not start. */
+/** Whether an injected fault explains why the node stopped or failed to start. */
 export function isInjected(failure: unknown): boolean {
   if (isEngineError(failure, "DISK_FULL")) return true;
   return isEngineError(failure, "STORAGE_IO_ERROR") && failure.message.includes("EIO");
 }
 
-/** Why a node stopped as it should, by what was done to it; `undefined` for any other end. */
-export function explainedEnd(
+/** Classifies an exit that injected faults justify. Returns `undefined` for any other exit. */
+export function classifyExit(
   failure: unknown,
   { isWiped, isDamaged }: { readonly isWiped: boolean; readonly isDamaged: boolean },
 ) {
@@ -35,16 +35,16 @@ export function explainedEnd(
   return undefined;
 }
 
-/** Why a node ends for which another member has said that it needs another directory. */
-export function objected(reason: string): EngineError {
+/** Builds the exit error for a node whose data directory a peer has rejected. */
+export function rejectionError(reason: string): EngineError {
   const isRemoved = reason.includes("was removed from the cluster");
   return new EngineError(isRemoved ? "NODE_REMOVED" : "DATA_DIR_LOCKED", reason);
 }
 
-/** The cluster that a run is about. */
+/** The id of the cluster under test. */
 export const CLUSTER_ID = "c".repeat(32);
 
-/** What is written into the directory `number` of a node when it is made. */
+/** The identity stored in a node's `number`th data directory. */
 export function identityOf(
   id: number,
   number: number,
@@ -59,7 +59,7 @@ export function identityOf(
   };
 }
 
-/** Of the directory `number` of a node. */
+/** The instance id of a node's `number`th data directory. */
 export function instanceIdOf(id: number, number: number): string {
   return (number * 256 + id).toString(16).padStart(32, "0");
 }
@@ -68,7 +68,7 @@ interface Members {
   readonly members: readonly Member[];
 }
 
-/** A logger whose lines all go to `note`. */
+/** A logger that sends every line to `note`. */
 export function loggerOf(note: (message: string) => void): Logger {
   return { info: note, warn: note, error: note };
 }

@@ -12,59 +12,64 @@ import type { CoverageName } from "./coverage.js";
 import type { MachineWatch } from "./observed-store.js";
 import type { SimulatedNode } from "./simulated-node.js";
 
-/** A state machine that tells checkers what it applies, and in which state it is. */
+/** A state machine that reports its applied entries and its state to the checkers. */
 export interface ObservedMachine extends StateMachine<unknown> {
-  /** Equal for equal states; `undefined` when it compares states by itself. */
+  /** A hash of the state, or `undefined` if the machine compares states itself. */
   stateHash(): string | undefined;
 }
 
-/** Makes the empty state machine of a process that starts on `nodeId`. */
+/** Creates an empty state machine for a process starting on `nodeId`. */
 export type CreateMachine = (nodeId: number, watch: MachineWatch) => ObservedMachine;
 
 export interface SimulatedNodeSetup {
   readonly id: number;
   readonly members: readonly Member[];
-  /** @defaultValue the one that the run is about */
+  /** @defaultValue the cluster under test */
   readonly clusterId?: string;
   readonly world: World;
   readonly network: Network;
-  /** An empty disk of the node's machine, and who remembers what it must hold. */
+  /** Creates an empty disk for the node, and the mirror that tracks its expected contents. */
   readonly createDirectory: (number: number) => Directory;
-  /** Whether it is one of the first members; the others join. */
+  /** Whether the node is an initial member. Other nodes join later. */
   readonly enrolled: boolean;
   readonly witness: Witness;
   readonly raftOptions: RaftOptions;
   readonly driverOptions: DriverOptions;
-  /** Milliseconds of silence after which a lost directory may be replaced. @defaultValue 0, only by hand */
+  /**
+   * Milliseconds of silence before a lost directory may be replaced. @defaultValue 0 (manual only)
+   */
   readonly replaceAfterMs?: number | undefined;
   readonly stalls: StallProfile;
-  /** What work costs, and who hears of long turns. @defaultValue a microsecond for a step, and nobody */
+  /**
+   * The simulated cost of work. @defaultValue 1 µs per step, with no listener for long iterations
+   */
   readonly price?: WorkPrice;
   readonly random: Prng;
   readonly createMachine: (watch: MachineWatch) => ObservedMachine;
-  /** Where the node listens at first. @defaultValue an address with the number of its machine */
+  /** The node's initial address. @defaultValue derived from its machine id */
   readonly address?: string;
   /**
-   * Where the settings of a start have the members, as of that moment; the node says where it is itself.
-   * @defaultValue nowhere, and it does not say
+   * Returns the member addresses to configure at each start. If set, the node also announces its
+   * own address.
+   * @defaultValue no configured addresses
    */
   readonly addresses?: () => readonly GivenAddress[];
-  /** The node of an address, for calls that are forwarded. @defaultValue there is no other */
+  /** Resolves an address for forwarded calls. @defaultValue resolves nothing */
   readonly nodeAt?: (address: string) => SimulatedNode | undefined;
-  /** Told before each event inside one of the node's processes. */
+  /** Called before each event in one of the node's processes. */
   readonly entered: (node: SimulatedNode) => void;
   readonly onLog: (node: SimulatedNode, message: string) => void;
-  /** Told of each rare branch that was taken. */
+  /** Called for each rare branch taken. */
   readonly seen: (branch: CoverageName) => void;
-  /** The state is one that a snapshot holds: it was taken from it just now, or put into one. */
+  /** Called when the state should be compared across nodes, such as after a restore. */
   readonly onState: (node: SimulatedNode, machine: ObservedMachine) => void;
-  /** What the node counted, when its process ends. */
+  /** Called with the node's metrics when its process exits. */
   readonly onMetrics: (metrics: DriverMetrics) => void;
-  /** The process ended by itself, in order or by a failure. */
+  /** Called when the process exits on its own, cleanly or with an error. */
   readonly onEnded: (node: SimulatedNode) => void;
 }
 
-/** A data directory, as checkers see it. */
+/** A data directory, as the checkers see it. */
 export interface Directory {
   readonly disk: NodeDisk;
   readonly mirror: NodeMirror;

@@ -7,13 +7,13 @@ import type {
 } from "@d-engine/core";
 
 export interface SnapshotWatch {
-  /** One is durable under its name. */
+  /** Called when a snapshot is durable under its final name. */
   durable(label: SnapshotLabel): void;
-  /** The receipt of one goes on where it had ended. */
+  /** Called when an interrupted download resumes. */
   resumed(): void;
 }
 
-/** Tells of what becomes durable in a snapshot store. */
+/** Wraps a snapshot store to report which snapshots become durable. */
 export class ObservedSnapshots implements SnapshotStore {
   readonly #store: SnapshotStore;
   readonly #watch: SnapshotWatch;

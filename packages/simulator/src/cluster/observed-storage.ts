@@ -12,17 +12,17 @@ import type { Witness } from "../checkers/witness.js";
 import type { CoverageName } from "./coverage.js";
 import { ObservedSnapshots } from "./observed-snapshots.js";
 
-/** Who looks at a storage. */
+/** The observers of a node's storage. */
 export interface StorageWatch {
   readonly mirror: NodeMirror;
   readonly witness: Witness;
-  /** Told of each rare branch that was taken. */
+  /** Called for each rare branch taken. */
   readonly seen: (branch: CoverageName) => void;
 }
 
 /**
- * Shows checkers what goes into a log and what comes back from it. Opening reads the whole log,
- * to compare it with what was durable before.
+ * Wraps storage so that the checkers see all log traffic. First reads the whole log, to compare it
+ * with what was durable before the restart.
  */
 export async function observeStorage(
   storage: OpenedStorage,
@@ -105,7 +105,7 @@ class ObservedLog implements LogStore {
     for (const { payload } of write.entries) {
       if (payload.kind !== "config") continue;
       const { change } = payload;
-      // Callers of the swarm leave the status open.
+      // Simulated operators omit the status, so only automatic promotions set it.
       const isAutomatic = change.kind === "batchPromote" && change.status === "active";
       if (isAutomatic) this.#seen("learner promoted automatically");
     }
@@ -132,7 +132,7 @@ class ObservedLog implements LogStore {
     const covered = this.#snapshots?.newest?.lastIncluded.index ?? 0;
     if (upTo.index > covered) {
       const { nodeId } = this.#mirror;
-      const message = `node ${nodeId}: purges to ${upTo.index}, its snapshot ends at ${covered}`;
+      const message = `node ${nodeId}: purges to ${upTo.index}, but its snapshot ends at ${covered}`;
       this.#witness.report("I9", message);
     }
     return this.#log.purge(upTo);

@@ -10,18 +10,18 @@ import { hashBytes } from "../checkers/mirror-log.js";
 import type { AppliedEntry } from "../checkers/witness.js";
 import { toName } from "../workload/call.js";
 
-/** Who is told what a state machine does. */
+/** Observes a state machine. */
 export interface MachineWatch {
   applied(entry: AppliedEntry): void;
-  /** Its state is being put into a snapshot. */
+  /** Called when the state is frozen for a snapshot. */
   frozen(): void;
-  /** Its state was replaced by that of a snapshot. */
+  /** Called when a snapshot has replaced the state. */
   restored(lastApplied: LogIndex): void;
-  /** Looks at the state on behalf of a checker, at no charge to the node. */
+  /** Runs a checker's inspection without charging the node for the work. */
   aside?<T>(look: () => T): T;
 }
 
-/** The production state machine, telling checkers what it applies. */
+/** The production state machine, reporting each applied entry to the checkers. */
 export class ObservedStore extends KvStateMachine {
   readonly #watch: MachineWatch;
 
@@ -78,8 +78,8 @@ export class ObservedStore extends KvStateMachine {
 }
 
 /**
- * Clients of a simulation write each value once, so that a value names an attempt. In a session an
- * attempt may be applied again, and then does nothing (rule R17): the twin looks at that.
+ * Identifies an attempt by its value, which simulated clients write only once. Session writes are
+ * skipped: they may be applied again as no-ops, which the reference model checks.
  */
 function attemptOf(bytes: Uint8Array): string | undefined {
   const command = decodeWriteCommand(bytes);

@@ -1,13 +1,16 @@
 import type { PendingInstance } from "@d-engine/node";
 import { instanceIdOf } from "./node-outside.js";
 
-/** The directory with which an empty node asks to be taken in. The machine remembers it, as long as nobody deletes that. */
+/**
+ * The pending directory id with which an empty node asks to rejoin. It survives restarts, but not a
+ * wipe.
+ */
 export class PendingDirectory implements PendingInstance {
   readonly #nodeId: number;
   readonly #next: () => number;
   #number: number | undefined;
 
-  /** `next` answers with the number of a directory that there never was. */
+  /** `next` returns an unused directory number. */
   constructor(nodeId: number, next: () => number) {
     this.#nodeId = nodeId;
     this.#next = next;

@@ -6,10 +6,7 @@ export interface PulledSnapshot {
   readonly content: Uint8Array;
 }
 
-/**
- * The newest snapshot of a node, read inside its process; `undefined` when that ends before, or
- * has none to give.
- */
+/** Reads a node's newest snapshot. Returns `undefined` if it has none or exits first. */
 export function pullSnapshot(source: SimulatedNode): Promise<PulledSnapshot | undefined> {
   return new Promise((resolve) => {
     const { process, driver } = source;
@@ -33,7 +30,7 @@ async function readNewest(driver: NonNullable<SimulatedNode["driver"]>): Promise
   }
 }
 
-/** Puts the snapshot into a directory without a node in it, and closes that. */
+/** Writes the snapshot into storage that no node is using, then closes the storage. */
 export async function keepSnapshot(
   opened: OpenedStorage,
   { label, content }: PulledSnapshot,

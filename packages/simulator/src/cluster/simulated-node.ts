@@ -7,18 +7,18 @@ import type { NodeDisk } from "../disk/node-disk.js";
 import { Process } from "../world/process.js";
 import { type ClockState, ProcessClock } from "../world/process-clock.js";
 import type { MemberProgram } from "./member-program.js";
-import { addressOf, CLUSTER_ID, explainedEnd, identityOf, isInjected } from "./node-outside.js";
+import { addressOf, CLUSTER_ID, classifyExit, identityOf, isInjected } from "./node-outside.js";
 import type { Directory, ObservedMachine, SimulatedNodeSetup } from "./node-setup.js";
 import { PendingDirectory } from "./pending-directory.js";
 import { keepSnapshot, type PulledSnapshot, pullSnapshot } from "./pull-snapshot.js";
 import { startSimulated } from "./start-simulated.js";
 import { writeFirstLog } from "./write-first-log.js";
 
-/** One member: the production driver and a state machine in a process that can be killed and started. */
+/** One member: the production driver and a state machine, in a restartable process. */
 export class SimulatedNode {
   readonly id: number;
   readonly clock: ClockState = { rate: 1, wallOffsetMs: 0 };
-  /** The node's status before the event in hand; for checkers that compare. */
+  /** The node's status before the current event. */
   statusBefore: RaftStatus | undefined;
   readonly #setup: SimulatedNodeSetup;
   #process: Process | undefined;
@@ -30,20 +30,20 @@ export class SimulatedNode {
   #directory: Directory;
   #directories = 1;
   #address: string;
-  /** The entry that admitted the present directory; `undefined` while it is of no member. */
+  /** The index of the entry that admitted the current directory, or `undefined` if none has. */
   joinedAt: LogIndex | undefined;
   #removed = false;
-  /** It was told that another directory is known under its id. */
+  /** The node learned that a different directory is registered under its id. */
   #isReplaced = false;
-  /** A directory that others may know was deleted. */
+  /** A directory that peers may know about was deleted. */
   #isWiped = false;
-  /** A copy of its volume runs beside it: who met that first takes this node for the copy. */
+  /** A clone is running. Peers that saw the clone first mistake this node for the copy. */
   hasTwin = false;
-  /** The directory is being filled before the first start. */
+  /** The directory is being seeded before the first start. */
   #preparing = false;
-  /** It has ended, and finds its place when it is started again. */
+  /** The node exited so that it can rejoin on its next start. */
   wantsStart = false;
-  /** It has ended in that way before. It looks for its place from then on, even in a run that replaces nobody. */
+  /** The node has exited to rejoin before, so it tries to rejoin even if replacement is off. */
   wasToldToJoin = false;
   readonly pending: PendingDirectory;
 
@@ -56,37 +56,37 @@ export class SimulatedNode {
     this.joinedAt = setup.enrolled ? LOG_ORIGIN.index : undefined;
   }
 
-  /** The running process, whether or not the node in it has recovered yet. */
+  /** The running process, even if its node is still recovering. */
   get process(): Process | undefined {
     return this.#process?.alive === true ? this.#process : undefined;
   }
 
-  /** The driver, once it can be called. */
+  /** The driver, once the node has started. */
   get driver(): Driver<unknown> | undefined {
     return this.process === undefined ? undefined : this.#driver;
   }
 
-  /** The state that the driver feeds. */
+  /** The running node's state machine. */
   get machine(): ObservedMachine | undefined {
     return this.process === undefined ? undefined : this.#machine;
   }
 
-  /** What runs around the driver, when that feeds a key-value store. */
+  /** The node's services and clients, if its state machine is the key-value store. */
   get program(): MemberProgram | undefined {
     return this.process === undefined ? undefined : this.#program;
   }
 
-  /** The key-value operations of the node, when that is its state machine. */
+  /** The node's key-value operations, if its state machine is the key-value store. */
   get kv(): KvNode | undefined {
     return this.program?.kv;
   }
 
-  /** Where members and clients find the node; no socket listens there. */
+  /** The node's simulated address. No real socket is opened. */
   get address(): string {
     return this.#address;
   }
 
-  /** The node is found elsewhere from now on; only while none of its processes runs. */
+  /** Changes the node's address. Call this only while the node is stopped. */
   moveTo(address: string): void {
     const before = this.#address;
     this.#setup.world.note("moved", this.id, 0, () => `${before} to ${address}`);
@@ -94,7 +94,7 @@ export class SimulatedNode {
     this.#address = address;
   }
 
-  /** Whether it leads a cluster that is founded, and so takes writes. */
+  /** Whether the node leads a bootstrapped cluster, and so accepts writes. */
   get takesWrites(): boolean {
     const { kv, program } = this;
     return kv?.status().leaderReady === true && program?.founding?.takesCommands !== false;
@@ -112,37 +112,37 @@ export class SimulatedNode {
     return this.#directory.disk;
   }
 
-  /** Whether what this node had is lost for good: it must never take part again as it is. */
+  /** Whether the node's data is permanently lost, so that it must not participate again. */
   get isDamaged(): boolean {
     return this.#damaged !== undefined || this.#isWiped || this.#isReplaced || this.hasTwin;
   }
 
-  /** Whether its log has an entry, whether it runs or not. */
+  /** Whether the node's log has any entries, even if the node is stopped. */
   get hasEntries(): boolean {
     return this.mirror.written.lastIndex > 0;
   }
 
-  /** Whether its directory is that of a member, of one that was removed perhaps. */
+  /** Whether the directory belongs to a member, possibly a removed one. */
   get isEnrolled(): boolean {
     return this.joinedAt !== undefined;
   }
 
-  /** Whether it began with the cluster, or runs in the place of such a node. */
+  /** Whether the node is an initial member, or replaces one. */
   get isFirst(): boolean {
     return this.#setup.enrolled;
   }
 
-  /** Whether no start of its directory can succeed any more. */
+  /** Whether this directory can never be started again. */
   get isSpent(): boolean {
     return this.#removed || this.#isReplaced || this.#damaged === "refused";
   }
 
-  /** Whether it has stopped because it was removed. */
+  /** Whether the node stopped because it was removed. */
   get isRemoved(): boolean {
     return this.#removed;
   }
 
-  /** Its process, if any, is killed, and its data directory deleted for good. */
+  /** Kills the process, if any, and permanently deletes the data directory. */
   retire(): void {
     this.crash("process");
     this.#directories += 1;
@@ -158,7 +158,7 @@ export class SimulatedNode {
     this.#setup.network.replaced(this.id);
   }
 
-  /** The cluster has taken the node in by this entry: the directory of which it knows takes the place of the empty one. */
+  /** Replaces the empty directory with the pending one, which entry `joinedAt` admitted. */
   adopt(joinedAt: LogIndex): Directory {
     this.#directory = this.#setup.createDirectory(this.pending.number ?? this.#directories);
     this.joinedAt = joinedAt;
@@ -170,7 +170,7 @@ export class SimulatedNode {
     return this.#directory;
   }
 
-  /** Deletes what a first member has, whatever is wrong with it, and lets it start with its old settings. */
+  /** Unconditionally deletes an initial member's data. It restarts with its old settings. */
   clear(): void {
     const former = this.mirror;
     this.retire();
@@ -181,8 +181,8 @@ export class SimulatedNode {
   }
 
   /**
-   * Deletes the data directory of a first member, which is to start again with the same settings;
-   * `isKnown`: as another one than the others may know. Answers whether it is one.
+   * Deletes the data directory of an intact initial member, and returns whether it did. `isKnown`
+   * says whether peers may know the old directory.
    */
   wipe(isKnown: boolean): boolean {
     if (!this.#setup.enrolled || !this.isEnrolled || this.#removed || this.#damaged) return false;
@@ -193,14 +193,16 @@ export class SimulatedNode {
     return true;
   }
 
-  /** Whether the others know the directory that was deleted, as the node has learned: founded without it, they do not. */
+  /**
+   * Records whether peers know the deleted directory. They do not if they bootstrapped without it.
+   */
   formerIsKnown(isKnown: boolean): void {
     if (this.mirror.former !== undefined) this.#isWiped = isKnown;
   }
 
   /**
-   * The cluster has admitted the node by this entry, or one before, with the directory that it has
-   * now. With `source`, that one's newest snapshot is copied into it, as far as that goes.
+   * Enrolls the current directory, admitted at or before `joinedAt`. With `source`, also tries to
+   * copy that node's newest snapshot into it.
    */
   async prepareJoin(joinedAt: LogIndex, source: SimulatedNode | undefined): Promise<void> {
     this.joinedAt = joinedAt;
@@ -209,8 +211,8 @@ export class SimulatedNode {
     this.#preparing = true;
     const directory = this.#directory;
     const pulled = await pullSnapshot(source);
-    const goesOn = this.#preparing && directory === this.#directory;
-    if (goesOn && pulled !== undefined) await this.#keep(pulled);
+    const isStillPreparing = this.#preparing && directory === this.#directory;
+    if (isStillPreparing && pulled !== undefined) await this.#keep(pulled);
     if (directory === this.#directory) this.#preparing = false;
   }
 
@@ -218,7 +220,7 @@ export class SimulatedNode {
     const { disk, mirror } = this.#directory;
     const process = new Process(this.#setup.world, this.id, 0, () => undefined);
     try {
-      const opened = await this.#openAlone(process);
+      const opened = await this.#openStorage(process);
       await keepSnapshot(opened, pulled);
       mirror.saved(pulled.label.lastIncluded);
       this.#setup.seen("snapshot pulled by a node that joins");
@@ -229,14 +231,14 @@ export class SimulatedNode {
     disk.processEnded();
   }
 
-  /** Opens the directory for preparations, without a node in it. */
-  async #openAlone(process: Process): Promise<OpenedStorage> {
+  /** Opens the directory without starting a node. */
+  async #openStorage(process: Process): Promise<OpenedStorage> {
     const { random, stalls } = this.#setup;
     const clock = new ProcessClock(process, this.clock, stalls, random.split("preparation"));
     return this.disk.open(process, clock, { createIdentity: () => this.#identity() });
   }
 
-  /** Kills the process, if one runs, and puts an older copy of its volume in place of what is there. */
+  /** Kills the process, if any, and rolls the volume back to an older copy. */
   setBack(copy: DiskContents): void {
     this.crash("process");
     const former = this.mirror;
@@ -249,7 +251,7 @@ export class SimulatedNode {
     this.#setup.world.note("set back", this.id, this.#directories);
   }
 
-  /** Starts a process unless one runs, or the log is known to be damaged. Takes simulated time. */
+  /** Starts a process, unless one is running or the node cannot start. Takes simulated time. */
   start(): void {
     if (this.process !== undefined || this.#damaged === "refused") return;
     if (!this.isEnrolled || this.#removed || this.#isReplaced || this.#preparing) return;
@@ -267,25 +269,25 @@ export class SimulatedNode {
     process.enter(() => this.#run(process));
   }
 
-  /** Kills the process, if one runs; this directory is never started again. */
+  /** Kills the process, if any, and never starts this directory again. */
   giveUp(): void {
     this.crash("process");
     this.#isReplaced = true;
   }
 
-  /** Writes a log before the first start, for scripts that begin in the middle of a story. */
+  /** Seeds the log before the first start, for scripts that begin from a given state. */
   async prepareLog(hardState: HardState, entries: readonly Entry[]): Promise<void> {
     const { world } = this.#setup;
     const { disk, mirror } = this.#directory;
     const process = new Process(world, this.id, 0, () => undefined);
-    const opened = await this.#openAlone(process);
+    const opened = await this.#openStorage(process);
     mirror.durable.take(await writeFirstLog(opened.log, hardState, entries));
     await opened.close();
     process.kill();
     disk.processEnded();
   }
 
-  /** `kill -9`, or a power loss. */
+  /** Simulates `kill -9` or a power loss. */
   crash(how: "process" | "power"): void {
     const { process } = this;
     if (process === undefined) {
@@ -301,8 +303,8 @@ export class SimulatedNode {
   }
 
   /**
-   * Kills the process, if one runs, and flips a bit of what its log holds for good (scenarios 53
-   * and 54); `head`: of what a segment begins with. Answers whether there was anything to damage.
+   * Kills the process, if any, and flips a bit in the sealed log (`head`: in a segment's first
+   * batch). Returns false if there was nothing to damage.
    */
   damage(part: "any" | "head" = "any"): boolean {
     this.crash("process");
@@ -314,7 +316,7 @@ export class SimulatedNode {
     return true;
   }
 
-  /** Asks the node to close in order; its process ends when it has. */
+  /** Closes the node gracefully, after which its process exits. */
   shutDown(): void {
     const process = this.process;
     const driver = this.#driver;
@@ -325,7 +327,7 @@ export class SimulatedNode {
     });
   }
 
-  /** Hands over what the present process counted; called before it ends. */
+  /** Reports the current process's metrics. Call this before the process exits. */
   countMetrics(): void {
     const metrics = this.driver?.metrics();
     if (metrics !== undefined) this.#setup.onMetrics(metrics);
@@ -337,7 +339,10 @@ export class SimulatedNode {
         if (!process.alive) return;
         this.#setup.world.note("runs", this.id, this.#incarnation);
         if (this.#damaged !== undefined) {
-          this.#setup.witness.report("damage", `node ${this.id} runs on a log with a flipped bit`);
+          this.#setup.witness.report(
+            "damage",
+            `node ${this.id} started despite a flipped bit in its log`,
+          );
         }
         void driver.closed.then((failure) => this.#ended(process, failure));
       },
@@ -361,7 +366,7 @@ export class SimulatedNode {
     return started.member.driver;
   }
 
-  /** The process goes when its node has ended; only an injected fault may have ended it. */
+  /** Kills the process after its node has stopped, and reports any unexplained failure. */
   #ended(process: Process, failure: unknown): void {
     if (!process.alive) return;
     const { world, witness } = this.#setup;
@@ -373,7 +378,7 @@ export class SimulatedNode {
     if (failure === undefined || isInjected(failure)) return;
     const { isDamaged } = this;
     const isWiped = this.mirror.former !== undefined || this.hasTwin;
-    const explained = explainedEnd(failure, { isWiped, isDamaged });
+    const explained = classifyExit(failure, { isWiped, isDamaged });
     if (explained !== undefined) {
       this.#setup.seen(explained);
       if (explained === "NODE_REMOVED") this.#removed = true;

@@ -5,17 +5,17 @@ import { greeter, kvStamps, type Member, type PeerWay, startMember } from "@d-en
 import type { Process } from "../world/process.js";
 import { ProcessClock } from "../world/process-clock.js";
 import { channelsOf, connecting, MemberProgram } from "./member-program.js";
-import { loggerOf, objected } from "./node-outside.js";
+import { loggerOf, rejectionError } from "./node-outside.js";
 import type { Directory, ObservedMachine, SimulatedNodeSetup } from "./node-setup.js";
 import { observeStorage } from "./observed-storage.js";
 import type { SimulatedNode } from "./simulated-node.js";
-import { openInPlace } from "./take-place.js";
+import { openOrRejoin } from "./take-place.js";
 
-/** Applied entries between two comparisons of states while a run goes on. */
+/** The number of applied entries between state comparisons. */
 const stateHashEvery = 64;
 
-/** What one start of a node goes with, besides what all of its starts have. */
-export interface StartOf {
+/** The parameters of a single start of a node. */
+export interface NodeStart {
   readonly node: SimulatedNode;
   readonly process: Process;
   readonly directory: Directory;
@@ -25,16 +25,16 @@ export interface StartOf {
 export interface StartedMember {
   readonly member: Member<unknown, PeerWay>;
   readonly machine: ObservedMachine;
-  /** What runs around the driver, when that feeds a key-value store. */
+  /** The node's services and clients, if its state machine is the key-value store. */
   readonly program: MemberProgram | undefined;
-  /** What another member has against the data directory, as it is asked at each start. */
+  /** Resolves with an error if a peer rejects this data directory at startup. */
   readonly objection: Promise<EngineError | undefined>;
 }
 
-/** Starts the production member in a simulated process, with checkers between it and its surroundings. */
+/** Starts the production member in a simulated process, observed by the checkers. */
 export async function startSimulated(
   setup: SimulatedNodeSetup,
-  start: StartOf,
+  start: NodeStart,
 ): Promise<StartedMember> {
   const { node, process } = start;
   const { witness, world, network, nodeAt = () => undefined } = setup;
@@ -57,14 +57,14 @@ export async function startSimulated(
     replaceAfterMs === undefined && !node.wasToldToJoin
       ? undefined
       : { connect, addresses: given, clock, logger, replaceAfterMs: replaceAfterMs ?? 0 };
-  const { opened, mirror } = await openInPlace(start, onLog, place, clock);
+  const { opened, mirror } = await openOrRejoin(start, onLog, place, clock);
   const storage = await observeStorage(opened, { mirror, witness, seen: setup.seen });
   let runs = false;
   const machine = setup.createMachine({
     applied: (entry) => {
       if (!process.alive) return;
       witness.applied(mirror, entry);
-      // At the same entries on each node, so that there is always another to compare with.
+      // Hash at the same indexes on every node, so that the hashes can be compared.
       if (entry.index % stateHashEvery === 0) setup.onState(node, machine);
     },
     frozen: () => undefined,
@@ -83,7 +83,7 @@ export async function startSimulated(
     storage,
     stateMachine: machine,
     stamps: isStore ? kvStamps(machine) : undefined,
-    // Who has another state machine answers no calls.
+    // Nodes with a custom state machine serve no calls.
     greet: isStore ? greeter(connect) : undefined,
     place: addresses && { address, zone: "" },
     addresses,
@@ -104,7 +104,7 @@ export async function startSimulated(
   void member.search?.greetNew(configuration.members);
   const asked = last.index > 0 ? member.founding?.objection(configuration.members) : undefined;
   const objection = Promise.resolve(asked).then((reason) =>
-    reason === undefined ? undefined : objected(reason),
+    reason === undefined ? undefined : rejectionError(reason),
   );
   return { member, machine, program, objection };
 }

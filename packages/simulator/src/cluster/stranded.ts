@@ -1,9 +1,9 @@
 import type { Cluster } from "./cluster.js";
 import type { SimulatedNode } from "./simulated-node.js";
 
-/** Whether so many directories are lost that nothing can be served without a person, and nothing must be. */
+/** Whether so many directories are lost that only an operator can restore service. */
 export function isStranded({ nodes, roster, isFounded }: Cluster): boolean {
-  // All first members are needed for the founding: the leader waits for one that has stopped, and so do empty ones.
+  // Bootstrap needs all initial members, so the others wait forever for one that stopped.
   const hasStopped = ({ id, isFirst, isSpent }: SimulatedNode) =>
     isFirst && isSpent && roster.has(id);
   if (!isFounded && nodes.some(hasStopped)) return true;

@@ -3,14 +3,14 @@ import { type Checker, Witness } from "../checkers/witness.js";
 import type { SimulatedNodeSetup } from "./node-setup.js";
 
 export const STRANGER_CLUSTER_ID = "f".repeat(32);
-/** What clients of the other cluster write begins with this. */
+/** The prefix of every value that the foreign cluster's clients write. */
 export const STRANGER_VALUE = "stranger";
 
 const rule = "stranger";
 
 /**
- * The same machine for the only node of another cluster, which listens at an address that clients of this one
- * know. None of them means it: whatever they write there is a broken promise.
+ * Configures a single-node foreign cluster at an address that our clients know. Any write of theirs
+ * that lands there is a violation.
  */
 export function strangerOf(
   setup: SimulatedNodeSetup,
@@ -23,7 +23,7 @@ export function strangerOf(
     address,
     clusterId: STRANGER_CLUSTER_ID,
     members: [{ id: setup.id as NodeId, address, status: "active" }],
-    witness: new Witness([takesNothingOfOurs(ours)]),
+    witness: new Witness([rejectsOurWrites(ours)]),
     entered: nothing,
     onLog: nothing,
     seen: nothing,
@@ -33,26 +33,26 @@ export function strangerOf(
   };
 }
 
-/** No write takes effect in a cluster that its caller did not mean. */
-function takesNothingOfOurs(ours: Witness): Checker {
+/** Checks that our clients' writes never take effect in the foreign cluster. */
+function rejectsOurWrites(ours: Witness): Checker {
   return {
     rule,
     applied({ nodeId }, { index, stored, attempt }) {
       if (stored === undefined || attempt?.startsWith(STRANGER_VALUE)) return undefined;
-      const message = `a client's command is entry ${index} of another cluster`;
+      const message = `our client's command was applied as entry ${index} of another cluster`;
       ours.report(rule, `node ${nodeId}: ${message}`);
       return message;
     },
   };
 }
 
-/** The same promise for the clients of the other cluster, checked in the cluster under test. */
-export function takesNothingOfStrangers(): Checker {
+/** Checks that the foreign clients' writes never take effect in the cluster under test. */
+export function rejectsForeignWrites(): Checker {
   return {
     rule,
     applied(_mirror, { index, attempt }) {
       if (attempt?.startsWith(STRANGER_VALUE) !== true) return undefined;
-      return `entry ${index} is the command of another cluster's client`;
+      return `entry ${index} came from a client of another cluster`;
     },
   };
 }

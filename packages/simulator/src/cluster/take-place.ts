@@ -3,11 +3,11 @@ import { findPlace, type GivenAddress, greeter } from "@d-engine/node";
 import type { ProcessClock } from "../world/process-clock.js";
 import type { connecting } from "./member-program.js";
 import type { Directory } from "./node-setup.js";
-import type { StartOf } from "./start-simulated.js";
+import type { NodeStart } from "./start-simulated.js";
 
-export interface TakePlaceSetup {
+export interface RejoinSetup {
   readonly connect: ReturnType<typeof connecting>;
-  /** Where the settings of this start have the others. */
+  /** The peer addresses configured for this start. */
   readonly addresses: readonly GivenAddress[] | undefined;
   readonly clock: ProcessClock & Clock;
   readonly logger: Logger;
@@ -19,13 +19,13 @@ export interface OpenedDirectory extends Directory {
 }
 
 /**
- * Opens the directory of a node as a server does: an empty first member of a cluster that has data looks for its place
- * first, and goes on with the directory that it was taken in with.
+ * Opens a node's directory as a server does. An empty initial member of an existing cluster first
+ * rejoins, and then uses the directory that was admitted.
  */
-export async function openInPlace(
-  { node, process, directory, createIdentity }: StartOf,
+export async function openOrRejoin(
+  { node, process, directory, createIdentity }: NodeStart,
   onNotice: (notice: string) => void,
-  setup: TakePlaceSetup | undefined,
+  setup: RejoinSetup | undefined,
   clock: ProcessClock,
 ): Promise<OpenedDirectory> {
   const opened = await directory.disk.open(process, clock, { createIdentity, onNotice });

@@ -7,7 +7,7 @@ import {
   type LogWrite,
 } from "@d-engine/core";
 
-/** Resolves to what was written once it is durable. */
+/** Writes an initial log, and resolves with the write once it is durable. */
 export async function writeFirstLog(
   log: LogStore,
   hardState: HardState,

@@ -6,8 +6,8 @@ import type { Past } from "./past.js";
 import { PROGRAM_PREFIX } from "./program.js";
 
 /**
- * A transaction that was answered was applied once, between its call and its answer, with this
- * outcome; one that was refused never was, or did nothing then for the same reason (C2, C3).
+ * Checks that a successful transaction was applied during its call with the reported outcome, and
+ * that a refused one had no effect.
  */
 export function txnFault(
   { attempt, ended }: SeenTxn,
@@ -15,21 +15,21 @@ export function txnFault(
 ): string | undefined {
   const { status, callMs, endMs } = ended;
   if (status === "fail" && entry !== undefined && entry.outcome.refusal !== ended.code) {
-    return `C3: transaction ${attempt} was refused with ${ended.code}, and is entry ${entry.index}`;
+    return `C3: transaction ${attempt} was refused with ${ended.code}, but applied as entry ${entry.index}`;
   }
   if (status !== "ok") return undefined;
-  if (entry === undefined) return `C2: transaction ${attempt} was answered, and never applied`;
+  if (entry === undefined) return `C2: transaction ${attempt} was acknowledged, but never applied`;
   const { succeeded, revision } = ended.value;
   const { outcome, atMs } = entry;
   if (succeeded !== outcome.succeeded || revision !== outcome.revision) {
     const said = `${succeeded} at ${revision}`;
-    return `C1: transaction ${attempt} was answered ${said}, not ${outcome.succeeded} at ${outcome.revision}`;
+    return `C1: transaction ${attempt} returned ${said}, expected ${outcome.succeeded} at ${outcome.revision}`;
   }
   if (atMs >= callMs && atMs <= endMs) return undefined;
-  return `C1: transaction ${attempt}, ${callMs} to ${endMs}, was applied at ${atMs}`;
+  return `C1: transaction ${attempt} ran from ${callMs} to ${endMs}, but was applied at ${atMs}`;
 }
 
-/** A range is that of one revision: the one asked for, or one that is no older than what was known. */
+/** Checks that a range matches the state at its revision, and is not stale if linearizable. */
 export function rangeFault(
   { revision, consistency, ended }: SeenRange,
   past: Past,
@@ -39,13 +39,13 @@ export function rangeFault(
     if (ended.code !== "COMPACTED") return undefined;
     const claimed = ended.oldestRevision ?? 0;
     if (revision !== undefined && revision < oldestRevision && claimed <= oldestRevision) return;
-    return `W9: a range of ${revision} was refused as compacted, and ${oldestRevision} is the oldest`;
+    return `W9: a range at revision ${revision} was refused as compacted, but history starts at ${oldestRevision}`;
   }
   const range = ended.value;
   const asked = revision ?? range.revision;
   const isPresent = consistency === "linearizable" && revision === undefined;
   if (isPresent && range.revision < ended.knownRevision) {
-    return `C1: a linearizable range is of ${range.revision}, and ${ended.knownRevision} was known`;
+    return `C1: a linearizable range returned revision ${range.revision}, but ${ended.knownRevision} was already acknowledged`;
   }
   return contentsFault(range, asked, past);
 }
@@ -60,5 +60,5 @@ function contentsFault(range: KeyRange, revision: number, past: Past): string | 
     .map(([key, { value, modRevision, version }]) => [key, value, modRevision, version]);
   const [is, should] = [JSON.stringify(found), JSON.stringify(expected)];
   if (is === should && range.count === expected.length) return undefined;
-  return `C1: a range of revision ${revision} has ${is}, not ${should}`;
+  return `C1: a range at revision ${revision} returned ${is}, expected ${should}`;
 }

@@ -3,30 +3,30 @@ import { shownLease, type TwinEvent, type TwinRecord } from "../twin/twin-record
 import { toName } from "../workload/call.js";
 import type { SeenWatch } from "./observations.js";
 
-/** What watches are judged by. */
+/** The ground truth that watches are checked against. */
 export interface WatchTruth {
-  /** Every event that there was, in order. */
+  /** All events, in order. */
   readonly events: readonly TwinEvent[];
   readonly revision: number;
   readonly oldestRevision: number;
 }
 
-/** The first thing that is wrong with a watch (W1 to W9), if anything is. */
+/** Returns a watch's first violation, if any. */
 export function watchFault(watch: SeenWatch, truth: WatchTruth): string | undefined {
   const { startRevision, batches, compactedAt, name } = watch;
   const fault = (rule: string, what: string): string => `${rule}: watch ${name} ${what}`;
   if (compactedAt !== undefined && truth.oldestRevision <= compactedAt + 1) {
     const oldest = truth.oldestRevision;
-    return fault("W9", `was told of a gap behind ${compactedAt}, and ${oldest} is the oldest left`);
+    return fault("W9", `reported compaction after ${compactedAt}, but history starts at ${oldest}`);
   }
   if (startRevision === undefined) return undefined;
   const due = truth.events.filter((event) => isWanted(watch, event, startRevision));
   let at = 0;
-  let told = 0;
+  let delivered = 0;
   for (const { revision, events } of batches) {
-    if (events.length === 0) return fault("W4", `was given a batch without events at ${revision}`);
-    if (revision < told) return fault("W1", `goes back from ${told} to ${revision}`);
-    told = revision;
+    if (events.length === 0) return fault("W4", `delivered an empty batch at ${revision}`);
+    if (revision < delivered) return fault("W1", `goes back from ${delivered} to ${revision}`);
+    delivered = revision;
     for (const event of events) {
       const expected = due[at];
       const difference = differenceOf(watch, event, expected);
@@ -35,24 +35,27 @@ export function watchFault(watch: SeenWatch, truth: WatchTruth): string | undefi
     }
     const [last, next] = [due[at - 1], due[at]];
     if (last!.revision > revision) {
-      return fault("W6", `says ${revision}, and has told of ${last!.revision}`);
+      return fault("W6", `delivered a batch at ${revision} with an event from ${last!.revision}`);
     }
     if (next !== undefined && next.revision <= revision) {
-      return fault("W4", `says ${revision} before ${next.key} of ${next.revision}`);
+      return fault("W4", `reached ${revision} before delivering ${next.key} at ${next.revision}`);
     }
   }
   const next = due[at];
   if (next !== undefined && next.revision <= watch.revision) {
-    return fault("W6", `says that it has told all up to ${watch.revision}, but not ${line(next)}`);
+    return fault(
+      "W6",
+      `claims progress up to ${watch.revision}, but never delivered ${line(next)}`,
+    );
   }
   if (watch.revision > truth.revision && watch.revision >= startRevision) {
-    return fault("W6", `is at ${watch.revision}, and there are ${truth.revision} revisions`);
+    return fault("W6", `is at ${watch.revision}, but the store is only at ${truth.revision}`);
   }
   return undefined;
 }
 
-/** What a watch has not told of that it should have by now (W3). */
-export function unheardBy(watch: SeenWatch, truth: WatchTruth): TwinEvent | undefined {
+/** Returns the first event that a watch should have delivered but has not. */
+export function firstUndelivered(watch: SeenWatch, truth: WatchTruth): TwinEvent | undefined {
   const { startRevision } = watch;
   if (startRevision === undefined) return undefined;
   const heard = watch.batches.reduce((sum, { events }) => sum + events.length, 0);
@@ -69,15 +72,15 @@ function differenceOf(
   event: WatchEvent,
   expected: TwinEvent | undefined,
 ): string | undefined {
-  const told = `tells of ${event.kind} of ${keyOf(event)} at ${event.revision}`;
-  if (expected === undefined) return `${told}, where nothing was to be told`;
+  const delivered = `delivered ${event.kind} of ${keyOf(event)} at ${event.revision}`;
+  if (expected === undefined) return `${delivered}, expected no event`;
   const record = event.kind === "put" ? event.record : undefined;
   const isSame =
     event.revision === expected.revision &&
     keyOf(event) === expected.key &&
     isRecord(record, expected.record) &&
     isRecord(event.previous, previous ? expected.previous : undefined);
-  return isSame ? undefined : `${told}, where it was ${line(expected)}`;
+  return isSame ? undefined : `${delivered}, expected ${line(expected)}`;
 }
 
 function isRecord(found: KeyRecord | undefined, record: TwinRecord | undefined): boolean {

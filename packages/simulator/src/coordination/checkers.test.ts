@@ -4,9 +4,9 @@ import type { JournalEntry } from "../checkers/equal-stores.js";
 import { pairOf, type TwinEvent, type TwinRecord } from "../twin/twin-record.js";
 import { toBytes } from "../workload/call.js";
 import { rangeFault, txnFault } from "./check-answers.js";
-import { lifeFault } from "./check-lives.js";
-import { unheardBy, type WatchTruth, watchFault } from "./check-watches.js";
-import type { SeenLife, SeenRange, SeenTxn, SeenWatch } from "./observations.js";
+import { expiryFault } from "./check-lives.js";
+import { firstUndelivered, type WatchTruth, watchFault } from "./check-watches.js";
+import type { SeenExpiringKey, SeenRange, SeenTxn, SeenWatch } from "./observations.js";
 import { Past } from "./past.js";
 
 function recordOf(value: string, revision: number, version = 1): TwinRecord {
@@ -48,7 +48,7 @@ const deleted: WatchEvent = {
   key: toBytes("p/1"),
   previous: pairOf("p/1", second, false),
 };
-const told: readonly WatchBatch[] = [
+const batches: readonly WatchBatch[] = [
   { revision: 1, events: [putOne] },
   { revision: 2, events: [putTwo] },
   { revision: 3, events: [putThree, deleted] },
@@ -63,7 +63,7 @@ function watchOf(change: Partial<SeenWatch> = {}): SeenWatch {
     only: undefined,
     previous: true,
     startRevision: 1,
-    batches: [...told],
+    batches: [...batches],
     revision: 3,
     compactedAt: undefined,
     isOpen: true,
@@ -72,101 +72,107 @@ function watchOf(change: Partial<SeenWatch> = {}): SeenWatch {
 }
 
 describe("watchFault", () => {
-  it("accepts what was told as it was, whole or from a later revision", () => {
+  it("accepts correct events, from the start or from a later revision", () => {
     expect(watchFault(watchOf(), truth)).toBeUndefined();
-    expect(watchFault(watchOf({ startRevision: 3, batches: [told[2]!] }), truth)).toBeUndefined();
+    expect(
+      watchFault(watchOf({ startRevision: 3, batches: [batches[2]!] }), truth),
+    ).toBeUndefined();
     expect(watchFault(watchOf({ batches: [], revision: 0 }), truth)).toBeUndefined();
-    const puts = [told[0]!, told[1]!, { revision: 3, events: [putThree] }];
+    const puts = [batches[0]!, batches[1]!, { revision: 3, events: [putThree] }];
     expect(watchFault(watchOf({ only: "put", batches: puts }), truth)).toBeUndefined();
   });
 
   it.each<{ name: string; change: Partial<SeenWatch>; fault: string }>([
-    { name: "an event is left out", change: { batches: [told[0]!, told[2]!] }, fault: "W" },
+    { name: "a missing event", change: { batches: [batches[0]!, batches[2]!] }, fault: "W" },
     {
-      name: "an event is told twice",
-      change: { batches: [told[0]!, told[0]!, told[1]!, told[2]!] },
+      name: "a duplicate event",
+      change: { batches: [batches[0]!, batches[0]!, batches[1]!, batches[2]!] },
       fault: "W1-W3",
     },
     {
-      name: "an event comes after a later one",
-      change: { batches: [told[1]!, told[0]!, told[2]!] },
+      name: "events out of order",
+      change: { batches: [batches[1]!, batches[0]!, batches[2]!] },
       fault: "W",
     },
     {
-      name: "revisions go back",
+      name: "revisions that go backward",
       change: {
         batches: [
           { revision: 2, events: [putOne, putTwo] },
-          { ...told[0]!, revision: 1 },
+          { ...batches[0]!, revision: 1 },
         ],
       },
       fault: "W1",
     },
     {
-      name: "one revision comes in two parts",
+      name: "a revision split across batches",
       change: {
-        batches: [told[0]!, told[1]!, { revision: 3, events: [putThree] }],
+        batches: [batches[0]!, batches[1]!, { revision: 3, events: [putThree] }],
       },
       fault: "W4",
     },
     {
-      name: "a batch is empty",
+      name: "an empty batch",
       change: { batches: [{ revision: 1, events: [] }] },
       fault: "W4",
     },
     {
-      name: "a batch names less than it holds",
-      change: { batches: [{ revision: 1, events: [putOne, putTwo] }, told[2]!] },
+      name: "a batch with events newer than its revision",
+      change: { batches: [{ revision: 1, events: [putOne, putTwo] }, batches[2]!] },
       fault: "W6",
     },
     {
-      name: "it says that it is further than what it told",
-      change: { batches: [told[0]!], revision: 2 },
+      name: "progress beyond the delivered events",
+      change: { batches: [batches[0]!], revision: 2 },
       fault: "W6",
     },
-    { name: "it is ahead of the store", change: { revision: 4 }, fault: "W6" },
+    { name: "a watch that is ahead of the store", change: { revision: 4 }, fault: "W6" },
     {
-      name: "a value is another one",
+      name: "a wrong value",
       change: { batches: [{ revision: 1, events: [put("p/1", { ...first, value: "x" })] }] },
       fault: "W1-W3",
     },
     {
-      name: "what was there before is left out",
-      change: { batches: [told[0]!, { revision: 2, events: [put("p/1", second)] }, told[2]!] },
-      fault: "W1-W3",
-    },
-    {
-      name: "a delete is told as a put",
+      name: "a missing previous value",
       change: {
-        batches: [told[0]!, told[1]!, { revision: 3, events: [putThree, put("p/1", other)] }],
+        batches: [batches[0]!, { revision: 2, events: [put("p/1", second)] }, batches[2]!],
       },
       fault: "W1-W3",
     },
     {
-      name: "what a filter keeps out is told",
-      change: { only: "delete", batches: [told[0]!] },
+      name: "a delete delivered as a put",
+      change: {
+        batches: [batches[0]!, batches[1]!, { revision: 3, events: [putThree, put("p/1", other)] }],
+      },
       fault: "W1-W3",
     },
     {
-      name: "it is told of a gap that is none",
-      change: { batches: [told[0]!], revision: 1, compactedAt: 1 },
+      name: "an event that the filter should exclude",
+      change: { only: "delete", batches: [batches[0]!] },
+      fault: "W1-W3",
+    },
+    {
+      name: "a false compaction error",
+      change: { batches: [batches[0]!], revision: 1, compactedAt: 1 },
       fault: "W9",
     },
-  ])("finds that $name", ({ change, fault }) => {
+  ])("detects $name", ({ change, fault }) => {
     expect(watchFault(watchOf(change), truth)).toContain(fault);
   });
 
-  it("accepts the end of a watch whose next revision is compacted", () => {
-    const ended = watchOf({ batches: [told[0]!], revision: 1, compactedAt: 1 });
+  it("accepts a watch that ends because its next revision is compacted", () => {
+    const ended = watchOf({ batches: [batches[0]!], revision: 1, compactedAt: 1 });
     expect(watchFault(ended, { ...truth, oldestRevision: 3 })).toBeUndefined();
   });
 });
 
-describe("unheardBy (W3)", () => {
-  it("names the first event that is missing at the end", () => {
-    expect(unheardBy(watchOf(), truth)).toBeUndefined();
-    expect(unheardBy(watchOf({ batches: [told[0]!] }), truth)).toBe(events[1]);
-    expect(unheardBy(watchOf({ batches: [], startRevision: undefined }), truth)).toBeUndefined();
+describe("firstUndelivered", () => {
+  it("returns the first undelivered event", () => {
+    expect(firstUndelivered(watchOf(), truth)).toBeUndefined();
+    expect(firstUndelivered(watchOf({ batches: [batches[0]!] }), truth)).toBe(events[1]);
+    expect(
+      firstUndelivered(watchOf({ batches: [], startRevision: undefined }), truth),
+    ).toBeUndefined();
   });
 });
 
@@ -193,7 +199,7 @@ function txnOf(succeeded: boolean, revision: number, change: Partial<typeof time
 }
 
 describe("txnFault", () => {
-  it("accepts what was applied as it was answered, and a refusal without effect", () => {
+  it("accepts matching outcomes, and refusals without effect", () => {
     expect(txnFault(txnOf(true, 3), entry)).toBeUndefined();
     expect(txnFault({ attempt: "a", ended: failed }, undefined)).toBeUndefined();
     const refusedThen = { ...entry, outcome: { ...entry.outcome, refusal: failed.code } };
@@ -204,17 +210,32 @@ describe("txnFault", () => {
 
   it.each([
     {
-      name: "a refused one was applied",
+      name: "a refused transaction that was applied",
       seen: { attempt: "a", ended: failed },
       at: entry,
       fault: "C3",
     },
-    { name: "an answered one was lost", seen: txnOf(true, 3), at: undefined, fault: "C2" },
-    { name: "the outcome is another", seen: txnOf(false, 3), at: entry, fault: "C1" },
-    { name: "the revision is another", seen: txnOf(true, 2), at: entry, fault: "C1" },
-    { name: "it was answered before", seen: txnOf(true, 3, { endMs: 49 }), at: entry, fault: "C1" },
-    { name: "it was asked after", seen: txnOf(true, 3, { callMs: 51 }), at: entry, fault: "C1" },
-  ])("finds that $name", ({ seen, at, fault }) => {
+    {
+      name: "an acknowledged transaction that was lost",
+      seen: txnOf(true, 3),
+      at: undefined,
+      fault: "C2",
+    },
+    { name: "a wrong outcome", seen: txnOf(false, 3), at: entry, fault: "C1" },
+    { name: "a wrong revision", seen: txnOf(true, 2), at: entry, fault: "C1" },
+    {
+      name: "a transaction applied after its response",
+      seen: txnOf(true, 3, { endMs: 49 }),
+      at: entry,
+      fault: "C1",
+    },
+    {
+      name: "a transaction applied before its call",
+      seen: txnOf(true, 3, { callMs: 51 }),
+      at: entry,
+      fault: "C1",
+    },
+  ])("detects $name", ({ seen, at, fault }) => {
     expect(txnFault(seen, at)).toContain(fault);
   });
 });
@@ -234,7 +255,7 @@ function rangeOf(
 }
 
 describe("rangeFault", () => {
-  it("accepts the state of the revision that it is of", () => {
+  it("accepts a range that matches its revision", () => {
     expect(rangeFault(rangeOf(3, [["p/2", other]], { knownRevision: 3 }), past, 0)).toBeUndefined();
     expect(rangeFault(rangeOf(3, [["p/1", second]], { revision: 2 }), past, 0)).toBeUndefined();
     const old = rangeOf(2, [["p/1", second]], { consistency: "eventual", knownRevision: 3 });
@@ -243,24 +264,24 @@ describe("rangeFault", () => {
 
   it.each([
     {
-      name: "an old state is told as the present",
+      name: "a stale linearizable read",
       seen: rangeOf(2, [["p/1", second]], { knownRevision: 3 }),
     },
-    { name: "a key is missing", seen: rangeOf(3, []) },
+    { name: "a missing key", seen: rangeOf(3, []) },
     {
-      name: "a deleted key is there",
+      name: "a deleted key that is still returned",
       seen: rangeOf(3, [
         ["p/1", second],
         ["p/2", other],
       ]),
     },
-    { name: "another revision answers", seen: rangeOf(3, [["p/2", other]], { revision: 2 }) },
-    { name: "the count is another", seen: rangeOf(3, [["p/2", other]], { count: 2 }) },
-  ])("finds that $name", ({ seen }) => {
+    { name: "data from the wrong revision", seen: rangeOf(3, [["p/2", other]], { revision: 2 }) },
+    { name: "a wrong count", seen: rangeOf(3, [["p/2", other]], { count: 2 }) },
+  ])("detects $name", ({ seen }) => {
     expect(rangeFault(seen, past, 0)).toContain("C1");
   });
 
-  it("accepts COMPACTED only below the oldest revision (W9)", () => {
+  it("accepts COMPACTED only below the oldest revision", () => {
     const ended = { ...failed, code: "COMPACTED", oldestRevision: 2 };
     const seen = { revision: 1, consistency: "linearizable", ended } as const;
     expect(rangeFault(seen, past, 2)).toBeUndefined();
@@ -270,18 +291,24 @@ describe("rangeFault", () => {
   });
 });
 
-describe("lifeFault", () => {
-  const life: SeenLife = { attempt: "a", ttlMs: 1_050, callMs: 0, heldMs: 1_100, isRevoked: false };
+describe("expiryFault", () => {
+  const life: SeenExpiringKey = {
+    attempt: "a",
+    ttlMs: 1_050,
+    callMs: 0,
+    heldMs: 1_100,
+    isRevoked: false,
+  };
   const endAt = (atMs: number): Map<string, JournalEntry> => new Map([["a", { ...entry, atMs }]]);
 
-  it("accepts an end after its time, by hand, or none yet", () => {
-    expect(lifeFault(life, endAt(1_100))).toBeUndefined();
-    expect(lifeFault(life, new Map())).toBeUndefined();
-    expect(lifeFault({ ...life, isRevoked: true }, endAt(1))).toBeUndefined();
+  it("accepts a timely expiry, a revocation, or no expiry yet", () => {
+    expect(expiryFault(life, endAt(1_100))).toBeUndefined();
+    expect(expiryFault(life, new Map())).toBeUndefined();
+    expect(expiryFault({ ...life, isRevoked: true }, endAt(1))).toBeUndefined();
   });
 
-  it("finds an end before its time (T1), and one of a lease that was held (R18)", () => {
-    expect(lifeFault(life, endAt(999))).toContain("T1");
-    expect(lifeFault(life, endAt(1_099))).toContain("R18");
+  it("detects an early expiry, and the expiry of a held lease", () => {
+    expect(expiryFault(life, endAt(999))).toContain("T1");
+    expect(expiryFault(life, endAt(1_099))).toContain("R18");
   });
 });

@@ -1,8 +1,8 @@
 import type { JournalEntry } from "../checkers/equal-stores.js";
 import type { Cluster } from "../cluster/cluster.js";
 import { rangeFault, txnFault } from "./check-answers.js";
-import { endsOf, lifeFault } from "./check-lives.js";
-import { unheardBy, watchFault } from "./check-watches.js";
+import { expiriesOf, expiryFault } from "./check-lives.js";
+import { firstUndelivered, watchFault } from "./check-watches.js";
 import { runLessee } from "./lessee.js";
 import { Observations } from "./observations.js";
 import { Past } from "./past.js";
@@ -10,14 +10,14 @@ import { Program } from "./program.js";
 import { runWatcher } from "./watcher.js";
 import { runWriter } from "./writer.js";
 
-/** What is due is ended this much later at most while a leader exists (T2). */
+/** The most that an expiry may be late while there is a leader. */
 const lateMsMax = 1_000;
-/** By how much clocks may be slower than true time. */
-const rateRoom = 1.1;
+/** A margin for clocks that run slower than world time. */
+const clockRateMargin = 1.1;
 
 /**
- * The part of a run's load that uses history, watches and leases, by the client that ships, and what
- * it must have seen: W1 to W9 and T1 to T5, transactions and ranges.
+ * Runs and checks the workload of transactions, ranges, watches and leases, using the production
+ * client.
  */
 export class Coordination {
   readonly #cluster: Cluster;
@@ -50,43 +50,43 @@ export class Coordination {
     }
   }
 
-  /** Nothing more is begun, and nothing kept alive. Watches go on. */
+  /** Stops new operations and keep-alives. Watches continue. */
   stopWriting(): void {
     for (const program of this.#programs) program.stop();
   }
 
-  /** Ends the watches too. */
+  /** Stops everything, including watches. */
   end(): void {
     for (const program of this.#programs) program.end();
   }
 
-  /** Within which every lease must have ended when nobody keeps any (T2). */
-  get livesMs(): number {
+  /** The time within which all leases must expire once keep-alives stop. */
+  get expiryMs(): number {
     const { coordination, raft } = this.#cluster.plan;
     const longest = coordination?.ttlMs[1] ?? 0;
-    return rateRoom * (longest + lateMsMax) + raft.electionTimeoutMs;
+    return clockRateMargin * (longest + lateMsMax) + raft.electionTimeoutMs;
   }
 
-  /** Whether every lease has ended (T2: it must, while there is a leader). */
-  get isRid(): boolean {
+  /** Whether all leases have ended. */
+  get hasNoLeases(): boolean {
     return this.#cluster.equalStores.twin.leases.size === 0;
   }
 
-  /** What an open watch has not told of, if one has not told of all that it can have heard. */
-  unheard(broken: readonly number[]): string | undefined {
+  /** Describes an open watch that is missing an event, if any. */
+  findUndelivered(broken: readonly number[]): string | undefined {
     const { twin } = this.#cluster.equalStores;
     for (const watch of this.#seen.watches) {
       const isDue = watch.isOpen && !broken.includes(watch.place);
-      const event = isDue ? unheardBy(watch, twin) : undefined;
+      const event = isDue ? firstUndelivered(watch, twin) : undefined;
       if (event === undefined) continue;
       const { name, from, to, revision } = watch;
       const what = `${event.key} at ${event.revision}`;
-      return `watch ${name} of ${from} to ${to} is at ${revision}, and has not told of ${what}`;
+      return `watch ${name} on ${from} to ${to} is at ${revision}, and has not delivered ${what}`;
     }
     return undefined;
   }
 
-  /** What was wrong, rule first. */
+  /** Returns the first violation, prefixed with its rule. */
   judge(): string | undefined {
     const { twin, journal } = this.#cluster.equalStores;
     const byAttempt = new Map<string, JournalEntry>();
@@ -94,13 +94,13 @@ export class Coordination {
       if (entry.attempt !== undefined) byAttempt.set(entry.attempt, entry);
     }
     const past = new Past(twin.events);
-    const ends = endsOf(journal);
+    const ends = expiriesOf(journal);
     const { txns, ranges, watches, lives } = this.#seen;
     const faults = [
       ...watches.map((watch) => watchFault(watch, twin)),
       ...txns.map((txn) => txnFault(txn, byAttempt.get(txn.attempt))),
       ...ranges.map((range) => rangeFault(range, past, twin.oldestRevision)),
-      ...lives.map((life) => lifeFault(life, ends)),
+      ...lives.map((life) => expiryFault(life, ends)),
     ];
     this.#cover();
     return faults.find((fault) => fault !== undefined);

@@ -12,17 +12,17 @@ import type { WriteOutcome } from "@d-engine/kv";
 import { toBytes } from "../workload/call.js";
 import { type Ended, PROGRAM_PREFIX, type Program } from "./program.js";
 
-/** What clients of etcd call their leases; few, so that programs meet. */
+/** Lease ids chosen by etcd clients. There are only a few, so that programs collide. */
 const aliases = [-1n, 2n ** 52n, 2n ** 63n - 1n];
 
-/** Refusals that only the state gives which a command meets. */
-const ofState = new Set(["KEY_NOT_FOUND", "LEASE_NOT_FOUND", "LEASE_EXISTS", "COMPACTED"]);
+/** Errors that depend on the store's state when the command is applied. */
+const stateErrors = new Set(["KEY_NOT_FOUND", "LEASE_NOT_FOUND", "LEASE_EXISTS", "COMPACTED"]);
 
-/** Writes what only the API of etcd writes, as that does: to the node that leads. */
+/** Sends commands specific to the etcd API directly to the leader, as that API does. */
 export class EtcdWriter {
   readonly #program: Program;
   readonly #slab = new Slab();
-  /** Whoever was said to lead; 0: nobody. */
+  /** The last known leader's id, or 0 if unknown. */
   #leader = 0;
 
   constructor(program: Program) {
@@ -34,7 +34,7 @@ export class EtcdWriter {
     const what = random.weighted({ begin: 1, grant: 4, renew: 1, revoke: 1, put: 4, txn: 12 });
     if (what === "txn") return await this.#transact();
     const ended = await this.#ask(this.#commandOf(what));
-    if (ended?.status === "ok") this.#program.seen.told(ended.value.revision);
+    if (ended?.status === "ok") this.#program.seen.acknowledge(ended.value.revision);
   }
 
   #commandOf(what: "begin" | "grant" | "renew" | "revoke" | "put"): KvCommand {
@@ -57,7 +57,7 @@ export class EtcdWriter {
     }
   }
 
-  /** Compares a lease, writes one key, keeps the value of another, and reads the past. */
+  /** Compares a lease, writes one key, keeps another's value, and reads a past revision. */
   async #transact(): Promise<void> {
     const { random, seen } = this.#program;
     const put = this.#put();
@@ -79,7 +79,7 @@ export class EtcdWriter {
     const failure = [put, rangeAt(0)];
     const ended = await this.#ask({ kind: "txn", compares: [compare], success, failure });
     if (ended === undefined) return;
-    if (ended.status === "ok") seen.told(ended.value.revision);
+    if (ended.status === "ok") seen.acknowledge(ended.value.revision);
     seen.txns.push({ attempt: String.fromCharCode(...put.value), ended });
   }
 
@@ -90,7 +90,7 @@ export class EtcdWriter {
     return { kind: "put", key: toBytes(key), value, ttlMs: 0 };
   }
 
-  /** How a write ended at the node that seems to lead; `undefined` when there was nobody to ask. */
+  /** Sends a write to the presumed leader. Returns `undefined` if that node is down. */
   async #ask(command: KvCommand): Promise<Ended<WriteOutcome> | undefined> {
     const { cluster, random } = this.#program;
     const enrolled = cluster.nodes.filter(({ isEnrolled }) => isEnrolled);
@@ -102,7 +102,7 @@ export class EtcdWriter {
     const { timeoutMs } = cluster.plan.workload;
     const ended = await this.#program.call(() => {
       return new Promise<WriteOutcome>((resolve, reject) => {
-        process.whenEnded(() => reject(new EngineError("OUTCOME_UNKNOWN", "the node has ended")));
+        process.whenEnded(() => reject(new EngineError("OUTCOME_UNKNOWN", "the node exited")));
         process.enter(() => {
           program.kv.write(bytes, { timeoutMs }).then(resolve, (error: unknown) => {
             if (isEngineError(error)) this.#leader = error.leader?.leaderId ?? 0;
@@ -113,7 +113,7 @@ export class EtcdWriter {
     });
     if (ended.status === "ok") this.#leader = node.id;
     if (ended.status === "ok") cluster.coverage.add("write of etcd's API answered");
-    else if (ofState.has(ended.code))
+    else if (stateErrors.has(ended.code))
       cluster.coverage.add("write of etcd's API refused when applied");
     return ended;
   }

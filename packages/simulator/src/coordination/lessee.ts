@@ -1,9 +1,9 @@
 import type { Lease } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
-import type { SeenLife } from "./observations.js";
+import type { SeenExpiringKey } from "./observations.js";
 import { PROGRAM_PREFIX, type Program } from "./program.js";
 
-/** Keys that end by themselves, of puts with a TTL and of leases that are kept for a while. */
+/** Creates expiring keys, using TTL puts and leases that are kept alive for a while. */
 export async function runLessee(program: Program): Promise<void> {
   const { stopped, random } = program;
   while (!stopped.aborted) {
@@ -19,15 +19,15 @@ async function putWithTtl(program: Program): Promise<void> {
   const life = begun(program);
   const { attempt: value, ttlMs } = life;
   const key = ownKey(program);
-  // Sometimes over a key that lives already (scenario 66).
+  // This sometimes overwrites a key that already has a TTL.
   const ended = await program.call(() => client.put(key, value, { ttlMs }));
   if (ended.status !== "ok") return;
-  seen.told(ended.value.revision);
+  seen.acknowledge(ended.value.revision);
   if (program.random.chance(0.3)) await changeValue(program, key, life);
 }
 
-/** Another value for the same life: it ends no earlier than it would have, and no later. */
-async function changeValue(program: Program, key: string, life: SeenLife): Promise<void> {
+/** Changes a key's value while keeping its deadline. */
+async function changeValue(program: Program, key: string, life: SeenExpiringKey): Promise<void> {
   const { client, seen } = program;
   const next = { ...life, attempt: program.attempt() };
   seen.lives.push(next);
@@ -36,7 +36,7 @@ async function changeValue(program: Program, key: string, life: SeenLife): Promi
     .if({ key, value: life.attempt })
     .then({ kind: "put", key, value: next.attempt, keepLease: true });
   const ended = await program.call(() => txn.commit());
-  if (ended.status === "ok") seen.told(ended.value.revision);
+  if (ended.status === "ok") seen.acknowledge(ended.value.revision);
 }
 
 async function holdLease(program: Program): Promise<void> {
@@ -47,7 +47,7 @@ async function holdLease(program: Program): Promise<void> {
   const lease: Lease = granted.value;
   const { attempt: value } = life;
   const put = await program.call(() => client.put(ownKey(program), value, { lease }));
-  if (put.status === "ok") seen.told(put.value.revision);
+  if (put.status === "ok") seen.acknowledge(put.value.revision);
   const untilMs = program.nowMs + random.uniform(0, 3 * life.ttlMs);
   while (program.nowMs < untilMs && lease.isHeld && !stopped.aborted) {
     life.heldMs = program.nowMs;
@@ -57,11 +57,11 @@ async function holdLease(program: Program): Promise<void> {
     life.isRevoked = true;
     await program.call(() => lease.revoke());
   } else {
-    lease.end(new EngineError("CLOSED", "kept for long enough"));
+    lease.end(new EngineError("CLOSED", "the program released the lease"));
   }
 }
 
-function begun(program: Program): SeenLife {
+function begun(program: Program): SeenExpiringKey {
   const [shortest, longest] = program.cluster.plan.coordination!.ttlMs;
   const life = {
     attempt: program.attempt(),

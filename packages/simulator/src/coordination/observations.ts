@@ -1,62 +1,62 @@
 import type { KeyRange, TxnResult, WatchBatch, WatchEvent } from "@d-engine/client";
 import type { Ended } from "./program.js";
 
-/** A transaction, by the value that it writes. */
+/** A transaction, identified by the value that it writes. */
 export interface SeenTxn {
   readonly attempt: string;
   readonly ended: Ended<Pick<TxnResult, "succeeded" | "revision">>;
 }
 
-/** A range read of all keys of the programs. */
+/** A range read over all the programs' keys. */
 export interface SeenRange {
-  /** The revision that was asked for; `undefined`: the present one. */
+  /** The requested revision, or `undefined` for the current one. */
   readonly revision: number | undefined;
   readonly consistency: "linearizable" | "eventual";
   readonly ended: Ended<KeyRange>;
 }
 
-/** One watch from its first event to its end, over all that the client did to keep it. */
+/** Everything that one watch delivered, across reconnects. */
 export interface SeenWatch {
   readonly name: string;
-  /** Of its program. */
+  /** The node whose machine the program shares, or 0 for none. */
   readonly place: number;
   readonly from: string;
-  /** The first key behind the watched ones. */
+  /** The exclusive end of the watched range. */
   readonly to: string;
   readonly only: WatchEvent["kind"] | undefined;
-  /** Whether events say what was there before. */
+  /** Whether events include the previous value. */
   readonly previous: boolean;
-  /** The first revision that it must tell of; `undefined` while it is not known. */
+  /** The first revision that the watch must deliver, or `undefined` until that is known. */
   startRevision: number | undefined;
   readonly batches: WatchBatch[];
-  /** Everything up to here was handed out. */
+  /** All events up to this revision have been delivered. */
   revision: number;
-  /** It ended as the history does not reach back to `revision` any more. */
+  /** Set if the watch ended because the history after this revision was compacted. */
   compactedAt: number | undefined;
   isOpen: boolean;
 }
 
-/** A key that ends by itself, by the value that it was given. */
-export interface SeenLife {
+/** An expiring key, identified by its value. */
+export interface SeenExpiringKey {
   readonly attempt: string;
   readonly ttlMs: number;
   readonly callMs: number;
-  /** The lease was surely held at this moment, by its holder's clock; 0 for a put with a TTL. */
+  /** The last time the holder believed that it held the lease, or 0 for a TTL put. */
   heldMs: number;
-  /** Somebody ended it before its time. */
+  /** The lease was revoked explicitly. */
   isRevoked: boolean;
 }
 
-/** What all programs of a run have seen. */
+/** Everything that a run's programs observed. */
 export class Observations {
   readonly txns: SeenTxn[] = [];
   readonly ranges: SeenRange[] = [];
   readonly watches: SeenWatch[] = [];
-  readonly lives: SeenLife[] = [];
-  /** The highest revision that an answered call has told of. */
+  readonly lives: SeenExpiringKey[] = [];
+  /** The highest revision that any call has returned. */
   acknowledged = 0;
 
-  told(revision: number): void {
+  acknowledge(revision: number): void {
     this.acknowledged = Math.max(this.acknowledged, revision);
   }
 }

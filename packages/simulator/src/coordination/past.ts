@@ -1,6 +1,6 @@
 import type { TwinEvent, TwinRecord } from "../twin/twin-record.js";
 
-/** The keys of the twin at any revision, from all its events. */
+/** Reconstructs the reference model's state at any revision from its events. */
 export class Past {
   readonly #byKey = new Map<string, TwinEvent[]>();
 
@@ -12,7 +12,7 @@ export class Past {
     }
   }
 
-  /** The records with this prefix, by key, as they were after this revision. */
+  /** Returns the records with this prefix as of `revision`. */
   at(revision: number, prefix: string): ReadonlyMap<string, TwinRecord> {
     const found = new Map<string, TwinRecord>();
     for (const [key, events] of this.#byKey) {

@@ -1,13 +1,13 @@
-/** How much of a run's load uses history, watches and leases. Times in milliseconds. */
+/** The workload of transactions, ranges, watches and leases. Times are in milliseconds. */
 export interface CoordinationProfile {
-  /** Programs, each with its own production client over a simulated transport. */
+  /** The number of programs, each with its own production client. */
   readonly programs: number;
-  /** Watches that each of them has open at a time. */
+  /** The number of open watches per program. */
   readonly watches: number;
-  /** Mean pause between two operations of one program. */
+  /** The mean delay between a program's operations. */
   readonly thinkMs: number;
-  /** The shortest and the longest time to live that is asked for. */
+  /** The minimum and maximum TTL. */
   readonly ttlMs: readonly [number, number];
-  /** Chance that an operation is a compaction. */
+  /** The probability that an operation is a compaction. */
   readonly compactChance: number;
 }

@@ -7,18 +7,18 @@ import type { Prng } from "../prng.js";
 import { WorldClock } from "../world/world-clock.js";
 import type { Observations } from "./observations.js";
 
-/** Every key that programs write begins with this; plain clients write others. */
+/** The prefix of all keys that programs write. Plain clients use other keys. */
 export const PROGRAM_PREFIX = "p/";
 const keysMax = 6;
 
-/** What all activities of one program share. */
+/** The state shared by one program's writers and watchers. */
 export class Program {
   readonly name: string;
   readonly cluster: Cluster;
   readonly random: Prng;
   readonly client: RemoteClient;
   readonly seen: Observations;
-  /** The node on whose machine it runs, and with which it is cut off; 0: a machine of its own. */
+  /** The node whose machine and partitions the program shares, or 0 for none. */
   readonly place: number;
   readonly #stop = new AbortController();
   readonly #end = new AbortController();
@@ -42,7 +42,7 @@ export class Program {
     this.client = connectLazilyOver({ transport, ...ports }, cluster.endpoints, { timeoutMs });
   }
 
-  /** Whether a call is under way. */
+  /** Whether a call is in flight. */
   get isBusy(): boolean {
     return this.#calls > 0;
   }
@@ -51,7 +51,7 @@ export class Program {
     return this.#stop.signal;
   }
 
-  /** Aborts when its watches are to end, which is later. */
+  /** Aborts when the watches should end, which is after `stopped`. */
   get ended(): AbortSignal {
     return this.#end.signal;
   }
@@ -60,27 +60,27 @@ export class Program {
     return this.cluster.world.nowMs;
   }
 
-  /** It writes and reads nothing more; its watches go on. */
+  /** Stops reads and writes. Watches continue. */
   stop(): void {
-    this.#stop.abort(new Error("the program stops"));
+    this.#stop.abort(new Error("the program was stopped"));
   }
 
   end(): void {
     this.stop();
-    this.#end.abort(new Error("the program ends"));
+    this.#end.abort(new Error("the program was ended"));
   }
 
   key(): string {
     return `${PROGRAM_PREFIX}${this.random.between(1, keysMax)}`;
   }
 
-  /** A value that nobody else writes. */
+  /** Returns a globally unique value. */
   attempt(): string {
     this.#attempts += 1;
     return `${this.name}.${this.#attempts}`;
   }
 
-  /** Resolves to how a call ended; rejects with what is no answer at all: a bug. */
+  /** Runs a call and resolves with its outcome. Rejects only on an unexpected error. */
   async call<T>(make: () => Promise<T>): Promise<Ended<T>> {
     this.#calls += 1;
     const callMs = this.nowMs;
@@ -104,11 +104,11 @@ export class Program {
   }
 }
 
-/** How a call ended, and when. */
+/** A call's outcome and timing. */
 export type Ended<T> = {
   readonly callMs: number;
   readonly endMs: number;
-  /** The highest revision that anybody had been told of when it began. */
+  /** The highest acknowledged revision when the call began. */
   readonly knownRevision: number;
 } & (
   | { readonly status: "ok"; readonly value: T }

@@ -3,7 +3,7 @@ import { isEngineError } from "@d-engine/core";
 import type { SeenWatch } from "./observations.js";
 import { PROGRAM_PREFIX, type Program } from "./program.js";
 
-/** Watches one selection after the other, for a while each, and goes on with the last to the end. */
+/** Watches one random range after another. The last watch stays open until the run ends. */
 export async function runWatcher(program: Program, name: string): Promise<void> {
   const { ended } = program;
   let watches = 0;
@@ -18,11 +18,11 @@ async function watchFor(program: Program, name: string): Promise<void> {
   const log = drawn(program, name);
   seen.watches.push(log);
   const over = new AbortController();
-  // The last one of a run has no end of its own: whoever judges wants to know that it hears all.
+  // The run's last watch stays open, so that the checker can verify it receives everything.
   const restMs = random.chance(0.5) ? random.exponential(2_000) : Number.POSITIVE_INFINITY;
   if (restMs < Number.POSITIVE_INFINITY) {
     cluster.world.schedule(restMs, () => {
-      if (!stopped.aborted) over.abort(new Error("it has watched for long enough"));
+      if (!stopped.aborted) over.abort(new Error("the watch's duration elapsed"));
     });
   }
   const signal = AbortSignal.any([ended, over.signal]);
@@ -60,7 +60,7 @@ function drawn(program: Program, name: string): SeenWatch {
   };
 }
 
-/** Until the watch ends; whether it is worth another one behind what was heard. */
+/** Consumes a watch until it ends. Returns whether it should be resumed. */
 async function follow(program: Program, log: SeenWatch, signal: AbortSignal): Promise<boolean> {
   const { client, seen } = program;
   const { from, to, only, previous } = log;
@@ -78,7 +78,7 @@ async function follow(program: Program, log: SeenWatch, signal: AbortSignal): Pr
     for await (const batch of watch) {
       log.batches.push(batch);
       log.revision = Math.max(log.revision, watch.revision);
-      seen.told(batch.revision);
+      seen.acknowledge(batch.revision);
     }
     return false;
   } catch (error) {
@@ -90,7 +90,7 @@ async function follow(program: Program, log: SeenWatch, signal: AbortSignal): Pr
     }
     return true;
   } finally {
-    // What it was told to be quiet about counts too.
+    // Count progress notifications too.
     if (watch !== undefined && log.startRevision !== undefined) {
       log.revision = Math.max(log.revision, watch.revision);
     }

@@ -2,10 +2,7 @@ import type { TxnCondition, TxnStep } from "@d-engine/client";
 import { EtcdWriter } from "./etcd-writer.js";
 import { PROGRAM_PREFIX, type Program } from "./program.js";
 
-/**
- * Transactions, ranges of the present and the past, compactions, and what clients of etcd write: one after
- * the other.
- */
+/** Sequentially runs transactions, range reads, compactions and etcd API writes. */
 export async function runWriter(program: Program): Promise<void> {
   const { stopped, random } = program;
   const { compactChance } = program.cluster.plan.coordination!;
@@ -38,7 +35,7 @@ async function transact(program: Program): Promise<void> {
     .then(put, ...also)
     .else(put);
   const ended = await program.call(() => txn.commit());
-  if (ended.status === "ok") seen.told(ended.value.revision);
+  if (ended.status === "ok") seen.acknowledge(ended.value.revision);
   seen.txns.push({ attempt, ended });
 }
 
@@ -49,13 +46,14 @@ async function read(program: Program): Promise<void> {
   const revision = back === undefined ? undefined : Math.max(1, seen.acknowledged - back);
   const options = { consistency, ...(revision === undefined ? {} : { revision }) };
   const ended = await program.call(() => client.range({ prefix: PROGRAM_PREFIX }, options));
-  if (ended.status === "ok" && consistency === "linearizable") seen.told(ended.value.revision);
+  if (ended.status === "ok" && consistency === "linearizable")
+    seen.acknowledge(ended.value.revision);
   seen.ranges.push({ revision, consistency, ended });
 }
 
 async function compact(program: Program): Promise<void> {
   const { client, random, seen } = program;
   const revision = seen.acknowledged - random.between(0, 40);
-  // What is compacted already, or not there yet, is refused; that is no business of this.
+  // A refusal is fine here: the revision may be compacted already, or not exist yet.
   if (revision > 0) await program.call(() => client.compact(revision));
 }

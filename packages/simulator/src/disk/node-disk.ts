@@ -15,15 +15,15 @@ import type { ProcessClock } from "../world/process-clock.js";
 export interface NodeDiskProfile {
   /** Median duration of a sync, in milliseconds. */
   readonly syncMs: number;
-  /** Size of a log segment: small ones roll often. */
+  /** The log segment size. Small segments roll over often. */
   readonly segmentBytes: number;
-  /** Complete snapshots that stay; one more than the newest when it is not said. */
+  /** The number of snapshots to retain. @defaultValue 2 */
   readonly snapshotsKept?: number;
 }
 
-/** The production log store on the simulated disk of one node. Outlives the node's processes. */
+/** The production log store on one node's simulated disk, which outlives its processes. */
 export class NodeDisk {
-  /** Multiplies every duration; changed by faults. */
+  /** A multiplier for all durations, set by faults. */
   slowness = 1;
   readonly #profile: NodeDiskProfile;
   readonly #random: Prng;
@@ -61,34 +61,34 @@ export class NodeDisk {
     return await storage.open(options);
   }
 
-  /** The process is gone: the operating system keeps what it was handed. */
+  /** Simulates a process exit. The operating system keeps unsynced writes. */
   processEnded(): void {
     this.#process = undefined;
     this.#disk.kill();
   }
 
-  /** The machine lost its power: what was not synced is gone, in whole or in part. */
+  /** Simulates a power loss. Unsynced writes are lost, fully or partly. */
   powerLost(): void {
     this.#process = undefined;
     this.#disk.powerLoss();
   }
 
-  /** The next write or sync fails with EIO, once (scenario 55). */
+  /** Makes the next write or sync fail with EIO. */
   failNext(): void {
     this.#disk.fail(({ kind }) => kind === "write" || kind === "sync", "EIO", 1);
   }
 
   /**
-   * Inverts a bit of the log that was on the medium and is followed by something valid: what was
-   * acknowledged stood there, and a start reads it. `head`: of what the newest segment begins with.
-   * Answers where; `undefined` while there is none yet.
+   * Flips a bit in durable log data that valid data follows, so that startup must detect it. `head`
+   * targets the newest segment's first batch. Returns the location, or `undefined` if nothing is
+   * sealed yet.
    */
   flipSealedBit(
     part: "any" | "head" = "any",
   ): { readonly path: string; readonly offset: number } | undefined {
     const segments = this.#segments();
     const covered = this.#coveredIndex();
-    // What a snapshot holds as well is kept for followers alone, and not read before one asks for it.
+    // Skip segments that a snapshot covers, because startup does not read them.
     const read = segments.filter((_, at) => {
       const next = segments[at + 1];
       return next === undefined || entryBefore(this.#disk.contentOf(next.path)) > covered;
@@ -102,12 +102,12 @@ export class NodeDisk {
     return { path, offset };
   }
 
-  /** A copy of the volume as it is now. */
+  /** Returns a copy of the volume. */
   copy(): DiskContents {
     return this.#disk.contents();
   }
 
-  /** Puts a copy in place of everything; no process may run. */
+  /** Replaces the volume with a copy. No process may be running. */
   restore(copy: DiskContents): void {
     this.#disk.restore(copy);
   }
@@ -116,12 +116,12 @@ export class NodeDisk {
     return this.#disk.paths().length;
   }
 
-  /** Where batches stand in the newest segment that was begun; for scripts. */
+  /** The batch offsets in the newest nonempty segment, for scripts. */
   get newestBatches(): readonly number[] {
     return this.#segments().at(-1)?.offsets ?? [];
   }
 
-  /** The segments that were begun, oldest first, and where their batches stand. */
+  /** The nonempty segments with their batch offsets, oldest first. */
   #segments(): readonly { readonly path: string; readonly offsets: readonly number[] }[] {
     return this.#disk
       .paths()
@@ -133,18 +133,18 @@ export class NodeDisk {
       .filter(({ offsets }) => offsets.length > 0);
   }
 
-  /** The last entry of the newest snapshot; 0: there is none. */
+  /** The newest snapshot's last index, or 0 without a snapshot. */
   #coveredIndex(): number {
     const indexes = this.#disk.paths().map((path) => /snapshot-\d+-(\d+)\.pb$/.exec(path)?.[1]);
     return Math.max(0, ...indexes.map((index) => Number(index ?? 0)));
   }
 
-  /** Lets the files grow by no more than `bytes` from here on (scenario 56). */
+  /** Leaves only `bytes` of free space. */
   limitRoom(bytes: number): void {
     this.#disk.capacityBytes = this.#disk.usedBytes + bytes;
   }
 
-  /** Ends every fault. */
+  /** Clears all disk faults. */
   heal(): void {
     this.slowness = 1;
     this.#disk.capacityBytes = Number.POSITIVE_INFINITY;

@@ -3,22 +3,21 @@ import type { PeerAdmission, Refused } from "@d-engine/node";
 import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 import type { Process } from "../world/process.js";
 
-/** Who a message comes from, as its connection says. */
+/** A message's sender, as identified by its connection. */
 export interface Sender {
   readonly process: Process;
-  /** What the node says of itself, as it did when it sent if they had not met. */
+  /** The sender's handshake headers, captured at send time for a new connection. */
   readonly headers: () => CallHeaders;
 }
 
 /**
- * Whom one process has met. Connections between nodes begin with the production handshake, on both
- * ends: who is refused there is not believed a word (rule R13). A look holds for as long as the
- * connection does.
+ * The peers that one process has admitted. Both ends of a connection run the production handshake
+ * once, and messages from a refused peer are dropped (rule: node-identity).
  */
-export class Acquaintances {
+export class AdmittedPeers {
   readonly #admission: PeerAdmission;
   readonly #addressOf: (id: number) => string;
-  /** Processes that call this node, and those that answer it, by their node ids. */
+  /** The admitted processes on inbound and on outbound connections, by node id. */
   readonly #callers = new Map<number, Process>();
   readonly #answerers = new Map<number, Process>();
 
@@ -27,7 +26,7 @@ export class Acquaintances {
     this.#addressOf = addressOf;
   }
 
-  /** Why what `from` sends is not believed; `undefined` when it is. */
+  /** Returns why the sender is refused, or `undefined` if it is admitted. */
   refuse(from: number, sender: Sender, message: Message): Refused | undefined {
     const answers = message.kind.endsWith("Response");
     const known = answers ? this.#answerers : this.#callers;
@@ -37,7 +36,7 @@ export class Acquaintances {
       ? this.#admission.admitAnswerer(headers, from as NodeId, this.#addressOf(from))
       : this.#admission.admitCaller(headers);
     if ("reason" in admitted) {
-      // A leader that was removed hands over when its removal is applied, elsewhere too.
+      // A removed leader transfers leadership after peers may have applied its removal.
       const handsOver = message.kind === "timeoutNow" && admitted.removed !== undefined;
       return handsOver ? undefined : admitted;
     }
@@ -45,8 +44,8 @@ export class Acquaintances {
     return undefined;
   }
 
-  /** A member that was called has answered, and says who it is. */
-  greetedBy(from: number, sender: Sender): void {
+  /** Handles a member's handshake response. */
+  onHandshakeResponse(from: number, sender: Sender): void {
     const address = this.#addressOf(from);
     const admitted = this.#admission.admitAnswerer(
       receivedOf(sender.headers()),
@@ -56,18 +55,18 @@ export class Acquaintances {
     if (!("reason" in admitted)) this.#answerers.set(from, sender.process);
   }
 
-  /** Whether this very process has called, or answered. */
+  /** Whether this exact process has been admitted, in either direction. */
   has(process: Process): boolean {
     const { nodeId } = process;
     return this.#callers.get(nodeId) === process || this.#answerers.get(nodeId) === process;
   }
 
-  /** Whether the process has answered this one under this id. */
+  /** Whether this process was admitted as member `id` on an outbound connection. */
   isAnswerer(id: number, process: Process): boolean {
     return this.#answerers.get(id) === process;
   }
 
-  /** The connections with this node have ended. */
+  /** Forgets a node whose connections have closed. */
   forget(id: number): void {
     this.#callers.delete(id);
     this.#answerers.delete(id);

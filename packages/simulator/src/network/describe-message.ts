@@ -1,6 +1,6 @@
 import type { Message } from "@d-engine/core";
 
-/** For the trace of a run. */
+/** Formats a message for the trace. */
 export function describeMessage(from: number, message: Message): string {
   const rest: Record<string, unknown> = { ...message };
   delete rest.kind;

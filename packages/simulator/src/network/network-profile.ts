@@ -1,37 +1,36 @@
-/** How every link of a run behaves, before faults. */
+/** The behavior of every link in the absence of faults. */
 export interface NetworkProfile {
-  /** Half of all messages take less. */
+  /** The base one-way delay. */
   readonly latencyMs: number;
-  /** Mean of what is added at random. */
+  /** The mean random delay added to `latencyMs`. */
   readonly jitterMs: number;
   /** Whether a message may overtake another on the same link. */
   readonly reorder: boolean;
 }
 
-/** What faults do to links; changed while the run goes on. */
+/** The current network fault rates, which change during a run. */
 export interface NetworkFaults {
   lossRate: number;
   duplicateRate: number;
-  /** Chance that a message arrives much later than the others, to a later run of the node even. */
+  /** The probability that a message arrives very late, possibly after a restart. */
   strayRate: number;
-  /** Chance that a message with chunks of a snapshot arrives with a wrong byte in one of them. */
+  /** The probability that a snapshot message has one corrupted chunk. */
   damageRate: number;
 }
 
-/** What the network did, for the coverage of a run. */
+/** Network statistics for coverage reporting. */
 export interface NetworkCounters {
   sent: number;
   lost: number;
   cut: number;
   duplicated: number;
   strayed: number;
-  /** Messages whose sender or answerer was refused by the handshake. */
+  /** Messages dropped because the handshake refused their sender. */
   refused: number;
-  /** Messages to an address at which another node was by then. */
+  /** Messages sent to an address that another node had taken over. */
   misdirected: number;
 }
 
-/** Of a network that is healed. */
 export const NO_FAULTS: NetworkFaults = Object.freeze({
   lossRate: 0,
   duplicateRate: 0,

@@ -11,7 +11,7 @@ import type { CallHeaders } from "@d-engine/rpc";
 import type { Prng } from "../prng.js";
 import type { Process } from "../world/process.js";
 import type { World } from "../world/world.js";
-import { type Acquaintances, receivedOf, type Sender } from "./acquaintances.js";
+import { type AdmittedPeers, receivedOf, type Sender } from "./acquaintances.js";
 import { describeMessage } from "./describe-message.js";
 import {
   type NetworkCounters,
@@ -19,15 +19,15 @@ import {
   type NetworkProfile,
   NO_FAULTS,
 } from "./network-profile.js";
-import { type AddressLink, ProcessWay } from "./process-way.js";
+import { type AddressLink, ProcessPeers } from "./process-way.js";
 
-/** One message on its way. */
+/** A message in flight. */
 export interface Parcel {
   readonly from: number;
   readonly to: number;
   readonly message: Message;
   readonly sender: Sender;
-  /** The address that the sender has called; an answer goes back on the way that the question came. */
+  /** The address that the sender dialed. A response returns on the request's connection. */
   readonly address?: string | undefined;
 }
 
@@ -35,14 +35,13 @@ interface Endpoint {
   readonly process: Process;
   readonly address: string;
   readonly listener: TransportListener;
-  readonly way: ProcessWay;
+  readonly way: ProcessPeers;
 }
 
 /**
- * Carries messages between nodes with delay, loss, repetition and disorder, through links that can
- * be cut in either direction. Questions go to the address at which the sender believes the other to be.
- * Where nobody is, or another node, a refused connection is the answer: the sender hears `unreachable` one
- * round trip later.
+ * Carries messages between nodes with delay, loss, duplication and reordering, over links that can
+ * be cut in either direction. Requests go to the peer's last known address. If the peer is not
+ * there, the sender gets `unreachable` one round trip later.
  */
 export class Network {
   readonly faults: NetworkFaults = { ...NO_FAULTS };
@@ -55,25 +54,25 @@ export class Network {
     refused: 0,
     misdirected: 0,
   };
-  /** Told of each message when it is sent; for checkers. */
+  /** Called for each message sent. */
   onSend: ((process: Process, envelope: Envelope) => void) | undefined;
-  /** Told of each message that its receiver believes; for checkers. */
+  /** Called for each message that its receiver accepts. */
   onAccepted: ((from: Process, to: Process, message: Message) => void) | undefined;
-  /** Takes a message out of the traffic when it arrives, by answering `true`; for scripts. */
+  /** Lets a script intercept an arriving message by returning `true`. */
   gate: ((parcel: Parcel) => boolean) | undefined;
-  /** Told when a node takes another one for the member that it has called. */
+  /** Called when a node mistakes another node for the member that it dialed. */
   onMistaken: ((process: Process, message: string) => void) | undefined;
   readonly #world: World;
   readonly #profile: NetworkProfile;
   readonly #random: Prng;
   readonly #endpoints = new Map<number, Endpoint>();
-  /** By their addresses. */
+  /** The listening endpoints, by address. */
   readonly #listening = new Map<string, Endpoint>();
   readonly #cuts = new Set<number>();
   readonly #slowness = new Map<number, number>();
   readonly #lastArrivalMs = new Map<number, number>();
-  #straysUnderWay = 0;
-  /** How often the directory behind an id was replaced by a new one. */
+  #straysInFlight = 0;
+  /** How many times each node's directory has been replaced. */
   readonly #replacements = new Map<number, number>();
 
   constructor(world: World, profile: NetworkProfile, random: Prng) {
@@ -82,18 +81,20 @@ export class Network {
     this.#random = random;
   }
 
-  /** The way of one process to the others, and to the process, for those who know its address. */
+  /** Creates a process's peer transport, which listens at `address`. */
   wayOf(
     process: Process,
     { address, logger, ...parts }: PeerWayParts & { address: string; logger: Logger },
   ): PeerWay {
     const { nodeId } = process;
-    const isGreeted = (known: Acquaintances, peer: number, at: string): boolean => {
+    const isGreeted = (known: AdmittedPeers, peer: number, at: string): boolean => {
       const there = this.#listening.get(at)?.process;
-      return there !== undefined && known.isAnswerer(peer, there) && !this.#isApart(nodeId, peer);
+      return (
+        there !== undefined && known.isAnswerer(peer, there) && !this.#isPartitioned(nodeId, peer)
+      );
     };
     const onRemoved = (by: LogIndex): void => this.#listenerOf(process)?.removed?.(by);
-    const way = new ProcessWay({ process, parts, logger, isGreeted, onRemoved });
+    const way = new ProcessPeers({ process, parts, logger, isGreeted, onRemoved });
     if (parts.starts !== undefined) {
       parts.starts.isConnected = (peer) => this.#isConnected(way.known, nodeId, peer);
     }
@@ -110,7 +111,7 @@ export class Network {
       relocate: (peer, at) => way.links.relocate(peer, at),
       isReachedAt: (member, at) => way.isReachedAt(member, at),
       greetMembers: () => {
-        for (const peer of way.links.members) this.#greet(way, peer);
+        for (const peer of way.links.members) this.#handshake(way, peer);
       },
       reconnect: (peer) => this.#forget(nodeId, peer),
       close: async () => this.#hangUp(process, address),
@@ -118,8 +119,8 @@ export class Network {
   }
 
   /**
-   * Another directory has this id from now on. Connections name the one that they were made for
-   * (rule R13), so what is under way to and from the old one never arrives.
+   * Records that a node has a new directory. Connections are bound to a directory, so messages in
+   * flight to or from the old one never arrive (rule: node-identity).
    */
   replaced(id: number): void {
     this.#replacements.set(id, this.#directoryOf(id) + 1);
@@ -130,13 +131,13 @@ export class Network {
     return endpoint?.process === process ? endpoint.listener : undefined;
   }
 
-  /** Whether the process that `known` has met under this id still lives, and can be reached. */
-  #isConnected(known: Acquaintances, here: number, there: number): boolean {
+  /** Whether the process admitted as `there` is still alive and reachable. */
+  #isConnected(known: AdmittedPeers, here: number, there: number): boolean {
     const { process } = this.#endpoints.get(there) ?? {};
-    return process?.alive === true && known.has(process) && !this.#isApart(here, there);
+    return process?.alive === true && known.has(process) && !this.#isPartitioned(here, there);
   }
 
-  #isApart(here: number, there: number): boolean {
+  #isPartitioned(here: number, there: number): boolean {
     return this.isCut(here, there) || this.isCut(there, here);
   }
 
@@ -157,38 +158,38 @@ export class Network {
     return this.#cuts.has(linkOf(from, to));
   }
 
-  /** Messages that will arrive much later than the others. */
+  /** The number of heavily delayed messages in flight. */
   get straysUnderWay(): number {
-    return this.#straysUnderWay;
+    return this.#straysInFlight;
   }
 
-  /** Multiplies the delay of one direction; 1 undoes it. */
+  /** Multiplies the delay in one direction. A factor of 1 restores it. */
   slow(from: number, to: number, factor: number): void {
     this.#slowness.set(linkOf(from, to), factor);
   }
 
-  /** A connection broke: both sides hear of it, as far as they live. */
+  /** Breaks a connection, and notifies both sides if they are running. */
   breakConnection(a: number, b: number): void {
     this.#forget(a, b);
-    this.#tellUnreachable(a, b);
-    this.#tellUnreachable(b, a);
+    this.#notifyUnreachable(a, b);
+    this.#notifyUnreachable(b, a);
   }
 
-  /** Ends every fault of the network. */
+  /** Clears all network faults. */
   heal(): void {
     this.#cuts.clear();
     this.#slowness.clear();
     Object.assign(this.faults, NO_FAULTS);
   }
 
-  /** One random delay of a link, for connections that are not messages: clients. */
+  /** Draws a random one-way delay for a link. */
   delayMs(from: number, to: number): number {
     const { latencyMs, jitterMs } = this.#profile;
     const factor = this.#slowness.get(linkOf(from, to)) ?? 1;
     return (latencyMs + this.#random.exponential(jitterMs)) * factor;
   }
 
-  #send(way: ProcessWay, envelope: Envelope): void {
+  #send(way: ProcessPeers, envelope: Envelope): void {
     const { process } = way;
     if (!process.alive) return;
     this.onSend?.(process, envelope);
@@ -211,7 +212,7 @@ export class Network {
       counters.lost += 1;
       return;
     }
-    const sender = { process, headers: this.#introduction(way, target) };
+    const sender = { process, headers: this.#handshakeHeaders(way, target) };
     const address = link?.address;
     this.#carry({ from, to, sender, address, message: this.#damaged(message) });
     if (faults.duplicateRate > 0 && this.#random.chance(faults.duplicateRate)) {
@@ -220,22 +221,23 @@ export class Network {
     }
   }
 
-  /** Nobody is where the member was called, or somebody else, who is never taken for it. */
-  #missed({ process, links, admission }: ProcessWay, to: number, link?: AddressLink): void {
+  /** Handles dialing an address where the member is not. A different node there must be refused. */
+  #missed({ process, links, admission }: ProcessPeers, to: number, link?: AddressLink): void {
     const peer = to as NodeId;
     const other = link && this.#listening.get(link.address);
     if (link !== undefined && other !== undefined && other.process.nodeId !== to) {
       this.counters.misdirected += 1;
       const headers = receivedOf(other.way.admission.ownHeaders());
       const isTaken = !("reason" in admission.admitAnswerer(headers, peer, link.address));
-      if (isTaken) this.onMistaken?.(process, `took node ${other.process.nodeId} for node ${to}`);
+      if (isTaken)
+        this.onMistaken?.(process, `mistook node ${other.process.nodeId} for node ${to}`);
     }
     if (link !== undefined && links.connected(peer) === link && !link.isGreeted) links.failed(peer);
-    this.#tellUnreachable(process.nodeId, to);
+    this.#notifyUnreachable(process.nodeId, to);
   }
 
-  /** What the node says of itself, where a connection begins. */
-  #introduction({ process, admission }: ProcessWay, target: Endpoint): () => CallHeaders {
+  /** The handshake headers that a node sends on a new connection. */
+  #handshakeHeaders({ process, admission }: ProcessPeers, target: Endpoint): () => CallHeaders {
     const to = target.process.nodeId as NodeId;
     if (target.way.known.has(process)) return () => admission.ownHeaders(to);
     const headers = admission.ownHeaders(to);
@@ -262,7 +264,7 @@ export class Network {
     const strays = this.faults.strayRate > 0 && this.#random.chance(this.faults.strayRate);
     if (strays) {
       this.counters.strayed += 1;
-      this.#straysUnderWay += 1;
+      this.#straysInFlight += 1;
       atMs += this.#random.logUniform(10, 10_000);
     } else if (!this.#profile.reorder) {
       atMs = Math.max(atMs, this.#lastArrivalMs.get(link) ?? 0);
@@ -270,7 +272,7 @@ export class Network {
     }
     const [source, target] = [this.#directoryOf(from), this.#directoryOf(to)];
     this.#world.scheduleAt(atMs, () => {
-      if (strays) this.#straysUnderWay -= 1;
+      if (strays) this.#straysInFlight -= 1;
       const isSame = this.#directoryOf(from) === source && this.#directoryOf(to) === target;
       if (isSame) this.#arrive(parcel);
     });
@@ -281,20 +283,20 @@ export class Network {
     else if (this.gate?.(parcel) !== true) this.deliver(parcel);
   }
 
-  /** Hands a message over now, whatever lies between its sender and its receiver. */
+  /** Delivers a message immediately, ignoring link faults. */
   deliver({ from, to, message, sender, address }: Parcel): void {
     const endpoint = this.#endpoints.get(to);
     if (endpoint === undefined) return;
     endpoint.process.enter(() => {
       const refused = endpoint.way.known.refuse(from, sender, message);
       if (refused !== undefined) {
-        // Whose answer is refused hears no more than that the connection ends; another one begins.
+        // A refused responder only sees its connection close, and then reconnects.
         if (message.kind.endsWith("Response")) this.#forget(from, to);
         this.#refuse(endpoint, from, sender, refused);
         return;
       }
       if (address !== undefined) endpoint.way.calledAt = address;
-      for (const peer of endpoint.way.toPrepare()) this.#greet(endpoint.way, peer);
+      for (const peer of endpoint.way.toPrepare()) this.#handshake(endpoint.way, peer);
       this.onAccepted?.(sender.process, endpoint.process, message);
       this.#world.note(`receives ${message.kind}`, to, "term" in message ? message.term : 0, () =>
         describeMessage(from, message),
@@ -303,8 +305,8 @@ export class Network {
     });
   }
 
-  /** Connects to a member, which looks at who is calling. */
-  #greet(way: ProcessWay, to: NodeId): void {
+  /** Connects to a member and performs the handshake. */
+  #handshake(way: ProcessPeers, to: NodeId): void {
     const { process, admission } = way;
     const from = process.nodeId;
     if (this.#endpoints.get(from)?.process !== process || this.isCut(from, to)) return;
@@ -328,13 +330,14 @@ export class Network {
         const answer = endpoint.way.admission.ownHeaders();
         const answerer = { process: endpoint.process, headers: () => answer };
         endpoint.process.schedule(this.delayMs(to, from), () => {
-          if (!this.isCut(to, from)) process.enter(() => way.known.greetedBy(to, answerer));
+          if (!this.isCut(to, from))
+            process.enter(() => way.known.onHandshakeResponse(to, answerer));
         });
       });
     });
   }
 
-  /** Ends the connection: the other side hears why, one way later, and may believe that it was removed. */
+  /** Closes the connection. The caller learns why after the delay, such as that it was removed. */
   #refuse({ process, way }: Endpoint, from: number, sender: Sender, why: Refused): void {
     this.counters.refused += 1;
     const to = process.nodeId;
@@ -354,18 +357,18 @@ export class Network {
     });
   }
 
-  /** The next message between these two begins a connection. */
+  /** Makes the next message between these nodes open a new connection. */
   #forget(a: number, b: number): void {
     this.#endpoints.get(a)?.way.known.forget(b);
     this.#endpoints.get(b)?.way.known.forget(a);
   }
 
-  #tellUnreachable(node: number, peer: number): void {
+  #notifyUnreachable(node: number, peer: number): void {
     const endpoint = this.#endpoints.get(node);
     endpoint?.process.enter(() => endpoint.listener.unreachable(peer as never));
   }
 
-  /** Where two nodes have one address, the older one is found again when the newer has ended. */
+  /** If two nodes share an address, the older one gets it back when the newer one exits. */
   #stopListening(process: Process, address: string): void {
     if (this.#listening.get(address)?.process !== process) return;
     this.#listening.delete(address);
@@ -382,7 +385,7 @@ export class Network {
     this.#endpoints.delete(nodeId);
     for (const peer of this.#endpoints.keys()) {
       if (this.isCut(nodeId, peer)) continue;
-      this.#world.schedule(this.delayMs(nodeId, peer), () => this.#tellUnreachable(peer, nodeId));
+      this.#world.schedule(this.delayMs(nodeId, peer), () => this.#notifyUnreachable(peer, nodeId));
     }
   }
 }

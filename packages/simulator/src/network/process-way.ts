@@ -1,43 +1,43 @@
 import type { Logger, LogIndex, Member, NodeId } from "@d-engine/core";
 import { isSameAddress, PeerAdmission, PeerLinks, type PeerWayParts } from "@d-engine/node";
 import type { Process } from "../world/process.js";
-import { Acquaintances } from "./acquaintances.js";
+import { AdmittedPeers } from "./acquaintances.js";
 
-/** What leads a process to a member, at one of the addresses that it knows of it. */
+/** A process's link to a member at one of its known addresses. */
 export interface AddressLink {
   readonly address: string;
-  /** Whether the member has answered there, and is still reached. */
+  /** Whether the handshake succeeded and the member is still reachable. */
   readonly isGreeted: boolean;
   close(): void;
 }
 
-export interface ProcessWaySetup {
+export interface ProcessPeersSetup {
   readonly process: Process;
   readonly parts: PeerWayParts;
   readonly logger: Logger;
-  /** The entry `by` removed this node, as a member says. */
+  /** Called when a peer reports that entry `by` removed this node. */
   readonly onRemoved: (by: LogIndex) => void;
-  /** Whether the member with this id has answered at this address, and is still reached. */
-  readonly isGreeted: (known: Acquaintances, peer: number, address: string) => boolean;
+  /** Whether this member completed a handshake at this address and is still reachable. */
+  readonly isGreeted: (known: AdmittedPeers, peer: number, address: string) => boolean;
 }
 
-/** How long a link to a removed member is kept that nothing is sent to. */
+/** How long to keep an idle link to a removed member. */
 const lingerMs = 2_000;
 const prepareEveryMs = 500;
 
-/** What one process knows of the others: who they are, and where. */
-export class ProcessWay {
+/** One process's view of its peers' identities and addresses. */
+export class ProcessPeers {
   readonly process: Process;
   readonly admission: PeerAdmission;
-  readonly known: Acquaintances;
+  readonly known: AdmittedPeers;
   readonly links: PeerLinks<AddressLink>;
-  /** Where a member has reached this process last. */
+  /** The address at which a peer last reached this process. */
   calledAt = "";
-  /** The processes to which there is a connection, by the members that they are. */
+  /** The connected processes, by member id. */
   readonly #connected = new Map<number, Process>();
   #preparedMs = Number.NEGATIVE_INFINITY;
 
-  constructor({ process, parts, logger, isGreeted, onRemoved }: ProcessWaySetup) {
+  constructor({ process, parts, logger, isGreeted, onRemoved }: ProcessPeersSetup) {
     this.process = process;
     this.links = new PeerLinks({
       open: (peer, address) => {
@@ -67,18 +67,18 @@ export class ProcessWay {
       metrics: { peersRefused: 0 },
       relocate: (peer, address) => this.links.relocate(peer, address),
     });
-    this.known = new Acquaintances(
+    this.known = new AdmittedPeers(
       this.admission,
       (id) => this.links.addressOf(id as NodeId) ?? "",
     );
   }
 
-  /** This process has called that one, which is the member that it has meant. */
+  /** Records a successful outbound connection to a member. */
   connected(member: number, to: Process): void {
     this.#connected.set(member, to);
   }
 
-  /** Members to connect to now, whether or not there is anything to say, as the production transport does. */
+  /** Yields the members to connect to eagerly, as the production transport does. */
   *toPrepare(): Iterable<NodeId> {
     const { nowMs } = this.process;
     if (nowMs - this.#preparedMs < prepareEveryMs) return;

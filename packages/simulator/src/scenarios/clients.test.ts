@@ -3,43 +3,47 @@ import { describe, expect, it } from "vitest";
 import { Script } from "../testing/script.js";
 
 describe("clients under faults", () => {
-  it("scenario 62: a compare-and-swap that happened unheard is told unknown, and not repeated", async () => {
+  it("reports an unknown outcome and does not retry a compare-and-swap whose response is lost", async () => {
     const script = await Script.startCalm();
     const leader = await script.leader();
     const client = script.client();
-    const first = script.tell(async () => String(await client.compareAndSwap("x", undefined, "1")));
-    await script.until("the first one", () => first.status === "ok");
-    const swap = script.tell(async () => String(await client.compareAndSwap("x", "1", "2")));
-    // Both directions to where clients are, once the request is under way.
+    const first = script.track(async () =>
+      String(await client.compareAndSwap("x", undefined, "1")),
+    );
+    await script.until("the first swap", () => first.status === "ok");
+    const swap = script.track(async () => String(await client.compareAndSwap("x", "1", "2")));
+    // Cut the link back to the client once the request is in flight.
     await script.advance(3);
     script.cluster.network.cut(leader.id, 0);
     const applied = () => leader.kv?.store.revision === 2;
-    await script.until("its execution", applied);
-    // The answer waits for a link that stays cut until the client has given up.
-    await script.until("an answer", () => swap.status !== "pending", 60_000);
+    await script.until("the swap to be applied", applied);
+    // The response is stuck on the cut link until the client times out.
+    await script.until("a response", () => swap.status !== "pending", 60_000);
     expect(swap.status).toBe("OUTCOME_UNKNOWN unknown");
     script.cluster.network.heal();
-    const again = script.tell(async () => String(await client.compareAndSwap("x", "1", "3")));
-    await script.until("another one", () => again.status !== "pending");
+    const again = script.track(async () => String(await client.compareAndSwap("x", "1", "3")));
+    await script.until("the next swap", () => again.status !== "pending");
     expect(again).toEqual({ status: "ok", value: "false" });
     await script.end();
   });
 
-  it("pipelined writes stay in order while a proxy forces the client to replace its stream", async () => {
+  it("keeps pipelined writes in order while a proxy forces the client to replace its stream", async () => {
     const script = await Script.startCalm();
     await script.leader();
     const client = script.client(undefined, { isProxied: true });
-    const first = script.tell(async () => String(await client.compareAndSwap("x", undefined, "0")));
+    const first = script.track(async () =>
+      String(await client.compareAndSwap("x", undefined, "0")),
+    );
     await script.until("the first write", () => first.status === "ok");
     const swaps = Array.from({ length: 300 }, (_, at) =>
-      script.tell(async () => String(await client.compareAndSwap("x", `${at}`, `${at + 1}`))),
+      script.track(async () => String(await client.compareAndSwap("x", `${at}`, `${at + 1}`))),
     );
     await script.until("all results", () => swaps.every(({ status }) => status !== "pending"));
     expect(swaps.filter(({ value }) => value !== "true")).toEqual([]);
     await script.end();
   });
 
-  it("a client that watches the members follows them over crashes, cuts and stale nodes", async () => {
+  it("keeps a membership watch current across crashes, partitions and stale nodes", async () => {
     const script = await Script.startCalm({ spares: 1 });
     const seen: number[] = [];
     const reading = (async () => {
@@ -48,7 +52,7 @@ describe("clients under faults", () => {
         if (learners.length === 0 && seen.length > 2) return;
       }
     })();
-    await script.until("the members of the beginning", () => seen.length === 1);
+    await script.until("the initial membership", () => seen.length === 1);
     const stale = await script.leader();
     const rest = script.others(stale, script.node(4));
     script.separate([stale], rest);
@@ -67,7 +71,7 @@ describe("clients under faults", () => {
       }
       await script.leader(rest);
       await script.until(
-        "the news",
+        "the membership update",
         () => seen.length > (change.kind === "addNode" ? 1 : 2),
         60_000,
       );

@@ -8,48 +8,45 @@ import { Script } from "../testing/script.js";
 import { runStrangerClient } from "../workload/stranger-client.js";
 import { WorldClock } from "../world/world-clock.js";
 
-describe("a data directory that is set back", () => {
-  it.each([0, 3])(
-    "gives no vote after %i starts that nobody saw, so that no write is lost (I1, I7)",
-    async (unseen) => {
-      const script = await Script.startCalm();
-      const leader = await script.leader();
-      const [member, behind] = script.others(leader) as [typeof leader, typeof leader];
+describe("a rolled-back data directory", () => {
+  it.each([0, 3])("loses no write by voting after %i starts that no peer saw", async (unseen) => {
+    const script = await Script.startCalm();
+    const leader = await script.leader();
+    const [member, behind] = script.others(leader) as [typeof leader, typeof leader];
+    member.crash("process");
+    const copy = member.disk.copy();
+    member.start();
+    const follows = () => member.kv?.status().leaderId === leader.id;
+    await script.until("the member to return", follows);
+    const stopDropping = script.gate.drop(
+      ({ to, message }) => to === behind.id && message.kind === "appendEntries",
+    );
+    const write = script.put(leader, "x", "kept");
+    await script.until("the write", () => write.status === "ok");
+    leader.crash("process");
+    member.setBack(copy);
+    script.separate([member], [behind]);
+    for (let start = 0; start < unseen; start++) {
+      member.start();
+      await script.until("the member to start", () => member.kv !== undefined);
       member.crash("process");
-      const copy = member.disk.copy();
-      member.start();
-      const follows = () => member.kv?.status().leaderId === leader.id;
-      await script.until("the member's return", follows);
-      const letGo = script.gate.drop(
-        ({ to, message }) => to === behind.id && message.kind === "appendEntries",
-      );
-      const write = script.put(leader, "x", "kept");
-      await script.until("the write", () => write.status === "ok");
-      leader.crash("process");
-      member.setBack(copy);
-      script.separate([member], [behind]);
-      for (let start = 0; start < unseen; start++) {
-        member.start();
-        await script.until("its start", () => member.kv !== undefined);
-        member.crash("process");
-      }
-      await script.advance(script.electionTimeoutMs);
-      script.cluster.network.heal();
-      member.start();
-      letGo();
-      // Together they are a majority, and neither has the write.
-      await script.advance(10 * script.electionTimeoutMs);
-      expect(behind.kv?.status().role).not.toBe("leader");
-      leader.start();
-      const next = await script.leader();
-      const read = script.get(next, "x", "linearizable");
-      await script.until("the read", () => read.status !== "pending");
-      expect(read).toEqual({ status: "ok", value: "kept" });
-      await script.end();
-    },
-  );
+    }
+    await script.advance(script.electionTimeoutMs);
+    script.cluster.network.heal();
+    member.start();
+    stopDropping();
+    // These two form a majority, and neither has the write.
+    await script.advance(10 * script.electionTimeoutMs);
+    expect(behind.kv?.status().role).not.toBe("leader");
+    leader.start();
+    const next = await script.leader();
+    const read = script.get(next, "x", "linearizable");
+    await script.until("the read", () => read.status !== "pending");
+    expect(read).toEqual({ status: "ok", value: "kept" });
+    await script.end();
+  });
 
-  it("is no loss when nobody has met its member since", async () => {
+  it("is accepted if no peer has seen the member since the copy", async () => {
     const script = await Script.startCalm({ replaceAfterMs: 2_000 });
     const leader = await script.leader();
     const write = script.put(leader, "x", "kept");
@@ -62,25 +59,25 @@ describe("a data directory that is set back", () => {
     expect(member.joinedAt).toBe(0);
   });
 
-  it("is found out by the leader, when its member has not started since", async () => {
+  it("is detected by the leader, even without a restart since the copy", async () => {
     const script = await Script.startCalm();
     const leader = await script.leader();
     const [member] = script.others(leader) as [typeof leader];
     const copy = member.disk.copy();
     await script.fill(leader, 20);
-    await script.until("the member's answer", () => {
+    await script.until("the member to catch up", () => {
       return member.kv?.store.lastApplied === script.status(leader).commitIndex;
     });
     member.setBack(copy);
     member.start();
     const refused = () => script.cluster.coverage.counts.get("outdated directory refused") === 1;
-    await script.until("its end", refused, 10 * script.electionTimeoutMs);
+    await script.until("the member to be refused", refused, 10 * script.electionTimeoutMs);
     await script.end();
   });
 });
 
-describe("a copy of a running member (I13)", () => {
-  it("is not let in, and the member stays", async () => {
+describe("a clone of a running member", () => {
+  it("is refused without affecting the original", async () => {
     const script = await Script.startCalm();
     const { cluster } = script;
     const leader = await script.leader();
@@ -97,7 +94,7 @@ describe("a copy of a running member (I13)", () => {
     await script.end();
   });
 
-  it("cannot have the member replaced", async () => {
+  it("cannot get the original replaced", async () => {
     const script = await Script.startCalm();
     const { cluster } = script;
     const { world, network, random, witness } = cluster;
@@ -108,7 +105,7 @@ describe("a copy of a running member (I13)", () => {
       nodeAt: (address) => cluster.nodeAt(address),
       onBug: (error) => witness.report("client", String(error)),
     });
-    const asked = script.tell(async () => {
+    const asked = script.track(async () => {
       const joined = await joinCluster({
         endpoints: [leader.address],
         nodeId: member.id as NodeId,
@@ -123,15 +120,15 @@ describe("a copy of a running member (I13)", () => {
       });
       return joined.leader;
     });
-    await script.until("the answer", () => asked.status !== "pending");
+    await script.until("the response", () => asked.status !== "pending");
     expect(asked.status).toBe("CLUSTER_UNAVAILABLE rejected");
     expect(script.members(leader)).toBe("1 active, 2 active, 3 active");
     await script.end();
   });
 });
 
-describe("founding a cluster", () => {
-  it("is not done by two empty members while the one with the data is down (I10)", async () => {
+describe("cluster bootstrap", () => {
+  it("does not happen with two empty members while the member with the data is down", async () => {
     const script = await Script.startCalm();
     const holder = await script.leader();
     await script.fill(holder, 1);
@@ -142,10 +139,10 @@ describe("founding a cluster", () => {
     await script.advance(10 * script.electionTimeoutMs);
     expect(script.cluster.leader).toBeUndefined();
     holder.start();
-    await script.until("their end", () => emptied.every(({ isSpent }) => isSpent));
+    await script.until("both nodes to stop", () => emptied.every(({ isSpent }) => isSpent));
   });
 
-  it("is not done with a node that has joined and is still empty (I3)", async () => {
+  it("does not count a joined node that is still empty", async () => {
     const script = await Script.startCalm({ voters: 1, learners: 1 });
     const voter = await script.leader();
     await script.fill(voter, 1);
@@ -158,27 +155,27 @@ describe("founding a cluster", () => {
     expect(script.cluster.leader).toBeUndefined();
   });
 
-  it("takes no write before the directories of all first members are recorded (I13)", async () => {
+  it("accepts no writes until all initial members' directories are recorded", async () => {
     const script = await Script.withLogs([[1], [1], [1]], 1);
     const unmet = script.node(3);
     for (const node of script.others(unmet)) node.start();
     const early = script.put(await script.leader(), "x", "early");
-    await script.until("the answer", () => early.status !== "pending");
+    await script.until("the response", () => early.status !== "pending");
     expect(early.status).toBe("CLUSTER_UNAVAILABLE rejected");
     await script.end();
   });
 });
 
 describe("a client of another cluster", () => {
-  it("writes nothing here when the address of its node leads to our leader", async () => {
+  it("writes nothing to our cluster when its node's address leads to our leader", async () => {
     const script = await Script.startCalm({ voters: 1 });
     const { cluster } = script;
     const stranger = cluster.addStranger(await script.leader());
-    const client = script.tell(() => runStrangerClient(cluster, stranger).then(() => undefined));
+    const client = script.track(() => runStrangerClient(cluster, stranger).then(() => undefined));
     const answered = () => cluster.coverage.counts.get("client of another cluster answered")! > 0;
     await script.until("a write in its own cluster", answered);
     stranger.crash("process");
-    await script.until("its last write", () => client.status === "ok");
+    await script.until("the client's last write", () => client.status === "ok");
     await script.end();
   });
 });

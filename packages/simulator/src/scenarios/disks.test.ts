@@ -1,19 +1,19 @@
 import { describe, expect, it } from "vitest";
 import { repeats } from "../../../../tools/checks/thorough.js";
 import { Prng } from "../prng.js";
-import { Script, type Told } from "../testing/script.js";
+import { Script, type TrackedCall } from "../testing/script.js";
 
-const ended = ({ status }: Told) => status !== "pending";
+const ended = ({ status }: TrackedCall) => status !== "pending";
 const smallSegments = { syncMs: 2, segmentBytes: 8 * 1024 };
 
 describe("disks under faults", () => {
-  it("scenario 51: a power loss in the middle of many writes takes nothing that was acknowledged", async () => {
+  it("loses no acknowledged write in a power loss during heavy writing", async () => {
     const script = await Script.startCalm({ disk: { syncMs: 3, segmentBytes: 16 * 1024 } });
     const random = new Prng(51);
     const acknowledged = new Map<string, string>();
     for (let round = 0; round < repeats(25); round += 1) {
       const leader = await script.leader();
-      const calls: [string, string, Told][] = [];
+      const calls: [string, string, TrackedCall][] = [];
       for (let i = 0; i < 12; i += 1) {
         const key = `key ${random.between(1, 200)}.${round}`;
         const value = `${round}.${i} `.repeat(random.between(1, 400));
@@ -29,7 +29,7 @@ describe("disks under faults", () => {
         const read = script.get(next, key, "linearizable");
         await script.until("the read", () => ended(read));
         if (read.value === value) continue;
-        // A write of unknown outcome behind it was done; that one stays from now on.
+        // A later write with an unknown outcome took effect, so expect its value from now on.
         expect(calls.filter(([called]) => called === key).map(([, put]) => put)).toContain(
           read.value,
         );
@@ -41,9 +41,9 @@ describe("disks under faults", () => {
   });
 
   it.each([
-    { scenario: 53, part: "any" as const, name: "anywhere in a sealed log" },
-    { scenario: 54, part: "head" as const, name: "in what a segment begins with" },
-  ])("scenario $scenario: a node refuses to start over a flipped bit $name", async ({ part }) => {
+    { part: "any" as const, name: "anywhere in a sealed log" },
+    { part: "head" as const, name: "in a segment's first batch" },
+  ])("refuses to start with a flipped bit $name", async ({ part }) => {
     for (let seed = 1; seed <= repeats(8); seed += 1) {
       const script = await Script.startCalm({ seed, disk: smallSegments });
       const leader = await script.leader();
@@ -55,19 +55,19 @@ describe("disks under faults", () => {
       const [damaged] = script.others(leader);
       expect(damaged!.damage(part)).toBe(true);
       damaged!.start();
-      await script.until("its end", () => damaged!.process === undefined);
-      const told = script.cluster.world.trace.tail(4_000).join("\n");
-      expect(told).toMatch(/ends {2}.*\/data\/log\/\d+\.log is damaged at byte \d+/);
-      const write = script.put(leader, "x", "the others go on");
+      await script.until("the node to exit", () => damaged!.process === undefined);
+      const trace = script.cluster.world.trace.tail(4_000).join("\n");
+      expect(trace).toMatch(/ends {2}.*\/data\/log\/\d+\.log is damaged at byte \d+/);
+      const write = script.put(leader, "x", "still available");
       await script.until("another write", () => ended(write));
       expect(write.status).toBe("ok");
       await script.end();
     }
   });
 
-  it("the commit index is on no disk before its entries (found by seed 112, I5)", async () => {
+  it("never persists a commit index before its entries", async () => {
     let hits = 0;
-    // One of so many comes to the end of a segment with the entry that replaces others.
+    // In one of these runs, the replacing entry falls on a segment boundary.
     for (let writes = 1; writes <= 14; writes += 1) {
       const script = await Script.startCalm({ seed: writes, voters: 5, disk: smallSegments });
       const old = await script.leader();
@@ -87,7 +87,7 @@ describe("disks under faults", () => {
         ({ to, message }) =>
           to === victim!.id && message.kind === "appendEntries" && message.entries.length > 0,
       );
-      // The entry of the new term is committed before the victim hears of it.
+      // Commit the new term's entry before the victim receives it.
       await script.leader([rest[0]!]);
       victim!.disk.slowness = 20;
       late();
@@ -104,12 +104,12 @@ describe("disks under faults", () => {
     expect(hits).toBeGreaterThan(0);
   });
 
-  it("scenario 58: a name that a power loss took back hides nothing that was acknowledged", async () => {
+  it("loses no acknowledged write when a power loss undoes a file rename", async () => {
     const script = await Script.startCalm({ voters: 1, disk: smallSegments });
     const node = await script.leader();
     const random = new Prng(58);
     for (let round = 0; round < repeats(60); round += 1) {
-      let last: Told = { status: "ok" };
+      let last: TrackedCall = { status: "ok" };
       let value = "";
       for (let i = random.between(1, 6); i > 0 && last.status === "ok"; i -= 1) {
         value = `${round}.${i} `.repeat(200);

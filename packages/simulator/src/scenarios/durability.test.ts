@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
 import { repeats } from "../../../../tools/checks/thorough.js";
-import { Script, type Told } from "../testing/script.js";
+import { Script, type TrackedCall } from "../testing/script.js";
 
 describe("durability under faults", () => {
   it.each(["process", "power"] as const)(
-    "scenario 50: nothing acknowledged is lost when every %s ends at once, again and again",
+    "loses no acknowledged write when all nodes crash at once, repeatedly (%s)",
     async (how) => {
       const script = await Script.start({ disk: { syncMs: 5, segmentBytes: 8 * 1024 } });
       for (let round = 0; round < repeats(20); round += 1) {
@@ -23,7 +23,7 @@ describe("durability under faults", () => {
     },
   );
 
-  it("scenario 52: a tail that a crash tore is cut, and nothing acknowledged goes with it", async () => {
+  it("truncates a torn tail without losing acknowledged writes", async () => {
     const script = await Script.start({ disk: { syncMs: 5, segmentBytes: 64 * 1024 } });
     const torn = () => script.cluster.coverage.counts.get("torn tail cut") ?? 0;
     for (let round = 0; round < 40 && torn() === 0; round += 1) {
@@ -38,7 +38,7 @@ describe("durability under faults", () => {
     await script.end();
   });
 
-  it("scenario 19: a commit does not wait for the leader's own slow disk", async () => {
+  it("commits without waiting for the leader's slow disk", async () => {
     const script = await Script.start();
     const leader = await script.leader();
     leader.disk.slowness = 1_000;
@@ -49,7 +49,7 @@ describe("durability under faults", () => {
     await script.end();
   });
 
-  it("scenario 20: an uncommitted suffix gives way, and its writer is told the truth", async () => {
+  it("overwrites an uncommitted suffix and rejects its proposals", async () => {
     const script = await Script.start();
     const leader = await script.leader();
     const others = script.others(leader);
@@ -60,16 +60,16 @@ describe("durability under faults", () => {
     await script.until("the write", () => kept.status === "ok");
     const { last } = script.status(leader);
     script.cluster.network.heal();
-    await script.until("the end of the lost writes", () => lost.every(ended));
+    await script.until("the lost writes to fail", () => lost.every(ended));
     expect(lost.every(({ status }) => status === "PROPOSE_FAILED rejected")).toBe(true);
     expect(script.status(leader).last.term).toBeGreaterThan(last.term);
     await script.end();
   });
 
-  it("scenario 24: each of 2,000 proposals at the moment of deposition ends", async () => {
+  it("settles all 2,000 pending proposals when the leader is deposed", async () => {
     const script = await Script.start();
     const leader = await script.leader();
-    const calls: Told[] = [];
+    const calls: TrackedCall[] = [];
     for (let i = 0; i < 2_000; i += 1) {
       calls.push(script.put(leader, `key ${i % 7}`, `value ${i}`));
       if (i === 1_000) {
@@ -77,13 +77,13 @@ describe("durability under faults", () => {
         script.separate([leader], script.others(leader));
       }
     }
-    await script.until("every answer", () => calls.every(ended), 10_000);
-    const told = new Set(calls.map(({ status }) => status));
-    expect([...told].filter((status) => !/^ok$|unknown$|rejected$/.test(status))).toEqual([]);
+    await script.until("all responses", () => calls.every(ended), 10_000);
+    const statuses = new Set(calls.map(({ status }) => status));
+    expect([...statuses].filter((status) => !/^ok$|unknown$|rejected$/.test(status))).toEqual([]);
     await script.end();
   });
 
-  it("scenario 22: a follower that restarts while its window is full catches up", async () => {
+  it("catches up a follower that restarts while its window is full", async () => {
     const script = await Script.start();
     const leader = await script.leader();
     const [follower] = script.others(leader);
@@ -95,16 +95,16 @@ describe("durability under faults", () => {
     script.cluster.network.slow(leader.id, follower!.id, 1);
     follower!.start();
     const caughtUp = () => follower!.kv?.store.lastApplied === script.status(leader).commitIndex;
-    await script.until("catching up", caughtUp, 10 * script.electionTimeoutMs);
+    await script.until("the follower to catch up", caughtUp, 10 * script.electionTimeoutMs);
     await script.end();
   });
 
-  it("scenario 55: a node whose sync fails stops, and the cluster goes on", async () => {
+  it("stops a node whose sync fails, while the cluster stays available", async () => {
     const script = await Script.start();
     const leader = await script.leader();
     leader.disk.failNext();
     const write = script.put(leader, "x", "1");
-    await script.until("the node's end", () => leader.process === undefined, 5_000);
+    await script.until("the node to exit", () => leader.process === undefined, 5_000);
     expect(write.status).not.toBe("ok");
     const next = await script.leader(script.others(leader));
     const again = script.put(next, "x", "2");
@@ -112,14 +112,14 @@ describe("durability under faults", () => {
     await script.end();
   });
 
-  it("scenario 56: a full disk refuses writes, serves reads, and heals by itself", async () => {
+  it("refuses writes but serves reads on a full disk, and recovers automatically", async () => {
     const script = await Script.start({ voters: 1, disk: { syncMs: 1, segmentBytes: 8 * 1024 } });
     const leader = await script.leader();
     leader.disk.limitRoom(0);
-    let last: Told = { status: "ok" };
+    let last: TrackedCall = { status: "ok" };
     for (let i = 0; i < 2_000 && last.status === "ok"; i += 1) {
       last = script.put(leader, "x", `${i}`);
-      await script.until("an answer", () => ended(last));
+      await script.until("a response", () => ended(last));
     }
     expect(last.status).toBe("DISK_FULL rejected");
     const read = script.get(leader, "x", "linearizable");
@@ -134,6 +134,6 @@ describe("durability under faults", () => {
   });
 });
 
-function ended({ status }: Told): boolean {
+function ended({ status }: TrackedCall): boolean {
   return status !== "pending";
 }

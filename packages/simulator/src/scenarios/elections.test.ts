@@ -3,11 +3,11 @@ import { repeats } from "../../../../tools/checks/thorough.js";
 import { quietPlan, Script } from "../testing/script.js";
 
 const minuteMs = 60_000;
-/** Clients that call now and then, for scenes that last. */
+/** A light workload for long-running scenarios. */
 const unhurried = { workload: { ...quietPlan.workload, thinkMs: 200 } };
 
 describe("elections under faults", () => {
-  it("scenario 6: a node that was cut off for long comes back without a new term", async () => {
+  it("lets a long-isolated node return without a new term", async () => {
     const raft = { ...quietPlan.raft, electionTimeoutMs: 2_000, heartbeatIntervalMs: 600 };
     const script = await Script.startCalm({ raft });
     const leader = await script.leader();
@@ -22,17 +22,21 @@ describe("elections under faults", () => {
     await script.end();
   });
 
-  it("scenario 7: a leader that hears nobody steps down, and the others elect", async () => {
+  it("replaces a leader that receives no messages", async () => {
     const script = await Script.start();
     const leader = await script.leader();
     script.deafen(leader);
-    await script.until("stepping down", () => script.status(leader).role !== "leader", 2_000);
+    await script.until(
+      "the leader to step down",
+      () => script.status(leader).role !== "leader",
+      2_000,
+    );
     const next = await script.leader(script.others(leader));
     expect(script.status(next).term).toBeGreaterThan(script.status(leader).term - 1);
     await script.end();
   });
 
-  it("scenario 8: a follower that hears nothing makes no storm of terms", async () => {
+  it("keeps the term stable when a follower receives no messages", async () => {
     const script = await Script.start(unhurried);
     const leader = await script.leader();
     const [deaf] = script.others(leader);
@@ -44,7 +48,7 @@ describe("elections under faults", () => {
     await script.end();
   });
 
-  it("scenario 9: a quorum elects although the old leader still reaches one of it", async () => {
+  it("elects a new leader although the old one still reaches one voter", async () => {
     const script = await Script.start({ voters: 5 });
     const leader = await script.leader();
     const [bridge, a, b, c] = script.others(leader);
@@ -55,7 +59,7 @@ describe("elections under faults", () => {
     await script.end();
   });
 
-  it("scenario 10: of three in a row the leader becomes stable (Cloudflare 2020)", async () => {
+  it("keeps a stable leader when three nodes form a chain (Cloudflare 2020)", async () => {
     const script = await Script.start(unhurried);
     const leader = await script.leader();
     const [middle, far] = script.others(leader);
@@ -69,7 +73,7 @@ describe("elections under faults", () => {
     await script.end();
   });
 
-  it("scenario 12: a leader that stood still for long comes back as a follower", async () => {
+  it("turns a long-paused leader into a follower", async () => {
     const script = await Script.start();
     const leader = await script.leader();
     leader.process?.pause(10 * script.electionTimeoutMs);
@@ -82,7 +86,7 @@ describe("elections under faults", () => {
     await script.end();
   });
 
-  it("scenario 57: a leader whose syncs take five seconds hands over, by one election", async () => {
+  it("transfers leadership in one election when the leader's syncs take five seconds", async () => {
     const script = await Script.start();
     const leader = await script.leader();
     const { term } = script.status(leader);
@@ -93,7 +97,7 @@ describe("elections under faults", () => {
     await script.end();
   });
 
-  it("scenario 57: a sync of five seconds on a majority deposes no healthy leader", async () => {
+  it("keeps a healthy leader when a majority's syncs take five seconds", async () => {
     const script = await Script.start();
     const leader = await script.leader();
     const { term } = script.status(leader);
@@ -104,7 +108,7 @@ describe("elections under faults", () => {
   });
 
   it.each([["crashed"], ["deaf"], ["mute"], ["isolated"]] as const)(
-    "scenario 77: a healthy quorum makes progress while the rest is %s for good",
+    "makes progress with a healthy quorum while the other nodes stay %s",
     async (how) => {
       const broken = [
         { id: 1, how },

@@ -2,22 +2,22 @@ import type { NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { repeats } from "../../../../tools/checks/thorough.js";
 import type { SimulatedNode } from "../cluster/simulated-node.js";
-import { Script, snapshotPlan, type Told } from "../testing/script.js";
+import { Script, snapshotPlan, type TrackedCall } from "../testing/script.js";
 
 const ids = (...numbers: readonly number[]) => numbers as unknown as readonly NodeId[];
 const remove = (node: SimulatedNode) =>
   ({ kind: "removeNode", nodeId: node.id as NodeId }) as const;
 const add = (node: SimulatedNode, status: "promotable" | "readOnly" = "promotable") =>
   ({ kind: "addNode", nodeId: node.id as NodeId, address: node.address, status }) as const;
-const ended = ({ status }: Told) => status !== "pending";
+const ended = ({ status }: TrackedCall) => status !== "pending";
 
-async function told(script: Script, call: Told): Promise<string> {
-  await script.until("an answer", () => ended(call));
+async function statusOf(script: Script, call: TrackedCall): Promise<string> {
+  await script.until("a response", () => ended(call));
   return call.status;
 }
 
-describe("changes of the members under faults", () => {
-  it("scenarios 20 and 27: an uncommitted change goes back with its entry, on the disk too", async () => {
+describe("membership changes under faults", () => {
+  it("rolls back an uncommitted change with its entry, also on disk", async () => {
     const script = await Script.start({ spares: 1 });
     const leader = await script.leader();
     const before = script.members(leader);
@@ -29,10 +29,12 @@ describe("changes of the members under faults", () => {
     const next = await script.leader(others);
     await script.fill(next, 3);
     script.cluster.network.heal();
-    expect(await told(script, call)).toBe("PROPOSE_FAILED rejected");
+    expect(await statusOf(script, call)).toBe("PROPOSE_FAILED rejected");
     expect(script.members(leader)).toBe(before);
     const { last } = script.status(leader);
-    await script.until("the disk", () => leader.mirror.durable.holds(last.index, last.term));
+    await script.until("the log to be durable", () =>
+      leader.mirror.durable.holds(last.index, last.term),
+    );
     leader.crash("power");
     leader.start();
     await script.until("recovery", () => leader.kv !== undefined);
@@ -40,12 +42,12 @@ describe("changes of the members under faults", () => {
     await script.end();
   });
 
-  it("scenario 25: a leader changes nothing before its own term has committed", async () => {
+  it("refuses a change until the leader has committed an entry of its own term", async () => {
     const script = await Script.startCalm({ voters: 4, spares: 1 });
     const first = await script.leader();
     const others = script.others(first, script.node(5));
     const [second, third, fourth] = others as [SimulatedNode, SimulatedNode, SimulatedNode];
-    // Of four voters the first leader loses two, and one more it wants to add.
+    // The first leader is cut off from the other voters while it tries to add a fifth.
     script.separate([first], others);
     const lost = script.change(first, add(script.node(5)));
     const next = await script.leader(others);
@@ -64,15 +66,15 @@ describe("changes of the members under faults", () => {
     );
     const leader = script.cluster.leader!;
     const early = script.change(leader, remove(rest.find((node) => node !== leader)!));
-    expect(await told(script, early)).toBe("CLUSTER_UNAVAILABLE rejected");
+    expect(await statusOf(script, early)).toBe("CLUSTER_UNAVAILABLE rejected");
     drop();
     next.start();
-    expect(await told(script, lost)).not.toBe("pending");
+    expect(await statusOf(script, lost)).not.toBe("pending");
     await script.end();
   });
 
   it.each(["process", "power"] as const)(
-    "scenario 26: a joint change ends whatever step the %s of its leader ends in",
+    "resolves a joint change whichever step its leader crashes in (%s)",
     async (how) => {
       for (let step = 0; step < 12; step += 12 / repeats(12)) {
         const script = await Script.startCalm({ voters: 5, seed: step + 1 });
@@ -85,7 +87,7 @@ describe("changes of the members under faults", () => {
         await script.advance(20 * script.electionTimeoutMs);
         leader.start();
         const next = await script.leader(rest.concat(leader));
-        await script.until("the end of the change", () => !script.status(next).changeOutstanding);
+        await script.until("the change to finish", () => !script.status(next).changeOutstanding);
         expect(script.status(next).configuration.outgoingVoters).toBeUndefined();
         expect([3, 5]).toContain(script.status(next).configuration.members.length);
         await script.end();
@@ -93,7 +95,7 @@ describe("changes of the members under faults", () => {
     },
   );
 
-  it("scenario 28: a snapshot holds the members as of its entry, not those appended since", async () => {
+  it("snapshots the membership as of the snapshot's entry, ignoring later changes", async () => {
     const script = await Script.startCalm({ ...snapshotPlan, spares: 1 });
     const leader = await script.leader();
     await script.fill(leader, 5);
@@ -101,32 +103,32 @@ describe("changes of the members under faults", () => {
     script.separate([leader], script.others(leader));
     script.change(leader, add(script.node(4)));
     await script.advance(5);
-    const saved = script.tell(async () => String((await leader.driver!.saveSnapshot()).bytes));
-    expect(await told(script, saved)).toBe("ok");
+    const saved = script.track(async () => String((await leader.driver!.saveSnapshot()).bytes));
+    expect(await statusOf(script, saved)).toBe("ok");
     leader.crash("power");
     const next = await script.leader(script.others(leader, script.node(4)));
     await script.fill(next, 60);
     script.cluster.network.heal();
     leader.start();
     const hasAll = () => leader.kv?.store.lastApplied === script.status(next).last.index;
-    await script.until("catching up", hasAll);
+    await script.until("the node to catch up", hasAll);
     expect(script.members(leader)).toBe(before);
     await script.end();
   });
 
-  it("scenario 29: a removed leader hands over and stops; one cut off disturbs nobody", async () => {
+  it("makes a removed leader transfer and stop, and ignores a removed, isolated node", async () => {
     const script = await Script.startCalm({ voters: 5 });
     const leader = await script.leader();
     const [away, ...rest] = script.others(leader);
     script.separate([away!], [leader, ...rest]);
-    expect(await told(script, script.change(leader, remove(away!)))).toBe("ok");
+    expect(await statusOf(script, script.change(leader, remove(away!)))).toBe("ok");
     const call = script.change(leader, remove(leader));
-    expect(await told(script, call)).toBe("ok");
-    // Nobody has to miss it first.
+    expect(await statusOf(script, call)).toBe("ok");
+    // The transfer must not wait for an election timeout.
     const leads = () => rest.find((node) => node.driver?.status().leaderReady === true);
     await script.until("another leader", () => leads() !== undefined, script.electionTimeoutMs / 2);
     const next = leads()!;
-    await script.until("its end", () => leader.isRemoved);
+    await script.until("the old leader to stop", () => leader.isRemoved);
     await script.advance(5 * script.electionTimeoutMs);
     const { term } = script.status(next);
     script.cluster.network.heal();
@@ -135,22 +137,22 @@ describe("changes of the members under faults", () => {
     await script.end();
   });
 
-  it("scenario 30: down to one voter and up again; half of two voters is never a quorum", async () => {
+  it("shrinks to one voter and grows again, and never treats one of two as a quorum", async () => {
     const script = await Script.startCalm();
     const leader = await script.leader();
     const [second, third] = script.others(leader);
-    expect(await told(script, script.change(leader, remove(third!)))).toBe("ok");
+    expect(await statusOf(script, script.change(leader, remove(third!)))).toBe("ok");
     second!.crash("process");
     await script.advance(1.5 * script.electionTimeoutMs);
     const blocked = script.put(leader, "x", "1", 1_000);
-    expect(await told(script, blocked)).not.toBe("ok");
+    expect(await statusOf(script, blocked)).not.toBe("ok");
     second!.start();
     const again = await script.leader();
     const other = again === leader ? second! : leader;
-    expect(await told(script, script.change(again, remove(other)))).toBe("ok");
-    await script.until("its end", () => other.isRemoved);
+    expect(await statusOf(script, script.change(again, remove(other)))).toBe("ok");
+    await script.until("the removed node to stop", () => other.isRemoved);
     const alone = script.put(again, "x", "2");
-    expect(await told(script, alone)).toBe("ok");
+    expect(await statusOf(script, alone)).toBe("ok");
     await script.join(third!.id);
     await script.join(other.id);
     const three = () => /^1 active, 2 active, 3 active$/.test(script.members(again));
@@ -158,31 +160,31 @@ describe("changes of the members under faults", () => {
     await script.end();
   });
 
-  it("scenario 31: commits never wait for a node that was added and does not answer", async () => {
+  it("keeps committing while a newly added node does not respond", async () => {
     const script = await Script.start({ spares: 1 });
     const leader = await script.leader();
     const ghost = script.node(4);
-    expect(await told(script, script.change(leader, add(ghost)))).toBe("ok");
+    expect(await statusOf(script, script.change(leader, add(ghost)))).toBe("ok");
     await script.fill(leader, 20);
     const nodeId = ghost.id as NodeId;
     const promotion = script.change(leader, { kind: "promoteLearner", nodeId, status: "active" });
-    expect(await told(script, promotion)).toBe("LEARNER_NOT_READY rejected");
+    expect(await statusOf(script, promotion)).toBe("LEARNER_NOT_READY rejected");
     await script.end();
   });
 
-  it("scenario 32: a learner votes that does not know yet of its promotion", async () => {
+  it("lets a learner vote before it has seen its own promotion", async () => {
     const script = await Script.startCalm({ spares: 1, raft: { ...raft, autoPromote: false } });
     const fourth = await script.join(4);
     const leader = await script.leader();
     const caughtUp = () => fourth.kv?.store.lastApplied === script.status(leader).last.index;
-    await script.until("catching up", caughtUp);
+    await script.until("the learner to catch up", caughtUp);
     await script.advance(100);
     const drop = script.gate.drop(({ to, message }) => {
       return to === fourth.id && message.kind === "appendEntries";
     });
     const nodeId = fourth.id as NodeId;
     const call = script.change(leader, { kind: "promoteLearner", nodeId, status: "active" });
-    expect(await told(script, call)).toBe("ok");
+    expect(await statusOf(script, call)).toBe("ok");
     expect(script.members(fourth)).toContain("4 promotable");
     leader.crash("process");
     const others = script.others(leader, fourth);
@@ -193,25 +195,25 @@ describe("changes of the members under faults", () => {
     await script.end();
   });
 
-  it("scenario 33: a voter that is added anew while it campaigns comes back with a new directory alone", async () => {
+  it("requires a new directory for a voter that is re-added while it campaigns", async () => {
     const script = await Script.startCalm({ ...snapshotPlan, voters: 4 });
     const leader = await script.leader();
     const [away, ...rest] = script.others(leader) as [typeof leader];
     script.separate([away], [leader, ...rest]);
-    await script.until("its campaign", () => script.status(away).role === "preCandidate");
-    expect(await told(script, script.change(leader, remove(away)))).toBe("ok");
-    expect(await told(script, script.change(leader, add(away, "readOnly")))).toBe("ok");
+    await script.until("the node to campaign", () => script.status(away).role === "preCandidate");
+    expect(await statusOf(script, script.change(leader, remove(away)))).toBe("ok");
+    expect(await statusOf(script, script.change(leader, add(away, "readOnly")))).toBe("ok");
     await script.fill(leader, 200);
     script.cluster.network.heal();
-    await script.until("its end", () => away.isRemoved);
+    await script.until("the node to stop", () => away.isRemoved);
     away.retire();
     await away.prepareJoin(leader.driver!.configuration.logId.index, undefined);
     away.start();
-    await script.until("its return", () => away.driver?.status().role === "learner");
+    await script.until("the node to rejoin", () => away.driver?.status().role === "learner");
     await script.end();
   });
 
-  it("scenario 34: learners that outnumber the voters have no say; two are promoted together", async () => {
+  it("ignores learners that outnumber the voters, and promotes two together", async () => {
     const script = await Script.startCalm({ voters: 1, spares: 5 });
     const leader = await script.leader();
     for (const id of [2, 3, 4]) await script.join(id, "readOnly");

@@ -5,15 +5,15 @@ import type { SimulatedNode } from "../cluster/simulated-node.js";
 import { MemberMover } from "../swarm/move-members.js";
 import { Script } from "../testing/script.js";
 
-/** Where a node has it that the members are, lowest id first. */
+/** The member addresses that a node has recorded, in id order. */
 const addressesAt = (node: SimulatedNode) =>
   node.kv?.status().configuration.members.map(({ address }) => address);
 
-describe("members at new addresses", () => {
+describe("members that change address", () => {
   it.each([
-    { name: "nobody was before", swaps: false },
-    { name: "another of them was", swaps: true },
-  ])("have a leader again soon when all move at once to where $name", async ({ swaps }) => {
+    { name: "new addresses", swaps: false },
+    { name: "each other's addresses", swaps: true },
+  ])("quickly elect a leader when all move to $name", async ({ swaps }) => {
     const script = await Script.startCalm();
     const { nodes } = script.cluster;
     const write = script.put(await script.leader(), "x", "kept");
@@ -27,11 +27,11 @@ describe("members at new addresses", () => {
     expect(read).toEqual({ status: "ok", value: "kept" });
     const after = `${nodes.map(({ address }) => address)}`;
     const known = () => nodes.every((node) => `${addressesAt(node)}` === after);
-    await script.until("the record of their addresses", known);
+    await script.until("the new addresses to be recorded", known);
     await script.end();
   });
 
-  it("are not taken for members that were there before", async () => {
+  it("are not mistaken for an address's previous owner", async () => {
     const script = await Script.startCalm();
     const { counters } = script.cluster.network;
     const leader = await script.leader();
@@ -40,15 +40,15 @@ describe("members at new addresses", () => {
     away.crash("process");
     member.moveTo(away.address);
     member.start();
-    await script.until("calls of the one that is away", () => counters.misdirected > 9);
+    await script.until("misdirected calls", () => counters.misdirected > 9);
     away.moveTo("elsewhere:9081");
     away.start();
     const follows = () => away.kv?.status().leaderId === leader.id;
-    await script.until("its return", follows, 2 * script.electionTimeoutMs);
+    await script.until("the node to return", follows, 2 * script.electionTimeoutMs);
     await script.end();
   });
 
-  it("are found by clients of a follower while another is away, so that nothing is recorded", async () => {
+  it("are found by a follower's clients while a down member prevents recording the move", async () => {
     const script = await Script.startCalm();
     const [away] = script.cluster.nodes as [SimulatedNode];
     const rest = script.others(away);
@@ -57,7 +57,7 @@ describe("members at new addresses", () => {
     for (const node of rest) node.start();
     const leader = await script.leader(rest);
     const [follower] = script.others(away, leader) as [SimulatedNode];
-    const write = script.tell(async () => {
+    const write = script.track(async () => {
       await follower.program?.client.put("x", "forwarded", { timeoutMs: 5_000 });
       return undefined;
     });
@@ -68,7 +68,7 @@ describe("members at new addresses", () => {
     await script.end();
   });
 
-  it("are found before the leader has met them, or they have heard of the leader (L5)", async () => {
+  it("are found even before their first contact with the leader", async () => {
     const script = await Script.startCalm({ spares: 2 });
     const leader = await script.join(4);
     await script.advance(script.electionTimeoutMs);
@@ -90,11 +90,11 @@ describe("members at new addresses", () => {
     await learner.prepareJoin(leader.driver!.configuration.logId.index, undefined);
     learner.moveTo("elsewhere:9081");
     learner.start();
-    await script.until("its first entries", () => learner.hasEntries);
+    await script.until("the learner's first entries", () => learner.hasEntries);
     await script.end();
   });
 
-  it("hear from a follower where the leader is, when both have moved (L5)", async () => {
+  it("learn the leader's address from a follower when both have moved", async () => {
     const script = await Script.startCalm();
     const leader = await script.leader();
     const [member, follower] = script.others(leader) as [SimulatedNode, SimulatedNode];
@@ -109,23 +109,23 @@ describe("members at new addresses", () => {
     await script.end();
   });
 
-  it("are found through a load balancer by a client whose node is cut off (L2)", async () => {
+  it("are found through a load balancer by a client whose node is cut off", async () => {
     const script = await Script.startCalm();
     await script.fill(await script.leader(), 1);
     const client = script.client([ANY_NODE]);
-    // The name leads to one node after the other, and to this one first.
+    // The load balancer goes round-robin, starting with this node.
     const cutOff = script.node(2);
     script.separate([cutOff], script.others(cutOff));
     new MemberMover().move(script.others(cutOff), false);
     for (const node of script.others(cutOff)) node.start();
     await script.advance(10 * script.electionTimeoutMs);
-    const write = script.tell(() => client.put("x", "found", { timeoutMs: 18_000 }).then(String));
+    const write = script.track(() => client.put("x", "found", { timeoutMs: 18_000 }).then(String));
     await script.until("the write", () => write.status !== "pending");
     expect(write.status).toBe("ok");
     await script.end();
   });
 
-  it("take one back that has lost its directory, too", async () => {
+  it("readmit a member that also lost its directory", async () => {
     const script = await Script.startCalm({ replaceAfterMs: 2_000 });
     const { nodes } = script.cluster;
     const write = script.put(await script.leader(), "x", "kept");
@@ -134,11 +134,11 @@ describe("members at new addresses", () => {
     const [lost] = nodes as [SimulatedNode];
     expect(lost.wipe(true)).toBe(true);
     for (const node of nodes) node.start();
-    await script.until("its return", () => lost.driver !== undefined && !lost.isDamaged);
+    await script.until("the node to rejoin", () => lost.driver !== undefined && !lost.isDamaged);
     await script.end();
   });
 
-  it("follow again within two election timeouts", async () => {
+  it("catch up within two election timeouts", async () => {
     const script = await Script.startCalm();
     const leader = await script.leader();
     const [member] = script.others(leader) as [SimulatedNode];
@@ -146,7 +146,7 @@ describe("members at new addresses", () => {
     await script.fill(leader, 20);
     member.start();
     const follows = () => member.kv?.store.lastApplied === script.status(leader).commitIndex;
-    await script.until("its return", follows, 2 * script.electionTimeoutMs);
+    await script.until("the member to catch up", follows, 2 * script.electionTimeoutMs);
     await script.end();
   });
 });

@@ -4,7 +4,7 @@ import { Script } from "../testing/script.js";
 
 describe("reads under faults", () => {
   it.each(["lease", "linearizable"] as const)(
-    "scenario 38: a leader that was paused beyond its lease answers no stale %s read",
+    "serves no stale %s read from a leader that was paused beyond its lease",
     async (consistency) => {
       const script = await Script.start();
       const leader = await script.leader();
@@ -15,13 +15,13 @@ describe("reads under faults", () => {
       const after = script.put(next, "x", "after");
       await script.until("the second write", () => after.status === "ok");
       const reads = Array.from({ length: 5 }, () => script.get(leader, "x", consistency));
-      await script.until("all answers", () => reads.every(({ status }) => status !== "pending"));
+      await script.until("all responses", () => reads.every(({ status }) => status !== "pending"));
       for (const { status, value } of reads) if (status === "ok") expect(value).toBe("after");
       await script.end();
     },
   );
 
-  it("scenario 38: an isolated leader answers no read once another may lead", async () => {
+  it("serves no read from an isolated leader once another may have been elected", async () => {
     const script = await Script.start();
     const leader = await script.leader();
     const before = script.put(leader, "x", "before");
@@ -32,12 +32,12 @@ describe("reads under faults", () => {
     const after = script.put(next, "x", "after");
     await script.until("the second write", () => after.status === "ok");
     const reads = [script.get(leader, "x", "lease"), script.get(leader, "x", "linearizable")];
-    await script.until("all answers", () => reads.every(({ status }) => status !== "pending"));
+    await script.until("all responses", () => reads.every(({ status }) => status !== "pending"));
     expect(reads.map(({ status }) => status)).not.toContain("ok");
     await script.end();
   });
 
-  it("scenario 37: a new leader answers no read before an entry of its own term is committed", async () => {
+  it("holds reads until a new leader has committed an entry of its own term", async () => {
     const script = await Script.startCalm();
     const dead = await script.leader();
     const [leader] = script.others(dead);
@@ -45,7 +45,7 @@ describe("reads under faults", () => {
     await script.until("the write", () => write.status === "ok");
     dead.crash("process");
     script.letCampaign(leader!);
-    // It knows neither of the last commit nor of any of its own.
+    // The new leader has not seen the last commit, and cannot commit anything itself.
     const matched = script.gate.drop(
       ({ to, message }) =>
         to === leader!.id &&
@@ -63,7 +63,7 @@ describe("reads under faults", () => {
     await script.end();
   });
 
-  it("scenario 39: the answer to a question of an earlier run of the node answers no later one", async () => {
+  it("ignores a read index response meant for the node's previous incarnation", async () => {
     const script = await Script.startCalm();
     const leader = await script.leader();
     const [follower] = script.others(leader);
@@ -71,12 +71,12 @@ describe("reads under faults", () => {
     await script.until("the first write", () => before.status === "ok");
     const answers = script.gate.collect(parcelsOf("readIndexResponse"), { letPass: false });
     script.get(follower!, "x", "linearizable");
-    await script.until("an answer", () => answers.parcels.length > 0);
+    await script.until("a response", () => answers.parcels.length > 0);
     follower!.crash("process");
     follower!.start();
     const follows = () => follower!.kv?.driver.status().leaderId === leader.id;
     await script.until("following", follows);
-    // From here on it hears that the leader leads, and of nothing new.
+    // From now on the follower gets heartbeats, but no entries.
     const entries = parcelsOf("appendEntries", { to: follower! });
     script.gate.drop(
       (parcel) =>
@@ -88,12 +88,12 @@ describe("reads under faults", () => {
     const read = script.get(follower!, "x", "linearizable");
     await script.advance(5);
     answers.release();
-    await script.until("the end of the read", () => read.status !== "pending");
+    await script.until("the read to finish", () => read.status !== "pending");
     expect(read).toEqual({ status: "CLUSTER_UNAVAILABLE rejected" });
     await script.end();
   });
 
-  it("scenario 40: a follower's read waits until the leader's index is applied there", async () => {
+  it("holds a follower read until the leader's read index is applied locally", async () => {
     const script = await Script.start({ learners: 1 });
     const leader = await script.leader();
     const learner = script.node(4);
@@ -106,7 +106,7 @@ describe("reads under faults", () => {
   });
 
   it.each([3_600_000, -3_600_000, 86_400_000])(
-    "scenario 41: a wall clock that jumps by %i ms changes no answer",
+    "is unaffected by a wall clock jump of %i ms",
     async (byMs) => {
       const script = await Script.start();
       const leader = await script.leader();
@@ -120,7 +120,7 @@ describe("reads under faults", () => {
     },
   );
 
-  it("scenario 42: leases are safe with clocks 8 % apart", async () => {
+  it("keeps lease reads safe with clock rates 8% apart", async () => {
     const script = await Script.start();
     const leader = await script.leader();
     leader.clock.rate = 0.96;

@@ -7,7 +7,7 @@ import { quietPlan, Script } from "../testing/script.js";
 
 const range = (term: number, count: number) => Array.from({ length: count }, () => term);
 
-/** Requests with an entry of which `which` is true. */
+/** Matches AppendEntries requests with an entry that satisfies `which`. */
 function appends(
   ends: Parameters<typeof parcelsOf>[1],
   which: (entry: AppendEntries["entries"][number]) => boolean = () => true,
@@ -19,40 +19,40 @@ function appends(
 const termAt = (node: SimulatedNode, index: number) => node.mirror.written.termAt(index);
 
 describe("replication under faults", () => {
-  it("scenario 1: an entry of an earlier term is not committed by counting (figure 8)", async () => {
+  it("does not commit an earlier term's entry by counting replicas (Figure 8)", async () => {
     const raft = { ...quietPlan.raft, appendEntriesMax: 1 };
     const script = await Script.startCalm({ voters: 5, raft });
     const s1 = await script.leader();
     const [s2, s3, s4, s5] = script.others(s1);
     const settled = () => script.cluster.nodes.every((node) => script.status(node).last.index > 0);
-    await script.until("the first entry everywhere", settled);
+    await script.until("the first entry on all nodes", settled);
     // (a) The entry is on S1 and S2.
     script.separate([s1, s2!], [s3!, s4!, s5!]);
     const { last, term } = script.status(s1);
     const index = last.index + 1;
     script.put(s1, "x", "of an earlier term", 60_000);
     await script.until("the entry on S2", () => s2!.mirror.durable.termAt(index) === term);
-    // (b) S5 is elected by S3 and S4; its own entry reaches nobody.
+    // (b) S5 is elected by S3 and S4, but its own entry reaches no other node.
     s1.crash("process");
     script.letCampaign(s5!);
     script.gate.drop(appends({ from: s5! }));
     const leadsOn = (node: SimulatedNode) => () => node.kv?.driver.status().role === "leader";
-    await script.until("S5 leads", leadsOn(s5!));
-    await script.until("its entry", () => s5!.mirror.durable.lastIndex === index);
+    await script.until("S5 to lead", leadsOn(s5!));
+    await script.until("S5's entry", () => s5!.mirror.durable.lastIndex === index);
     s5!.crash("process");
     await script.advance(50);
-    // (c) S1 is elected again, and spreads the entry to a majority, but none of its new term.
+    // (c) S1 is re-elected and replicates the old entry to a majority, but no new ones.
     script.cluster.network.heal();
     s1.start();
     script.gate.clear();
     script.letCampaign(s1);
     script.gate.drop(appends({ from: s1 }, (entry) => entry.term > term));
-    await script.until("S1 leads", leadsOn(s1));
+    await script.until("S1 to lead", leadsOn(s1));
     const holders = () => [s1, s2!, s3!, s4!].filter((node) => termAt(node, index) === term);
     await script.until("the entry on a majority", () => holders().length === 4);
     await script.advance(5 * script.electionTimeoutMs);
     expect(script.status(s1)).toMatchObject({ role: "leader", commitIndex: index - 1 });
-    // (d) S5 comes back and replaces the entry, which nobody was told of.
+    // (d) S5 returns and overwrites the entry, which was never acknowledged.
     s1.crash("process");
     s5!.start();
     script.gate.clear();
@@ -62,7 +62,7 @@ describe("replication under faults", () => {
     await script.end();
   });
 
-  it("scenario 2: the six logs of figure 7 become the leader's, one probe a term", async () => {
+  it("repairs the six logs of Figure 7 with one probe per term", async () => {
     const leaderLog = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
     const followers = [
       leaderLog.slice(0, 9),
@@ -95,7 +95,7 @@ describe("replication under faults", () => {
     await script.end();
   });
 
-  it("scenario 16: an older, shorter request that arrives late takes nothing away", async () => {
+  it("does not truncate the log for a delayed, shorter request", async () => {
     const script = await Script.startCalm();
     const leader = await script.leader();
     const [follower] = script.others(leader);
@@ -103,7 +103,7 @@ describe("replication under faults", () => {
     const first = script.put(leader, "x", "1");
     await script.until("the first write", () => first.status === "ok");
     early.stop();
-    // Not committed, or the follower's own check would notice: nobody else hears the leader.
+    // Keep the entries uncommitted, or the follower's own check would catch the truncation.
     for (const node of script.others(leader, follower!)) script.separate([leader], [node]);
     script.gate.drop(parcelsOf("appendEntriesResponse", { from: follower! }));
     for (const value of ["2", "3", "4"]) script.put(leader, "x", value, 60_000);
@@ -117,7 +117,7 @@ describe("replication under faults", () => {
     await script.end();
   });
 
-  it("scenario 17: an old refusal behind a newer acceptance moves nothing back", async () => {
+  it("ignores a stale rejection that arrives after a newer success", async () => {
     const script = await Script.startCalm();
     const leader = await script.leader();
     const [follower] = script.others(leader);
@@ -134,7 +134,7 @@ describe("replication under faults", () => {
     script.cluster.network.mend(leader.id, follower!.id);
     const peer = () => script.status(leader).peers.find(({ id }) => id === follower!.id)!;
     const caughtUp = () => peer().matchIndex === script.status(leader).last.index;
-    await script.until("catching up", caughtUp);
+    await script.until("the follower to catch up", caughtUp);
     expect(refused.parcels.length).toBeGreaterThan(0);
     const before = peer();
     for (const parcel of refused.parcels) script.cluster.network.deliver(parcel);
@@ -143,10 +143,10 @@ describe("replication under faults", () => {
     await script.end();
   });
 
-  it("scenario 18: a write that ends late does not vouch for what replaced its entries", async () => {
+  it("does not treat a slow write as making its replacement entries durable", async () => {
     const script = await Script.startCalm({ voters: 5 });
     const old = await script.leader();
-    // By then the leader has met all members, and has written down who they are.
+    // Let the leader finish recording the members' identities.
     await script.advance(1_000);
     const [slow, ...rest] = script.others(old);
     script.separate([old, slow!], rest);
@@ -156,17 +156,17 @@ describe("replication under faults", () => {
     await script.until("the entries", () => slow!.mirror.written.lastIndex === last.index + 3);
     old.crash("process");
     script.cluster.network.heal();
-    // Its first message, with the entry of its term, follows right upon what both hold.
+    // The new leader's first entry directly follows the prefix that both logs share.
     script.letCampaign(rest[0]!);
     const next = await script.leader(rest);
     const { term } = script.status(next);
     const index = last.index + 1;
-    await script.until("the overwriting", () => termAt(slow!, index) === term);
+    await script.until("the entry to be overwritten", () => termAt(slow!, index) === term);
     expect(slow!.mirror.durable.lastIndex).toBe(last.index);
-    // The write that is under way goes on as slowly.
+    // The write already in flight stays slow.
     slow!.disk.slowness = 1;
     const landed = () => slow!.mirror.durable.lastIndex > last.index;
-    await script.until("the first write's end", landed, 200_000);
+    await script.until("the first write to finish", landed, 200_000);
     expect(slow!.mirror.durable.termAt(index)).not.toBe(term);
     expect(script.status(slow!).durableIndex).toBeLessThan(index);
     await script.advance(3 * script.electionTimeoutMs);

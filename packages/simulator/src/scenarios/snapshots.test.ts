@@ -5,7 +5,7 @@ import { Script, snapshotPlan } from "../testing/script.js";
 
 const count = (script: Script, name: string) => script.cluster.coverage.counts.get(name) ?? 0;
 
-/** A leader whose log begins behind what this follower has, which does not run. */
+/** Sets up a leader that has purged entries that a stopped follower still needs. */
 async function leaderAhead(windowChunks = 1): Promise<{
   script: Script;
   leader: SimulatedNode;
@@ -28,11 +28,11 @@ function caughtUp(script: Script, node: SimulatedNode, leader: SimulatedNode): (
 }
 
 describe("snapshots under faults", () => {
-  it("scenario 21: whoever needs a purged entry gets a snapshot, never a log with a gap", async () => {
+  it("sends a snapshot, not a log with a gap, to a node that needs a purged entry", async () => {
     const { script, leader, behind } = await leaderAhead();
     const seen = script.gate.collect(parcelsOf("appendEntries", { to: behind }), { letPass: true });
     behind.start();
-    await script.until("catching up", caughtUp(script, behind, leader));
+    await script.until("the node to catch up", caughtUp(script, behind, leader));
     const gaps = seen.parcels.filter(({ message }) => {
       if (message.kind !== "appendEntries" || message.prev.index > 0) return false;
       return (message.entries[0]?.index ?? 1) > 1;
@@ -42,7 +42,7 @@ describe("snapshots under faults", () => {
     await script.end();
   });
 
-  it("scenario 23: a write ends whose entry was purged, or replaced by a snapshot", async () => {
+  it("settles a write whose entry was purged or replaced by a snapshot", async () => {
     const script = await Script.startCalm(snapshotPlan);
     const leader = await script.leader();
     const others = script.others(leader);
@@ -52,13 +52,15 @@ describe("snapshots under faults", () => {
     const next = await script.leader(others);
     for (let round = 0; round < 4; round += 1) await script.fill(next, 50);
     script.cluster.network.heal();
-    await script.until("the ends", () => lost.every(({ status }) => status !== "pending"));
+    await script.until("the writes to settle", () =>
+      lost.every(({ status }) => status !== "pending"),
+    );
     expect(count(script, "log reset")).toBe(1);
     expect(new Set(lost.map(({ status }) => status))).toEqual(new Set(["OUTCOME_UNKNOWN unknown"]));
     await script.end();
   });
 
-  it("scenario 43: a crash at any chunk leaves the old state or the new one", async () => {
+  it("leaves either the old or the new state after a crash at any chunk", async () => {
     const { script, leader, behind } = await leaderAhead();
     for (let crashAt = 1; crashAt <= 8; crashAt += 1) {
       const seen = script.gate.collect(parcelsOf("installSnapshot", { to: behind }), {
@@ -67,26 +69,26 @@ describe("snapshots under faults", () => {
       behind.start();
       await script.until("a chunk", () => seen.parcels.length >= 1 + (crashAt % 4));
       await script.advance(crashAt % 3);
-      // What was received is kept by a node that closes in order, and by one whose disk had it.
+      // Received chunks survive a graceful shutdown, or a crash if they reached the disk.
       if (crashAt % 3 === 0) behind.shutDown();
       else behind.crash(crashAt % 3 === 1 ? "power" : "process");
-      await script.until("its end", () => behind.process === undefined);
+      await script.until("the node to exit", () => behind.process === undefined);
       seen.stop();
       await script.fill(leader, 3);
     }
     behind.start();
-    await script.until("catching up", caughtUp(script, behind, leader));
+    await script.until("the node to catch up", caughtUp(script, behind, leader));
     expect(count(script, "snapshot resumed")).toBeGreaterThan(0);
     await script.end();
   });
 
-  it("scenario 44: an old snapshot that comes again takes nothing away", async () => {
+  it("loses nothing when an old snapshot is delivered again", async () => {
     const { script, leader, behind } = await leaderAhead();
     const old = script.gate.collect(parcelsOf("installSnapshot", { to: behind }), {
       letPass: true,
     });
     behind.start();
-    await script.until("catching up", caughtUp(script, behind, leader));
+    await script.until("the node to catch up", caughtUp(script, behind, leader));
     await script.fill(leader, 10);
     await script.until("the newer entries", caughtUp(script, behind, leader));
     const { last } = script.status(behind);
@@ -97,7 +99,7 @@ describe("snapshots under faults", () => {
     await script.end();
   });
 
-  it("scenario 45: a transfer goes on under another leader, and a second one follows", async () => {
+  it("continues a transfer under a new leader, and then completes a second one", async () => {
     const { script, leader, behind, other } = await leaderAhead();
     const seen = script.gate.collect(parcelsOf("installSnapshot", { to: behind }), {
       letPass: true,
@@ -107,30 +109,30 @@ describe("snapshots under faults", () => {
     const transfer = script.transfer(leader, other);
     await script.until("the other leader", () => transfer.status !== "pending");
     const next = await script.leader();
-    await script.until("catching up", caughtUp(script, behind, next));
+    await script.until("the node to catch up", caughtUp(script, behind, next));
     behind.crash("power");
     for (let round = 0; round < 4; round += 1) await script.fill(next, 50);
     behind.start();
-    await script.until("catching up again", caughtUp(script, behind, next));
+    await script.until("the node to catch up again", caughtUp(script, behind, next));
     await script.end();
   });
 
-  it("scenario 46: chunks that are damaged, lost or doubled are sent again", async () => {
-    // Three of five windows are for nothing, and each of those costs an election timeout or more.
+  it("recovers from corrupted, lost and duplicated chunks", async () => {
+    // Three in five windows fail, and each failure costs at least an election timeout.
     const { script, leader, behind } = await leaderAhead(8);
     const { faults } = script.cluster.network;
     Object.assign(faults, { damageRate: 0.4, lossRate: 0.2, duplicateRate: 0.4 });
     behind.start();
-    await script.until("catching up", caughtUp(script, behind, leader), 60_000);
+    await script.until("the node to catch up", caughtUp(script, behind, leader), 60_000);
     expect(behind.driver?.metrics().snapshotChunksDamaged).toBeGreaterThan(0);
     await script.end();
   });
 
-  it("scenario 47: a snapshot of all there is, with nothing behind it, is enough to start", async () => {
+  it("starts from a snapshot with no log entries after it", async () => {
     const { script, leader, behind } = await leaderAhead();
     behind.start();
-    await script.until("catching up", caughtUp(script, behind, leader));
-    const saved = script.tell(async () => String((await behind.driver!.saveSnapshot()).bytes));
+    await script.until("the node to catch up", caughtUp(script, behind, leader));
+    const saved = script.track(async () => String((await behind.driver!.saveSnapshot()).bytes));
     await script.until("the snapshot", () => saved.status !== "pending");
     expect(saved.status).toBe("ok");
     const { last } = script.status(behind);
@@ -143,7 +145,7 @@ describe("snapshots under faults", () => {
     await script.end();
   });
 
-  it("scenario 48: a snapshot that came before its reset did is laid over the log", async () => {
+  it("resets the log on startup if a snapshot became durable before the reset", async () => {
     const { script, leader, behind } = await leaderAhead();
     const { index, term } = script.status(leader).base;
     const isAhead = () =>
@@ -160,7 +162,7 @@ describe("snapshots under faults", () => {
     await script.end();
   });
 
-  it("scenario 48: entries that a snapshot replaced do not return at a start", async () => {
+  it("does not resurrect entries that a snapshot replaced after a restart", async () => {
     const script = await Script.startCalm(snapshotPlan);
     const leader = await script.leader();
     const others = script.others(leader);
@@ -169,12 +171,12 @@ describe("snapshots under faults", () => {
     const next = await script.leader(others);
     for (let round = 0; round < 4; round += 1) await script.fill(next, 50);
     script.cluster.network.heal();
-    await script.until("catching up", caughtUp(script, leader, next));
+    await script.until("the node to catch up", caughtUp(script, leader, next));
     for (const how of ["power", "process"] as const) {
       script.separate([leader], others);
       const isWritten = () =>
         script.status(leader).durableIndex === script.status(leader).last.index;
-      await script.until("its disk", isWritten);
+      await script.until("the log to be durable", isWritten);
       const { last } = script.status(leader);
       leader.crash(how);
       leader.start();

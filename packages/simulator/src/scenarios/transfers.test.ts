@@ -1,11 +1,11 @@
 import { describe, expect, it } from "vitest";
 import { parcelsOf } from "../testing/message-gate.js";
-import { Script, type Told } from "../testing/script.js";
+import { Script, type TrackedCall } from "../testing/script.js";
 
-const ended = ({ status }: Told) => status !== "pending";
+const ended = ({ status }: TrackedCall) => status !== "pending";
 
-describe("transfers of leadership under faults", () => {
-  it("scenario 14: intake opens again after a target that lags has died half way", async () => {
+describe("leadership transfer under faults", () => {
+  it("accepts writes again after a lagging target dies during the transfer", async () => {
     const script = await Script.start();
     const leader = await script.leader();
     const { term } = script.status(leader);
@@ -16,9 +16,9 @@ describe("transfers of leadership under faults", () => {
     await script.advance(script.electionTimeoutMs / 4);
     writes.push(script.put(leader, "x", "between"));
     target!.crash("power");
-    await script.until("its end", () => ended(transfer), 2 * script.electionTimeoutMs);
+    await script.until("the transfer to end", () => ended(transfer), 2 * script.electionTimeoutMs);
     expect(transfer.status).toBe("CLUSTER_UNAVAILABLE rejected");
-    await script.until("every answer", () => writes.every(ended));
+    await script.until("all responses", () => writes.every(ended));
     const after = script.put(leader, "x", "after");
     await script.until("a write", () => ended(after), script.electionTimeoutMs);
     expect(after.status).toBe("ok");
@@ -26,7 +26,7 @@ describe("transfers of leadership under faults", () => {
     await script.end();
   });
 
-  it("scenario 15: TimeoutNow of an earlier term starts no election", async () => {
+  it("ignores a TimeoutNow from an earlier term", async () => {
     const script = await Script.startCalm();
     const leader = await script.leader();
     const [target] = script.others(leader);
@@ -45,13 +45,17 @@ describe("transfers of leadership under faults", () => {
     await script.end();
   });
 
-  it("scenario 15: TimeoutNow after its transfer was given up brings no stale lease read", async () => {
+  it("serves no stale lease read when TimeoutNow arrives after the transfer was aborted", async () => {
     const script = await Script.startCalm();
     const leader = await script.leader();
     const [target, other] = script.others(leader);
     const late = script.gate.collect(parcelsOf("timeoutNow"), { letPass: false });
     const transfer = script.transfer(leader, target!);
-    await script.until("giving up", () => ended(transfer), 2 * script.electionTimeoutMs);
+    await script.until(
+      "the transfer to be aborted",
+      () => ended(transfer),
+      2 * script.electionTimeoutMs,
+    );
     const before = script.put(leader, "x", "before");
     await script.until("a write", () => ended(before));
     expect(before.status).toBe("ok");

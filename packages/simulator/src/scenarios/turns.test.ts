@@ -5,9 +5,9 @@ import { Script } from "../testing/script.js";
 const keys = 20_000;
 const all = { prefix: "keys/" };
 
-/** Fills the store by transactions of a hundred puts. */
+/** Fills the store using transactions of 100 puts. */
 async function fill(script: Script, client: RemoteClient): Promise<void> {
-  const filled = script.tell(async () => {
+  const filled = script.track(async () => {
     for (let from = 0; from < keys; from += 100) {
       const puts = Array.from({ length: 100 }, (_, at) => {
         return { kind: "put", key: `keys/${from + at}`, value: `${from}` } as const;
@@ -23,22 +23,26 @@ async function fill(script: Script, client: RemoteClient): Promise<void> {
   expect(filled.status).toBe("ok");
 }
 
-/** Lets all calls end; the leader must still be the one that it was. */
+/** Runs the calls to completion, and asserts that the leader did not change. */
 async function undisturbed(script: Script, calls: readonly (() => Promise<unknown>)[]) {
   const leader = await script.leader();
   const { term } = script.status(leader);
-  const told = calls.map((call) => script.tell(async () => void (await call())));
-  await script.until("the answers", () => told.every(({ status }) => status !== "pending"), 60_000);
+  const told = calls.map((call) => script.track(async () => void (await call())));
+  await script.until(
+    "the responses",
+    () => told.every(({ status }) => status !== "pending"),
+    60_000,
+  );
   expect(new Set(told.map(({ status }) => status))).toEqual(new Set(["ok"]));
   expect(script.status(await script.leader())).toMatchObject({ id: leader.id, term });
 }
 
 const times = <T>(count: number, call: T): T[] => Array.from({ length: count }, () => call);
 
-describe("turns of the event loop stay short", () => {
-  // A step of work takes five times as long as usual: twenty thousand keys cost what a hundred thousand
-  // do, and whoever looks at all of them in one turn is found.
-  it("whatever is asked of a large store", async () => {
+describe("event-loop iterations", () => {
+  // Each step costs five times as much as usual, so 20,000 keys act like 100,000. Any code that
+  // scans them all in one iteration exceeds the limit.
+  it("stay short for every kind of request to a large store", async () => {
     const script = await Script.startCalm({ stepMs: 0.005 });
     const client = script.client();
     await fill(script, client);
@@ -60,7 +64,7 @@ describe("turns of the event loop stay short", () => {
 
     const watches = Array.from({ length: 20 }, () => client.watch(all));
     watches.push((await script.leader()).program!.local.watch(all));
-    const ready = script.tell(async () => void (await Promise.all(watches.map((w) => w.ready()))));
+    const ready = script.track(async () => void (await Promise.all(watches.map((w) => w.ready()))));
     await script.until("the watches", () => ready.status === "ok");
     const { revision } = await present(script, client);
     const hear = watches.map((watch) => async () => {

@@ -5,7 +5,7 @@ import { Script } from "../testing/script.js";
 
 describe("votes under faults", () => {
   it.each(["process", "power"] as const)(
-    "scenario 3: a voter whose %s ends before its vote is synced has voted for nobody else",
+    "never votes twice after crashing before the vote is synced (%s)",
     async (how) => {
       const script = await Script.startCalm();
       const dead = await script.leader();
@@ -28,7 +28,7 @@ describe("votes under faults", () => {
       dead.start();
       voter!.start();
       await script.until("recovery", () => voter!.kv !== undefined);
-      // What was written may have reached the disk all the same, and then it was a vote.
+      // The unsynced vote may have reached the disk anyway, in which case it counts.
       const hasVoted = script.status(voter!).term === term;
       const again = script.gate.collect(parcelsOf("requestVote", { to: voter! }), {
         letPass: true,
@@ -40,7 +40,7 @@ describe("votes under faults", () => {
     },
   );
 
-  it("scenario 4: a voter that restarts before its answer left repeats the same vote", async () => {
+  it("repeats the same vote after restarting before the response was sent", async () => {
     const script = await Script.startCalm();
     const dead = await script.leader();
     const [candidate, voter] = script.others(dead);
@@ -53,17 +53,17 @@ describe("votes under faults", () => {
     script.gate.drop(parcelsOf("preVote"));
     voter!.crash("power");
     voter!.start();
-    // For that long it behaves as if it had just heard a leader (rule R3).
+    // After a restart, a node withholds its vote as if it had just heard from a leader.
     await script.advance(3 * script.electionTimeoutMs);
     script.cluster.network.deliver(asked.parcels[0]!);
-    await script.until("the vote again", () => votes.parcels.length > 1);
+    await script.until("the repeated vote", () => votes.parcels.length > 1);
     const [before, again] = votes.parcels.map(({ message }) => message);
     expect(before).toMatchObject({ kind: "requestVoteResponse", granted: true });
     expect(again).toEqual(before);
     await script.end();
   });
 
-  it("scenario 5: nodes that start at the same moment elect, again and again", async () => {
+  it("reliably elects a leader when all nodes start at the same moment", async () => {
     const script = await Script.startCalm({
       voters: 4,
       network: { latencyMs: 80, jitterMs: 0.01, reorder: false },
@@ -78,18 +78,18 @@ describe("votes under faults", () => {
     await script.end();
   });
 
-  it("scenario 11: a long log in an old term and a short one in a high term elect together", async () => {
+  it("elects a leader between a long log in an old term and a short log in a high term", async () => {
     const script = await Script.startCalm({ voters: 5 });
     const leader = await script.leader();
     const [companion, ...rest] = script.others(leader);
     const [stray, ...lost] = rest;
     script.separate([leader, companion!], rest);
     script.put(leader, "x", "not committed", 60_000);
-    // Elections that nobody wins, with the question before them answered by yes.
-    const unheard = script.gate.drop(parcelsOf("requestVote"));
+    // Pre-votes succeed but votes are dropped, so the term keeps rising.
+    const stopDropping = script.gate.drop(parcelsOf("requestVote"));
     await script.until("a high term", () => script.status(stray!).term >= 8, 120_000);
     for (const node of lost) node.crash("power");
-    unheard();
+    stopDropping();
     expect(script.status(stray!).term - script.status(leader).term).toBeGreaterThan(5);
     expect(script.status(stray!).last.index).toBeLessThan(script.status(leader).last.index);
     script.cluster.network.heal();

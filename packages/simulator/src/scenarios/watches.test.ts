@@ -4,15 +4,15 @@ import { describe, expect, it } from "vitest";
 import { Script, snapshotPlan } from "../testing/script.js";
 import { toName } from "../workload/call.js";
 
-interface Heard {
-  /** `REVISION KEY`, with a minus for a delete. */
+interface WatchLog {
+  /** Formatted as `REVISION KEY`, with a minus before a deleted key. */
   readonly events: string[];
   revision: number;
   ended: string | undefined;
 }
 
-function hear(client: RemoteClient, options: WatchOptions): Heard {
-  const heard: Heard = { events: [], revision: 0, ended: undefined };
+function recordWatch(client: RemoteClient, options: WatchOptions): WatchLog {
+  const heard: WatchLog = { events: [], revision: 0, ended: undefined };
   const watch = client.watch({ prefix: "x" }, options);
   (async () => {
     for await (const { events, revision } of watch) {
@@ -28,7 +28,7 @@ function hear(client: RemoteClient, options: WatchOptions): Heard {
   return heard;
 }
 
-/** What the twin knows of keys with this prefix, from a revision on. */
+/** The reference model's events for the watched prefix, starting at revision `from`. */
 function truth(script: Script, from: number): string[] {
   return script.cluster.equalStores.twin.events
     .filter(({ revision, key }) => revision >= from && key.startsWith("x"))
@@ -36,17 +36,17 @@ function truth(script: Script, from: number): string[] {
 }
 
 describe("watches under faults", () => {
-  it("scenario 68: from a past revision, over compaction, an install and changes of the leader (W1-W9)", async () => {
+  it("delivers all events from a past revision across compaction, a snapshot and a new leader", async () => {
     const script = await Script.startCalm(snapshotPlan);
     const leader = await script.leader();
     await script.fill(leader, 100);
     const behind = script.others(leader)[0]!;
-    const heard = hear(script.client(), { fromRevision: 20 });
-    await script.until("the past", () => heard.revision >= 90);
-    // It misses so much that it must be sent a snapshot.
+    const heard = recordWatch(script.client(), { fromRevision: 20 });
+    await script.until("the past events", () => heard.revision >= 90);
+    // This node misses so much that it needs a snapshot.
     script.separate([behind], script.others(behind));
     await script.fill(leader, 200);
-    const compacted = script.tell(async () => {
+    const compacted = script.track(async () => {
       await script.client().compact(250);
       return undefined;
     });
@@ -56,28 +56,31 @@ describe("watches under faults", () => {
     const next = await script.leader(script.others(leader));
     await script.fill(next, 50);
     leader.start();
-    await script.until("the rest", () => heard.events.length >= truth(script, 20).length);
+    await script.until(
+      "the remaining events",
+      () => heard.events.length >= truth(script, 20).length,
+    );
     expect(heard.ended).toBeUndefined();
     expect(heard.events).toEqual(truth(script, 20));
     await script.end();
   });
 
-  it("scenario 69: at, before and behind the revision that is compacted, and in the future", async () => {
+  it("handles start revisions before, at and after the compaction, and in the future", async () => {
     const script = await Script.startCalm();
     const leader = await script.leader();
     await script.fill(leader, 30);
-    const removed = script.tell(async () => String(await script.client().delete("x5")));
+    const removed = script.track(async () => String(await script.client().delete("x5")));
     await script.until("the delete", () => removed.status === "ok");
     const { revision } = leader.kv!.store;
-    const compacted = script.tell(async () => {
+    const compacted = script.track(async () => {
       await script.client().compact(20);
       return undefined;
     });
     await script.until("the compaction", () => compacted.status === "ok");
-    // A node that has not applied it yet still has all that a watch from before wants.
+    // Wait for all nodes to apply the compaction, or one could still serve the old revision.
     await script.advance(200);
     const [before, at, onDelete, ahead] = [19, 20, revision, revision + 3].map((fromRevision) => {
-      return hear(script.client(), { fromRevision });
+      return recordWatch(script.client(), { fromRevision });
     });
     await script.until("the refusal", () => before!.ended !== undefined);
     expect(before).toMatchObject({ events: [], ended: "COMPACTED" });
@@ -90,17 +93,17 @@ describe("watches under faults", () => {
     await script.end();
   });
 
-  it("scenario 69: at a node that lags, nothing comes early, and nothing is left out", async () => {
+  it("delivers nothing early and skips nothing on a lagging node", async () => {
     const script = await Script.startCalm();
     const leader = await script.leader();
     await script.fill(leader, 10);
-    // It hears nothing for less than a watch bears without a leader.
+    // Isolate the node for less time than a watch tolerates having no leader.
     const lagging = script.others(leader)[0]!;
     script.deafen(lagging);
     await script.fill(leader, 10);
     const { revision } = leader.kv!.store;
     const client = script.client();
-    const heard = [1, revision].map((fromRevision) => hear(client, { fromRevision }));
+    const heard = [1, revision].map((fromRevision) => recordWatch(client, { fromRevision }));
     await script.advance(2_000);
     script.cluster.network.heal();
     await script.fill(leader, 5);

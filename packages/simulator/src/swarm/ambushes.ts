@@ -1,14 +1,14 @@
 import type { RaftStatus } from "@d-engine/core";
 import type { SimulatedNode } from "../cluster/simulated-node.js";
 
-/** Answers whether it has come about, with this node in this state. */
+/** Inspects a node, and returns true once the ambush has fired. */
 export type Ambush = (node: SimulatedNode, status: RaftStatus) => boolean;
 
-/** What waits for a node to come into some state. */
+/** Faults that wait for a node to reach a certain state. */
 export class Ambushes {
   #waiting: readonly Ambush[] = [];
 
-  lay(ambush: Ambush): void {
+  add(ambush: Ambush): void {
     this.#waiting = [...this.#waiting, ambush];
   }
 
@@ -16,7 +16,7 @@ export class Ambushes {
     this.#waiting = [];
   }
 
-  /** To be told of each node after each event in it. */
+  /** Call this after each event on a node. */
   stepped(node: SimulatedNode, status: RaftStatus): void {
     if (this.#waiting.length === 0) return;
     this.#waiting = this.#waiting.filter((ambush) => !ambush(node, status));
@@ -44,7 +44,7 @@ function isIn(state: "receiving" | "joint", node: SimulatedNode, status: RaftSta
   return status.role === "leader" && status.configuration.outgoingVoters !== undefined;
 }
 
-/** Calls `strike` when a node comes to lead. */
+/** Calls `strike` when a node becomes leader. */
 export function ambushAtElection(strike: (node: SimulatedNode) => void): Ambush {
   return (node, status) => {
     if (status.role !== "leader" || node.statusBefore?.role === "leader") return false;

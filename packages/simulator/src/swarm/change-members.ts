@@ -12,14 +12,14 @@ import type { CoverageName } from "../cluster/coverage.js";
 import type { SimulatedNode } from "../cluster/simulated-node.js";
 import type { ClusterPlan, MemberFault } from "./plan.js";
 
-/** What became of a change, as its caller was told; `changed` with the members that it made. */
+/** The result of a membership change, as its caller saw it. */
 type Answer =
   | { readonly kind: "changed"; readonly configuration: MembershipConfiguration }
   | { readonly kind: "refused" | "unknown" };
 
 /**
- * Somebody who changes the members now and then, as the wire's services and the command line do:
- * asks a node, starts what was admitted, deletes what is added anew.
+ * A simulated operator who requests membership changes, starts admitted nodes, and wipes nodes that
+ * are re-added.
  */
 export class MemberChanger {
   readonly #cluster: Cluster<ClusterPlan>;
@@ -29,7 +29,7 @@ export class MemberChanger {
     this.#cluster = cluster;
   }
 
-  /** Nothing is asked any more, by a node that was paused neither. */
+  /** Stops all requests, including those queued in a paused node. */
   stop(): void {
     this.#stopped = true;
   }
@@ -41,7 +41,7 @@ export class MemberChanger {
     const about = this.#choose(fault, seen, leader);
     if (about === undefined) return;
     const { change, joining } = about;
-    // Who comes back under an old id has deleted what it had: that is the way that errors name.
+    // A node that rejoins under its old id must delete its data first, as the errors advise.
     if (joining?.isEnrolled) joining.retire();
     this.#ask(asked, change, fault, versionOf(fault, seen)).then((answer) => {
       if (joining !== undefined && answer.kind !== "refused") this.#admit(joining, fault, 0);
@@ -105,7 +105,7 @@ export class MemberChanger {
     const answer = await new Promise<Answer>((resolve) => {
       process.whenEnded(() => resolve({ kind: "unknown" }));
       process.enter(() => {
-        if (this.#stopped || !this.#isBearable(change)) {
+        if (this.#stopped || !this.#keepsQuorum(change)) {
           resolve({ kind: "refused" });
           return;
         }
@@ -124,10 +124,10 @@ export class MemberChanger {
   }
 
   /**
-   * Whether those that stay can do without the nodes that are damaged for good. A leader notices
-   * only those that have been silent for an election timeout; whoever knows better must not ask.
+   * Whether the remaining members have a quorum without the damaged nodes. A leader notices a
+   * damaged node only after an election timeout, so the operator must check.
    */
-  #isBearable(change: MembershipChange): boolean {
+  #keepsQuorum(change: MembershipChange): boolean {
     const { nodes, roster } = this.#cluster;
     const removed = removedBy(change);
     if (removed.length === 0) return true;
@@ -135,11 +135,11 @@ export class MemberChanger {
     return roster.isQuorumWithout(removed, (id) => !lost.includes(id));
   }
 
-  /** The joining node asks until it is a member, and starts then; or gives up. */
+  /** Polls until the joining node is a member and then starts it, or gives up. */
   #admit(joining: SimulatedNode, fault: MemberFault, attempts: number): void {
     const { world, roster, plan, leader } = this.#cluster;
     if (joining.isEnrolled || attempts > admissionAttempts) return;
-    // Not as a leader has it: one that is cut off may still know the node that this one replaces.
+    // Use the committed membership: an isolated leader may still list the replaced node.
     const { members, logId } = roster.committed;
     if (members.some(({ id }) => id === joining.id)) {
       const joinedAt = logId.index;
@@ -175,5 +175,5 @@ const refusals: Partial<Record<EngineErrorCode, CoverageName>> = {
   OUTCOME_UNKNOWN: "change of unknown outcome",
 };
 
-/** In election timeouts: longer than a change may take without faults. */
+/** In election timeouts. Longer than any change takes without faults. */
 const admissionAttempts = 60;

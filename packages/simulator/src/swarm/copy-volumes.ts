@@ -6,10 +6,10 @@ import type { ClusterPlan, Fault } from "./plan.js";
 
 type CopyFault = Fault & { readonly kind: "setBack" | "twin" };
 
-/** Until the others can tell what they have met, the copy waits. */
+/** The retry delay while peers are not yet able to detect a copy. */
 const waitMs = 100;
 
-/** Somebody who copies volumes of machines, and uses the copies. */
+/** Copies a node's volume, and later rolls back to the copy or runs it as a clone. */
 export class VolumeCopier {
   readonly #cluster: Cluster<ClusterPlan>;
   #stopped = false;
@@ -18,45 +18,41 @@ export class VolumeCopier {
     this.#cluster = cluster;
   }
 
-  /**
-   * No copy is used any more, and those that run end. So do the nodes that they were made of: some members may take
-   * them for the copies.
-   */
+  /** Stops using copies. Kills the clones and their originals, which peers may have confused. */
   stop(): void {
     this.#stopped = true;
     for (const twin of this.#cluster.twins) twin.crash("process");
     for (const node of this.#cluster.nodes) if (node.hasTwin) node.giveUp();
   }
 
-  /** The node starts again at once: what it does from then on the copy does not know. */
-  strike({ kind, afterMs }: CopyFault, node: SimulatedNode, isBearable: Bearable): void {
+  /** Copies the volume and restarts the node immediately, so that the copy goes stale. */
+  strike({ kind, afterMs }: CopyFault, node: SimulatedNode, canLose: CanLose): void {
     const { isFounded, roster } = this.#cluster;
     if (!isFounded || !node.hasEntries || node.isDamaged) return;
-    // Of a node that is alone nobody else can tell.
+    // If the node alone is a quorum, no peer could detect its clone.
     if (kind === "twin" && roster.isQuorum((id) => id === node.id)) return;
     const isAlone = this.#isOnlyVoter(node);
     node.crash("process");
     const copy = node.disk.copy();
     node.start();
-    const copied = { node, copy, mirror: node.mirror, isAlone, isBearable };
+    const copied = { node, copy, mirror: node.mirror, isAlone, canLose: canLose };
     this.#later(afterMs, () => this.#use(kind, copied));
   }
 
   /**
-   * A volume that is set back counts as a failure of its node, and so does one that runs twice: members may take
-   * either for the copy. What the node had acknowledged is safe as long as the others can say so: with one of
-   * these down as well, nobody may know.
+   * A rollback or clone counts as a failure of the node. Its acknowledged writes are safe only if
+   * peers can detect the copy, so wait until all of them are up.
    */
   #use(kind: CopyFault["kind"], copied: Copied): void {
-    const { node, copy, mirror, isBearable } = copied;
-    // Its directory may be another by now.
+    const { node, copy, mirror, canLose } = copied;
+    // The directory may have been replaced in the meantime.
     if (node.mirror !== mirror || node.isDamaged) return;
     const { nodes, roster, leader } = this.#cluster;
-    // It would lead by itself, beside the members that have come since.
+    // The copy would elect itself, ignoring the voters that have joined since.
     if (copied.isAlone && !this.#isOnlyVoter(node)) return;
     const others = nodes.filter((other) => other !== node && roster.has(other.id));
     const knowing = others.every((other) => other.isDamaged || other.kv !== undefined);
-    if (!knowing || leader?.takesWrites !== true || leader === node || !isBearable(node)) {
+    if (!knowing || leader?.takesWrites !== true || leader === node || !canLose(node)) {
       this.#later(waitMs, () => this.#use(kind, copied));
       return;
     }
@@ -86,7 +82,7 @@ interface Copied {
   readonly mirror: NodeMirror;
   /** Whether the node was the only voter when the copy was made. */
   readonly isAlone: boolean;
-  readonly isBearable: Bearable;
+  readonly canLose: CanLose;
 }
 
-type Bearable = (node: SimulatedNode) => boolean;
+type CanLose = (node: SimulatedNode) => boolean;

@@ -7,8 +7,8 @@ const moreOfEachMax = 4;
 const thinkMsMin = 150;
 
 /**
- * The plan of a seed with many more lost, outdated, copied and moved directories, and little load. Bugs in who is a
- * member need several such faults at once, and no more than a few writes to show.
+ * Draws a plan with little load and many lost, stale, cloned and moved directories. Identity bugs
+ * need several such faults together, but only a few writes.
  */
 export function drawDirectoryPlan(seed: number): Plan {
   const { coordination: _, ...plan } = drawPlan(seed);

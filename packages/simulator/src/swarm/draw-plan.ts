@@ -17,9 +17,8 @@ export interface PlanLimits {
 }
 
 /**
- * Draws a run from a seed: topology, settings, workload, which classes of fault there are, how
- * often each strikes. Whole classes are switched off by the toss of a coin, as bugs hide where
- * everything happens at once (swarm testing).
+ * Draws a plan from a seed: topology, settings, workload and faults. Whole fault classes are
+ * disabled at random, because mixing all of them hides bugs (swarm testing).
  */
 export function drawPlan(seed: number, limits: PlanLimits = { faultyMs: 10_000 }): Plan {
   const random = new Prng(seed);
@@ -28,7 +27,7 @@ export function drawPlan(seed: number, limits: PlanLimits = { faultyMs: 10_000 }
   const drawnLearners = topology.pick([0, 0, 0, 1, 2, 3]);
   const electionTimeoutMs = Math.round(topology.logUniform(200, 1000));
   const replaceAfterMs = drawReplacement(random.split("replacement"), electionTimeoutMs);
-  // One that waits for the vote of a silent member.
+  // Replacement needs a learner that can take over from a silent voter.
   const learners = replaceAfterMs === undefined ? drawnLearners : Math.max(1, drawnLearners);
   const faultyMs = limits.faultyMs;
   const raft = {
@@ -80,15 +79,15 @@ export function drawPlan(seed: number, limits: PlanLimits = { faultyMs: 10_000 }
 }
 
 /**
- * In half of the runs whoever has lost its directory comes back. Nothing is broken for good in these: while a leader
- * removes a silent member it cannot bear to lose another one in the same moment.
+ * Enables replacement in half of the runs. Those runs break no node permanently, because a leader
+ * that is removing a silent member cannot afford to lose another.
  */
 function drawReplacement(random: Prng, electionTimeoutMs: number): number | undefined {
   const times = random.pick([undefined, undefined, 0, random.uniform(2, 5)]);
   return times === undefined ? undefined : Math.round(times * electionTimeoutMs);
 }
 
-/** Made often and sent in small pieces, so that a run has many of them and each has many steps. */
+/** Uses frequent snapshots and small chunks, so that a run has many multi-step transfers. */
 function drawSnapshots(random: Prng, segmentBytes: number): SnapshotProfile {
   return {
     snapshotEntries: Math.round(random.logUniform(20, 300)),
@@ -103,8 +102,8 @@ function drawSnapshots(random: Prng, segmentBytes: number): SnapshotProfile {
 }
 
 /**
- * At most half of what the cluster can take, an entry each `msPerEntry`: what piles up under faults
- * must melt away after them, or every call would wait in vain behind those given up before (L2).
+ * Limits the load to half of the capacity (one entry per `msPerEntry`), so that the backlog from
+ * faults drains afterwards. Otherwise every later call would time out.
  */
 function drawWorkload(random: Prng, electionTimeoutMs: number, msPerEntry: number): Workload {
   const some = (chance: number) => (random.chance(chance) ? random.uniform(0.2, 1) : 0);
@@ -126,20 +125,20 @@ function drawWorkload(random: Prng, electionTimeoutMs: number, msPerEntry: numbe
   };
 }
 
-/** Few: each program has several things under way, and every event goes to several watches. */
+/** Uses few programs, as each makes concurrent calls and each event goes to several watches. */
 function drawCoordination(random: Prng, msPerEntry: number): CoordinationProfile {
   const programs = random.pick([0, 1, 1, 2]);
   return {
     programs,
     watches: random.between(1, 3),
-    // A lease that is kept costs an entry each third of its time, and a second has at least one.
+    // Each kept lease costs an entry per third of its TTL, and each second costs at least one.
     thinkMs: Math.max(random.logUniform(20, 200), 6 * programs * msPerEntry),
     ttlMs: [Math.max(200, 20 * msPerEntry), Math.max(1_500, 60 * msPerEntry)],
     compactChance: random.pick([0, 0.02, 0.1]),
   };
 }
 
-/** What a fault may strike, and for how long. */
+/** The cluster size and time scale for drawing a fault. */
 export interface FaultScope {
   readonly nodes: number;
   readonly electionTimeoutMs: number;
@@ -148,13 +147,13 @@ export interface FaultScope {
 function drawFaults(random: Prng, faultyMs: number, scope: FaultScope): Fault[] {
   const faults: Fault[] = [];
   for (const kind of faultKinds) {
-    if (!random.chance(ofMembersAndSnapshots.has(kind) ? 0.6 : 0.4)) continue;
+    if (!random.chance(favoredKinds.has(kind) ? 0.6 : 0.4)) continue;
     const own = random.split(kind);
     const count = own.between(1, frequency[kind]);
     for (let i = 0; i < count; i += 1) {
       const atMs = Math.round(own.uniform(0, faultyMs));
       faults.push(drawFault(own, kind, atMs, scope));
-      // Another before the first has ended.
+      // Sometimes overlap two membership changes.
       if (kind === "members" && own.chance(0.3)) faults.push(drawFault(own, kind, atMs, scope));
     }
   }
@@ -166,8 +165,8 @@ function drawFaults(random: Prng, faultyMs: number, scope: FaultScope): Fault[] 
 }
 
 /**
- * Two leaders in a row are cut off, the second soon after it was elected, and the first comes back
- * last: then logs differ not at their ends alone (a conflict in another term).
+ * Isolates two successive leaders and heals the first one last, so that the logs diverge across
+ * terms and not only at their ends.
  */
 function drawDivergence(random: Prng, faultyMs: number, scope: FaultScope): Fault[] {
   const { electionTimeoutMs } = scope;
@@ -210,10 +209,10 @@ const faultKinds = [
   "replace",
 ] as const satisfies readonly FaultKind[];
 
-/** What depends on things that are rare by themselves, and so has to be tried more often. */
-const ofMembersAndSnapshots: ReadonlySet<FaultKind> = new Set(["members", "ambush", "damage"]);
+/** Faults that need rare conditions, and so are enabled more often. */
+const favoredKinds: ReadonlySet<FaultKind> = new Set(["members", "ambush", "damage"]);
 
-/** Most faults of a kind in one run. */
+/** The maximum number of faults of each kind per run. */
 const frequency: Readonly<Record<FaultKind, number>> = {
   crash: 12,
   crashAll: 3,
@@ -241,7 +240,7 @@ const frequency: Readonly<Record<FaultKind, number>> = {
   replace: 3,
 };
 
-/** Draws one fault of a kind. */
+/** Draws one fault of the given kind. */
 export function drawFault(random: Prng, kind: FaultKind, atMs: number, scope: FaultScope): Fault {
   const { nodes, electionTimeoutMs } = scope;
   const someNode = () => random.between(1, nodes);
@@ -258,7 +257,7 @@ export function drawFault(random: Prng, kind: FaultKind, atMs: number, scope: Fa
     case "replace":
       return { kind, atMs, target };
     case "wipe": {
-      // Half of them while the cluster is being founded, or right after.
+      // Half of the wipes happen during or right after bootstrap.
       const soonMs = random.chance(0.5)
         ? Math.round(random.uniform(0, 2 * electionTimeoutMs))
         : atMs;
@@ -305,7 +304,7 @@ export function drawFault(random: Prng, kind: FaultKind, atMs: number, scope: Fa
         byMs: Math.round(random.uniform(-1, 1) * random.logUniform(1, 1e8)),
       };
     case "ambush": {
-      // A transfer goes on only while its snapshot is still the one to send.
+      // Restart quickly, since a transfer resumes only if its snapshot is still the newest.
       const soon = random.chance(0.6) ? 0 : downMs;
       const state = random.pick(["receiving", "receiving", "joint"] as const);
       const how = random.pick(["process", "power", "stop"] as const);

@@ -9,26 +9,34 @@ import { MemberMover } from "./move-members.js";
 import { Operator } from "./operator.js";
 import type { BrokenNode, ClusterPlan, Fault, PartitionShape } from "./plan.js";
 
-/** What happens to the volume or the address of a node. */
-type PlaceFault = Fault & { readonly kind: (typeof placeFaults)[number] };
+/** A fault that affects a node's volume or address. */
+type MachineFault = Fault & { readonly kind: (typeof machineFaults)[number] };
 
-const placeFaults = ["setBack", "twin", "bitFlip", "wipe", "stranger", "move", "replace"] as const;
+const machineFaults = [
+  "setBack",
+  "twin",
+  "bitFlip",
+  "wipe",
+  "stranger",
+  "move",
+  "replace",
+] as const;
 
-function isOfPlace(fault: Fault): fault is PlaceFault {
-  return placeFaults.some((kind) => kind === fault.kind);
+function isMachineFault(fault: Fault): fault is MachineFault {
+  return machineFaults.some((kind) => kind === fault.kind);
 }
 
-/** Makes a plan's faults happen at their time, and ends them at theirs, or all at once. */
+/** Injects a plan's faults on schedule, and ends each one on time or all of them in `heal`. */
 export class FaultInjector {
   readonly #cluster: Cluster<ClusterPlan>;
-  /** Nodes that a plan breaks at its end; with them a minority of the voters may be damaged. */
+  /** The nodes that the plan breaks at the end. They count toward the damaged minority. */
   readonly #brokenAtEnd: readonly BrokenNode[];
   readonly #members: MemberChanger;
   readonly #ambushes = new Ambushes();
   readonly #copies: VolumeCopier;
   readonly #mover = new MemberMover();
   readonly #operator: Operator;
-  /** Until this is over, nothing may be started or mended any more. */
+  /** Once set, no more faults start and pending repairs are skipped. */
   #healed = false;
 
   constructor(cluster: Cluster<ClusterPlan>, brokenAtEnd: readonly BrokenNode[] = []) {
@@ -40,7 +48,7 @@ export class FaultInjector {
     cluster.onStepped = (node, status) => this.#ambushes.stepped(node, status);
   }
 
-  /** Plans every fault, counted from now. */
+  /** Schedules the faults, relative to now. */
   plan(faults: readonly Fault[]): void {
     for (const fault of faults) {
       this.#cluster.world.schedule(fault.atMs, () => {
@@ -50,17 +58,17 @@ export class FaultInjector {
   }
 
   /**
-   * Ends every fault but those of `wanted` that leave a quorum of the members as they are by now.
-   * These last for ever from now on, and are the answer.
+   * Ends all faults, then permanently breaks as many nodes of `wanted` as the quorum allows.
+   * Returns the nodes that it broke.
    */
   heal(wanted: readonly BrokenNode[]): readonly BrokenNode[] {
     const { network, nodes, world, stalls } = this.#cluster;
-    const broken = this.#bearable(wanted);
+    const broken = this.#tolerable(wanted);
     this.#healed = true;
     this.#members.stop();
     this.#copies.stop();
     this.#ambushes.clear();
-    // What was asked to end before, and does so only now, is started like the others.
+    // Also restart nodes that are still shutting down.
     this.#cluster.onNodeEnded = (node) => world.schedule(startRetryMs, () => node.start());
     world.note("heal", 0, broken.length, () => JSON.stringify(broken));
     network.heal();
@@ -69,7 +77,7 @@ export class FaultInjector {
     for (const node of nodes) {
       node.disk.heal();
       const how = broken.find(({ id }) => id === node.id)?.how;
-      // Who waits to be taken in knows where the others were when it started, and members have moved since.
+      // Restart nodes that are waiting to rejoin, as their peer addresses may be stale.
       if (how === undefined && node.isDamaged) node.crash("process");
       if (how === "crashed") node.crash("power");
       else node.start();
@@ -79,9 +87,9 @@ export class FaultInjector {
     return broken;
   }
 
-  #bearable(wanted: readonly BrokenNode[]): readonly BrokenNode[] {
+  #tolerable(wanted: readonly BrokenNode[]): readonly BrokenNode[] {
     const { nodes, roster, isFounded } = this.#cluster;
-    // All first members are needed for that, once.
+    // Bootstrap needs every initial member.
     if (!isFounded) return [];
     const lost = new Set(nodes.filter(({ isDamaged }) => isDamaged).map(({ id }) => id));
     return wanted.filter(({ id }) => {
@@ -95,8 +103,8 @@ export class FaultInjector {
     const { world, network, nodes } = this.#cluster;
     const target = "target" in fault ? this.#resolve(fault.target) : undefined;
     world.note(`fault: ${fault.kind}`, target?.id ?? 0, 0, () => JSON.stringify(fault));
-    if (isOfPlace(fault)) {
-      this.#strikePlace(target!, fault);
+    if (isMachineFault(fault)) {
+      this.#strikeMachine(target!, fault);
       return;
     }
     switch (fault.kind) {
@@ -156,11 +164,11 @@ export class FaultInjector {
         this.#startLater(target!, fault.downMs + startRetryMs);
         return;
       case "ambush":
-        this.#lieInWait(fault);
+        this.#setAmbush(fault);
         return;
       case "members":
         if (fault.atElection) {
-          this.#ambushes.lay(ambushAtElection((node) => this.#members.strike(fault, node)));
+          this.#ambushes.add(ambushAtElection((node) => this.#members.strike(fault, node)));
         } else this.#members.strike(fault, target!);
         return;
       default:
@@ -168,13 +176,13 @@ export class FaultInjector {
     }
   }
 
-  #strikePlace(node: SimulatedNode, fault: PlaceFault): void {
+  #strikeMachine(node: SimulatedNode, fault: MachineFault): void {
     if (fault.kind === "replace") {
       this.#replace(node);
       return;
     }
     if ("afterMs" in fault) {
-      this.#copies.strike(fault, node, (other) => this.#isBearable(other));
+      this.#copies.strike(fault, node, (other) => this.#canLose(other));
       return;
     }
     if (fault.kind === "stranger") {
@@ -187,7 +195,7 @@ export class FaultInjector {
       return;
     }
     if (fault.kind === "move") {
-      // A client that knows only members that are cut off for good would not hear where the others are.
+      // A client that knows only permanently isolated members could not find the moved ones.
       const movesAll = fault.all && this.#brokenAtEnd.length === 0;
       const moving = movesAll ? this.#cluster.nodes : [node];
       this.#mover.move(moving, fault.swaps);
@@ -199,35 +207,35 @@ export class FaultInjector {
     this.#startLater(node, fault.downMs);
   }
 
-  /** Kills the node, and damages its log where a majority of the voters stays sound for good. */
+  /** Kills the node, and corrupts its log if a majority of the voters stays intact. */
   #damage(node: SimulatedNode): void {
-    if (this.#cluster.isFounded && this.#isBearable(node)) node.damage();
+    if (this.#cluster.isFounded && this.#canLose(node)) node.damage();
     else node.crash("process");
   }
 
-  /** Deletes the node's directory; with `minority`, only where a majority of them stays. */
+  /** Deletes the node's directory. With `minority`, only if a majority stays intact. */
   #wipe(node: SimulatedNode, among: "minority" | "any"): void {
     const { nodes, plan, witness, isFounded } = this.#cluster;
     const holders = nodes.filter((other) => other !== node && !other.isDamaged && other.hasEntries);
-    // The first and only voter would lead the same term again, with other entries.
+    // A sole initial voter would lead the same term again, with different entries.
     const leadsAlone = plan.voters === 1 && node.id === 1;
-    // So would anybody, if nobody were left who knows of that term.
+    // Any node could do so if no other node remembered that term.
     const term = node.mirror.written.hardState?.term ?? 0;
     const isTermKept = nodes.some(
       (other) => other !== node && (other.mirror.durable.hardState?.term ?? 0) >= term,
     );
-    // The checkers hold later leaders to every committed entry, also to those before the first command.
+    // The checkers require every committed entry to survive, even before the first command.
     const isNeeded = isFounded || (node.hasEntries && witness.hasSeenCommit);
     const isNew = !leadsAlone && isTermKept && holders.length === 0 && !isNeeded;
-    // What nobody has any more nobody can keep, and a node that began alone founds another cluster.
+    // Keep at least one copy of the data. A wiped single node would start a new cluster.
     const isAlone = plan.voters + plan.learners === 1;
     const isKept =
-      holders.length > 0 && this.#findsMembers(node) && (among === "any" || this.#isBearable(node));
-    // Whether others have met the directory shows when the node is back.
+      holders.length > 0 && this.#findsMembers(node) && (among === "any" || this.#canLose(node));
+    // Whether peers knew the directory is determined when the node restarts.
     if (isAlone || !(isNew || isKept) || !node.wipe(true)) node.crash("process");
   }
 
-  /** Whether the settings of a node, which are all that is left of it, name a member that has data. */
+  /** Whether a wiped node's settings name a member that still has data. */
   #findsMembers(node: SimulatedNode): boolean {
     const { nodes, roster } = this.#cluster;
     const named = nodes.filter((other) => other !== node && other.isFirst);
@@ -237,27 +245,27 @@ export class FaultInjector {
     );
   }
 
-  /** By hand, whether it runs or not. */
+  /** Replaces a member manually, even if it is running. */
   #replace(node: SimulatedNode): void {
     const { isFounded, roster, plan } = this.#cluster;
     if (plan.replaceAfterMs === undefined || !node.isFirst || !roster.has(node.id)) return;
-    if (isFounded && this.#isBearable(node)) void this.#operator.replace(node, true);
+    if (isFounded && this.#canLose(node)) void this.#operator.replace(node, true);
   }
 
   /**
-   * Whether a majority of the voters stays sound for good without this node. Where silent members are replaced all
-   * others must have been heard: their leader may be about to remove one, and then needs this node.
+   * Whether a majority of the voters stays intact without this node. With replacement on, all
+   * others must also be responsive: the leader may need this node to remove a silent one.
    */
-  #isBearable(node: SimulatedNode): boolean {
+  #canLose(node: SimulatedNode): boolean {
     const { nodes, roster, plan } = this.#cluster;
-    if (plan.replaceAfterMs !== undefined && !this.#isCalmBeside(node)) return false;
+    if (plan.replaceAfterMs !== undefined && !this.#areOthersResponsive(node)) return false;
     const lost = new Set(this.#brokenAtEnd.map(({ id }) => id));
     for (const { id, isDamaged } of nodes) if (isDamaged) lost.add(id);
     lost.add(node.id);
     return roster.isQuorum((id) => !lost.has(id));
   }
 
-  #isCalmBeside(node: SimulatedNode): boolean {
+  #areOthersResponsive(node: SimulatedNode): boolean {
     const { leader, roster, plan } = this.#cluster;
     const status = leader?.driver?.status();
     if (status === undefined || status.changeOutstanding || !status.leaderReady) return false;
@@ -280,23 +288,23 @@ export class FaultInjector {
     this.#startLater(node, downMs);
   }
 
-  #lieInWait({ state, events, how, downMs }: Fault & { readonly kind: "ambush" }): void {
+  #setAmbush({ state, events, how, downMs }: Fault & { readonly kind: "ambush" }): void {
     const { world } = this.#cluster;
-    this.#ambushes.lay(
+    this.#ambushes.add(
       ambushOf(state, events, (node) => {
-        world.schedule(0, () => this.#surprise(node, how, downMs));
+        world.schedule(0, () => this.#stopAndRestart(node, how, downMs));
       }),
     );
   }
 
-  #surprise(node: SimulatedNode, how: "process" | "power" | "stop", downMs: number): void {
+  #stopAndRestart(node: SimulatedNode, how: "process" | "power" | "stop", downMs: number): void {
     if (this.#healed) return;
     if (how === "stop") node.shutDown();
     else node.crash(how);
     this.#startLater(node, downMs);
   }
 
-  /** Tries again while the old process is still there, closing. */
+  /** Starts the node after a delay, retrying while its old process is still closing. */
   #startLater(node: SimulatedNode, delayMs: number): void {
     this.#later(delayMs, () => {
       if (node.process === undefined) node.start();
@@ -310,7 +318,7 @@ export class FaultInjector {
     });
   }
 
-  /** Cuts links; the answer mends exactly those. */
+  /** Cuts links, and returns a function that restores exactly those. */
   #partition(shape: PartitionShape, target: number, side: readonly number[]): () => void {
     const { network, nodes } = this.#cluster;
     const links: [number, number][] = [];
@@ -359,5 +367,5 @@ const rateOf = {
 
 const partitionShapes = { deaf: "deaf", mute: "mute", isolated: "isolate" } as const;
 
-/** Between two looks whether a process has gone that must end before it is started again. */
+/** How often to check whether the old process has exited. */
 const startRetryMs = 100;

@@ -1,12 +1,10 @@
 import type { SimulatedNode } from "../cluster/simulated-node.js";
 
-/** Gives machines other addresses, as platforms do that start containers anew. */
+/** Changes nodes' addresses, as container platforms do on restart. */
 export class MemberMover {
   #moves = 0;
 
-  /**
-   * These nodes are killed, and found elsewhere from now on: at new addresses, or with `swaps` at each other's.
-   */
+  /** Kills the nodes and gives them new addresses, or with `swaps` each other's. */
   move(nodes: readonly SimulatedNode[], swaps: boolean): void {
     const before = nodes.map(({ address }) => address);
     for (const [at, node] of nodes.entries()) {

@@ -12,12 +12,12 @@ import type { SimulatedNode } from "../cluster/simulated-node.js";
 import { WorldClock } from "../world/world-clock.js";
 import type { ClusterPlan } from "./plan.js";
 
-/** In election timeouts: between two looks at the machines. */
-const looksEvery = 1.5;
+/** The polling interval, in election timeouts. */
+const pollEvery = 1.5;
 
 /**
- * Whoever looks after the machines where lost members are replaced: starts what has ended, deletes what can never be
- * used again, and, where the leader replaces nobody by itself, runs the command.
+ * A simulated operator for runs with replacement. It restarts exited nodes, wipes unusable
+ * directories, and replaces members manually if the leader does not.
  */
 export class Operator {
   readonly #cluster: Cluster<ClusterPlan>;
@@ -25,18 +25,18 @@ export class Operator {
 
   constructor(cluster: Cluster<ClusterPlan>) {
     this.#cluster = cluster;
-    if (cluster.plan.replaceAfterMs !== undefined) this.#lookLater();
+    if (cluster.plan.replaceAfterMs !== undefined) this.#schedulePoll();
   }
 
-  #lookLater(): void {
+  #schedulePoll(): void {
     const { world, plan } = this.#cluster;
-    world.schedule(looksEvery * plan.raft.electionTimeoutMs, () => {
-      for (const node of this.#cluster.nodes) this.#look(node);
-      this.#lookLater();
+    world.schedule(pollEvery * plan.raft.electionTimeoutMs, () => {
+      for (const node of this.#cluster.nodes) this.#check(node);
+      this.#schedulePoll();
     });
   }
 
-  #look(node: SimulatedNode): void {
+  #check(node: SimulatedNode): void {
     const { roster, isFounded, plan } = this.#cluster;
     if (node.process !== undefined) return;
     if (node.wantsStart) node.start();
@@ -46,7 +46,7 @@ export class Operator {
     node.start();
   }
 
-  /** Runs the command of the same name. */
+  /** Runs the `replaceMember` admin command. */
   async replace(node: SimulatedNode, force: boolean): Promise<void> {
     const { coverage, world, plan } = this.#cluster;
     if (this.#replacing.has(node.id)) return;
@@ -90,16 +90,16 @@ export class Operator {
     };
   }
 
-  /** Asks inside the leader's process, which may end before it answers. */
+  /** Runs `ask` in the leader's process, which may exit before responding. */
   #atLeader<T>(ask: (driver: NonNullable<SimulatedNode["driver"]>) => Promise<T>): Promise<T> {
     const { leader } = this.#cluster;
     const { process, driver } = leader ?? {};
     return new Promise((resolve, reject) => {
       if (process === undefined || driver === undefined) {
-        reject(new EngineError("CLUSTER_UNAVAILABLE", "nobody leads"));
+        reject(new EngineError("CLUSTER_UNAVAILABLE", "there is no leader"));
         return;
       }
-      const ended = new EngineError("OUTCOME_UNKNOWN", "the leader's process ended");
+      const ended = new EngineError("OUTCOME_UNKNOWN", "the leader's process exited");
       process.whenEnded(() => reject(ended));
       process.enter(() => {
         ask(driver).then(resolve, reject);

@@ -4,10 +4,10 @@ import type { CoordinationProfile } from "../coordination/profile.js";
 import type { NodeDiskProfile } from "../disk/node-disk.js";
 import type { NetworkProfile } from "../network/network-profile.js";
 
-/** A node by its id, or 0 for whichever leads when the fault strikes. */
+/** A node id, or 0 for whichever node is the leader when the fault strikes. */
 export type Target = number;
 
-/** One thing that goes wrong. Times in milliseconds of true time. */
+/** One injected fault. Times are in milliseconds of world time. */
 export type Fault = { readonly atMs: number } & (
   | {
       readonly kind: "crash";
@@ -15,11 +15,11 @@ export type Fault = { readonly atMs: number } & (
       readonly how: "process" | "power";
       readonly downMs: number;
     }
-  /** Every node at the same moment (scenario 50). */
+  /** Crashes all nodes at the same moment. */
   | { readonly kind: "crashAll"; readonly how: "process" | "power"; readonly downMs: number }
   /**
-   * The node is killed, or with `all` every one, and starts again under another address; `swaps`: where one of
-   * the others was until then.
+   * Kills the node (or with `all`, every node) and restarts it at a new address. With `swaps`, the
+   * nodes take each other's addresses.
    */
   | {
       readonly kind: "move";
@@ -28,14 +28,14 @@ export type Fault = { readonly atMs: number } & (
       readonly swaps: boolean;
       readonly downMs: number;
     }
-  /** Closes in order, and starts again. */
+  /** A graceful shutdown and restart. */
   | { readonly kind: "restart"; readonly target: Target; readonly downMs: number }
   | { readonly kind: "pause"; readonly target: Target; readonly durationMs: number }
   | {
       readonly kind: "partition";
       readonly shape: PartitionShape;
       readonly target: Target;
-      /** The nodes of one side, or the one that bridges, by shape. */
+      /** The nodes on one side, for the shapes `halves` and `bridge`. */
       readonly side: readonly number[];
       readonly durationMs: number;
     }
@@ -62,15 +62,15 @@ export type Fault = { readonly atMs: number } & (
   | {
       readonly kind: "diskFull";
       readonly target: Target;
-      /** What is left. */
+      /** The remaining free space. */
       readonly roomBytes: number;
       readonly durationMs: number;
     }
-  /** The next sync fails, which stops the node; it is started again later (scenario 55). */
+  /** The next sync fails and stops the node, which restarts later. */
   | { readonly kind: "diskFailure"; readonly target: Target; readonly downMs: number }
   /**
-   * From this moment on waits for a node in a certain state, for so many of its events, and ends
-   * it: whoever receives a snapshot (scenario 43), or leads a joint configuration (scenario 26).
+   * Waits until a node has spent `events` events receiving a snapshot or leading a joint
+   * configuration, and then stops it.
    */
   | {
       readonly kind: "ambush";
@@ -79,11 +79,11 @@ export type Fault = { readonly atMs: number } & (
       readonly how: "process" | "power" | "stop";
       readonly downMs: number;
     }
-  /** Somebody changes the members, or tries to. */
+  /** An attempted membership change. */
   | MemberFault
   /**
-   * The volume of a node is copied, and the node starts again. `afterMs` later the copy takes the place of the
-   * volume (`setBack`), or runs on a machine of its own beside the node (`twin`).
+   * Copies a node's volume and restarts the node. After `afterMs`, the copy replaces the volume
+   * (`setBack`) or runs as a clone on another machine (`twin`).
    */
   | {
       readonly kind: "setBack" | "twin";
@@ -91,8 +91,8 @@ export type Fault = { readonly atMs: number } & (
       readonly afterMs: number;
     }
   /**
-   * The data directory of a first member is gone, and the node starts with the same settings. `any`: also
-   * where no majority of the directories is left then.
+   * Deletes an initial member's data and restarts it with the same settings. With `any`, it does so
+   * even if no majority of the directories remains.
    */
   | {
       readonly kind: "wipe";
@@ -100,33 +100,33 @@ export type Fault = { readonly atMs: number } & (
       readonly among: "minority" | "any";
       readonly downMs: number;
     }
-  /** Somebody replaces a member by hand, which may be running. */
+  /** An operator replaces a member, which may still be running. */
   | { readonly kind: "replace"; readonly target: Target }
-  /** The node is killed, and its address leads to one of another cluster for a while. */
+  /** Kills the node, and temporarily routes its address to a node of another cluster. */
   | { readonly kind: "stranger"; readonly target: Target; readonly durationMs: number }
-  /** A bit of the durable log flips while the node is down: it must not start (scenario 53). */
+  /** Flips a bit in a stopped node's durable log. The node must then refuse to start. */
   | { readonly kind: "bitFlip"; readonly target: Target; readonly downMs: number }
 );
 
 export interface MemberFault {
   readonly kind: "members";
   readonly action: MemberAction;
-  /** Who is asked. */
+  /** The node that receives the request. */
   readonly target: Target;
-  /** Chooses among the nodes that the action may be about. */
+  /** Selects one of the nodes that are eligible for the action. */
   readonly choice: number;
   readonly status: "promotable" | "readOnly";
-  /** Whether the caller has seen the members as they are, or as they were, or does not say. */
+  /** The membership version that the caller passes: none, the current one, or a wrong one. */
   readonly version: "none" | "current" | "old";
-  /** Whether the caller waits for less than the change is likely to take. */
+  /** Whether the caller's timeout is likely too short for the change. */
   readonly isImpatient: boolean;
-  /** Whether it is asked of the next node that is elected, as soon as it is. */
+  /** Whether to send the request to the next leader as soon as it is elected. */
   readonly atElection: boolean;
-  /** Whether a node that joins begins with a copy of a snapshot. */
+  /** Whether a joining node starts from a copied snapshot. */
   readonly pulls: boolean;
 }
 
-/** `rejoin`: a machine whose node was removed, under its old id with a new directory. */
+/** `rejoin` adds a removed node back under its old id, with a new directory. */
 export type MemberAction =
   | "join"
   | "rejoin"
@@ -139,27 +139,27 @@ export type MemberAction =
 export type FaultKind = Fault["kind"];
 
 /**
- * `isolate`: the target alone. `halves`: `side` against the rest. `deaf`: the target is heard but
- * hears nothing (scenario 8). `mute`: the other way (scenario 7). `bridge`: `side` and the rest
- * reach each other through the target only (scenarios 9 and 10).
+ * `isolate` cuts off the target. `halves` splits `side` from the rest. A `deaf` target can only
+ * send, and a `mute` one can only receive. `bridge` connects `side` to the rest only through the
+ * target.
  */
 export type PartitionShape = "isolate" | "halves" | "deaf" | "mute" | "bridge";
 
 export interface Workload {
   readonly clients: number;
-  /** How many of the clients run the production client over a simulated transport (rule R21). */
+  /** How many clients use the production remote client, over a simulated transport. */
   readonly routedClients: number;
   readonly keys: number;
-  /** Mean pause of a client between two operations. */
+  /** The mean delay between a client's operations. */
   readonly thinkMs: number;
   readonly timeoutMs: number;
-  /** Padding of each value: beyond 500 bytes a batch takes several sectors, and can tear. */
+  /** The padded size of each value. Above 500 bytes, a batch spans sectors and can tear. */
   readonly paddingBytes: number;
   readonly mix: Readonly<Record<"put" | "get" | "cas" | "delete", number>>;
   readonly consistency: Readonly<Record<Consistency, number>>;
 }
 
-/** How a run ends: everything healed, or a healthy quorum and the rest broken for good. */
+/** How a run ends: fully healed, or with a healthy quorum and the rest permanently broken. */
 export type Ending =
   | { readonly kind: "healAll" }
   | { readonly kind: "quorumOnly"; readonly broken: readonly BrokenNode[] };
@@ -181,12 +181,12 @@ export type SnapshotProfile = Pick<
   | "snapshotBytesPerSecond"
 >;
 
-/** What the nodes of a run are, and the machines and wires under them. */
+/** A cluster's nodes, network and disks. */
 export interface ClusterPlan {
   readonly seed: number;
   readonly voters: number;
   readonly learners: number;
-  /** Machines without a member at first, for nodes that join; none when it is not said. */
+  /** Extra machines for nodes that join later. @defaultValue 0 */
   readonly spares?: number;
   readonly raft: {
     readonly electionTimeoutMs: number;
@@ -199,27 +199,27 @@ export interface ClusterPlan {
   };
   readonly network: NetworkProfile;
   readonly disk: NodeDiskProfile;
-  /** When snapshots are made and how they are sent; as in production when it is not said. */
+  /** Snapshot settings. @defaultValue the production defaults */
   readonly snapshots?: SnapshotProfile;
-  /** Chance that a look at the clock is where a process stalls. */
+  /** The probability that a process stalls when it reads the clock. */
   readonly stallChance: number;
-  /** Milliseconds that a node takes for a step of work. @defaultValue 0.001 */
+  /** Simulated milliseconds per step of work. @defaultValue 0.001 */
   readonly stepMs?: number;
   /**
-   * Lost directories are replaced: by the leader after so many milliseconds of silence, or by hand with 0.
-   * @defaultValue whoever has lost its directory stays away
+   * The leader replaces a lost directory after this much silence. With 0, an operator does.
+   * @defaultValue lost members are never replaced
    */
   readonly replaceAfterMs?: number;
-  /** Addresses lead to other clusters at times. Clients are told which one is theirs, as the first answer may lie. */
+  /** Whether addresses may lead to other clusters. If so, clients are given their cluster id. */
   readonly addressesMove?: boolean;
 }
 
-/** Everything that a run depends on. A run of the same plan is the same run. */
+/** Everything that a run depends on. The same plan always gives the same run. */
 export interface Plan extends ClusterPlan {
   readonly workload: Workload;
-  /** Programs with transactions, watches and leases; none when it is not said. */
+  /** The workload of transactions, watches and leases. @defaultValue none */
   readonly coordination?: CoordinationProfile;
-  /** Length of the phase in which things go wrong. */
+  /** The duration of the fault phase. */
   readonly faultyMs: number;
   readonly faults: readonly Fault[];
   readonly ending: Ending;

@@ -1,14 +1,13 @@
 import type { Fault, Plan } from "./plan.js";
 
 /** Whether a smaller plan still fails in the same way. */
-export type FailsAlike = (plan: Plan) => Promise<boolean>;
+export type StillFails = (plan: Plan) => Promise<boolean>;
 
 /**
- * Looks for a smaller plan with the same failure: fewer faults first, then fewer nodes, clients
- * and kinds of operation, then a shorter run. Tries at most `runsMax` plans; the answer is the
- * smallest that failed.
+ * Searches for a smaller plan with the same failure, by removing faults, then nodes, clients and
+ * operation kinds, then time. Returns the smallest failing plan found in `runsMax` runs.
  */
-export async function shrinkPlan(plan: Plan, fails: FailsAlike, runsMax = 300): Promise<Plan> {
+export async function shrinkPlan(plan: Plan, fails: StillFails, runsMax = 300): Promise<Plan> {
   let best = plan;
   let runs = 0;
   const attempt = async (candidate: Plan): Promise<boolean> => {
@@ -30,7 +29,7 @@ export async function shrinkPlan(plan: Plan, fails: FailsAlike, runsMax = 300): 
   return best;
 }
 
-/** Takes away chunks of faults, halves first, then smaller ones down to single faults. */
+/** Removes chunks of faults, halving the chunk size down to single faults. */
 async function shrinkFaults(
   current: () => Plan,
   attempt: (plan: Plan) => Promise<boolean>,
@@ -47,7 +46,7 @@ async function shrinkFaults(
   }
 }
 
-/** Each gives the next simpler plan of its kind, or nothing when there is none. */
+/** Each returns a simpler plan, or `undefined` if it cannot simplify further. */
 const simplifications: readonly ((plan: Plan) => Plan | undefined)[] = [
   (plan) => (plan.ending.kind === "healAll" ? undefined : { ...plan, ending: { kind: "healAll" } }),
   (plan) => (plan.stallChance === 0 ? undefined : { ...plan, stallChance: 0 }),
@@ -74,7 +73,7 @@ function withWorkload(
   return applies ? { ...plan, workload: { ...plan.workload, ...change } } : undefined;
 }
 
-/** The same plan on fewer nodes, without what concerned the others. */
+/** Returns the plan with fewer nodes, dropping the faults that involve removed ones. */
 function withNodes(plan: Plan, voters: number, learners: number): Plan {
   const nodes = voters + learners;
   const { ending } = plan;

@@ -2,8 +2,8 @@ import type { HistoryOperation } from "../checkers/history.js";
 import { isAcknowledgedWrite, precedes } from "../checkers/history.js";
 
 /**
- * The slow obvious twin of the search, for one key and up to about eight operations: tries every
- * order of the answered operations and of every choice of the unanswered ones.
+ * A brute-force oracle for the search, for one key and up to about eight operations. Tries every
+ * order of the completed operations with every subset of the unknown ones.
  */
 export function isLinearizableByBruteForce(operations: readonly HistoryOperation[]): boolean {
   const relevant = operations.filter(({ status, stale }) => status !== "fail" && !stale);

@@ -1,16 +1,16 @@
 import type { Message } from "@d-engine/core";
 import type { Network, Parcel } from "../network/network.js";
 
-/** Which messages a rule is about. */
+/** Selects messages. */
 export type ParcelFilter = (parcel: Parcel) => boolean;
 
 interface Rule {
   readonly matches: ParcelFilter;
-  /** Whether the message is kept from its receiver. */
+  /** Returns true to withhold the message from its receiver. */
   readonly take: (parcel: Parcel) => boolean;
 }
 
-/** Lets a script decide about single messages: let pass, copy, hold back, or drop. */
+/** Lets a script pass, copy, hold or drop individual messages. */
 export class MessageGate {
   readonly #network: Network;
   #rules: Rule[] = [];
@@ -23,12 +23,12 @@ export class MessageGate {
     };
   }
 
-  /** Loses every message that matches, until the answer is called. */
+  /** Drops matching messages until the returned function is called. */
   drop(matches: ParcelFilter): () => void {
     return this.#add({ matches, take: () => true });
   }
 
-  /** Keeps copies of what matches, until it is released; `letPass` also delivers it. */
+  /** Collects matching messages until released. With `letPass`, also delivers them now. */
   collect(matches: ParcelFilter, options: { readonly letPass: boolean }): CollectedParcels {
     const parcels: Parcel[] = [];
     const remove = this.#add({
@@ -41,7 +41,7 @@ export class MessageGate {
     return new CollectedParcels(this.#network, parcels, remove);
   }
 
-  /** Everything passes again. */
+  /** Removes all rules. */
   clear(): void {
     this.#rules = [];
   }
@@ -54,7 +54,7 @@ export class MessageGate {
   }
 }
 
-/** Messages that a gate kept. */
+/** The messages that a gate collected. */
 export class CollectedParcels {
   readonly parcels: readonly Parcel[];
   readonly #network: Network;
@@ -66,19 +66,19 @@ export class CollectedParcels {
     this.#stop = stop;
   }
 
-  /** Further messages are not kept any more. */
+  /** Stops collecting. */
   stop(): void {
     this.#stop();
   }
 
-  /** Delivers, in their order, what was kept; nothing is kept from now on. */
+  /** Stops collecting, and delivers the collected messages in order. */
   release(): void {
     this.#stop();
     for (const parcel of this.parcels) this.#network.deliver(parcel);
   }
 }
 
-/** Messages of one kind, from one node and to one, where given. */
+/** Matches messages of one kind, optionally by sender and receiver. */
 export function parcelsOf(
   kind: Message["kind"],
   ends: { readonly from?: { readonly id: number }; readonly to?: { readonly id: number } } = {},

@@ -5,17 +5,17 @@ export interface RandomHistoryOptions {
   readonly operations: number;
   readonly clients: number;
   readonly keys: number;
-  /** Distinct values drawn from; `undefined`: every write has its own. */
+  /** The number of distinct values, or `undefined` to make every write unique. */
   readonly values: number | undefined;
-  /** Chance of an operation whose answer is lost. */
+  /** The probability that an operation's response is lost. */
   readonly unknown: number;
   readonly revisions: boolean;
 }
 
 /**
- * A history that is linearizable by construction: clients overlap at random, each operation takes
- * effect on a real register at one random moment between its call and its return, and some of
- * the answers are lost (of those operations half never happen).
+ * Generates a linearizable history. Each operation takes effect on a real map at a random moment
+ * between its call and return. Some responses are lost, and half of those operations never take
+ * effect.
  */
 export function randomHistory(random: Prng, options: RandomHistoryOptions): HistoryOperation[] {
   interface Planned {
@@ -45,7 +45,7 @@ export function randomHistory(random: Prng, options: RandomHistoryOptions): Hist
         expect: op === "cas" && random.chance(0.8) ? fresh(random.between(0, index)) : undefined,
       },
       call,
-      // An answer may be lost long before its operation happens.
+      // An operation whose response is lost may take effect much later.
       effect: unknown ? (random.chance(0.5) ? undefined : effect + random.exponential(5)) : effect,
       return: unknown ? undefined : end,
     });

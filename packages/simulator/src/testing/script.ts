@@ -18,7 +18,7 @@ import type { Plan } from "../swarm/plan.js";
 import { WorldClock } from "../world/world-clock.js";
 import { MessageGate } from "./message-gate.js";
 
-/** A quiet cluster of three with two clients: what scripts begin with. */
+/** The default plan for scripts: three nodes, two clients and no faults. */
 export const quietPlan: Plan = {
   seed: 1,
   voters: 3,
@@ -48,7 +48,7 @@ export const quietPlan: Plan = {
   ending: { kind: "healAll" },
 };
 
-/** A snapshot every few entries, none of the log behind it, sent in many small pieces. */
+/** Snapshots every few entries, keeps no log tail, and transfers in small chunks. */
 export const snapshotPlan = {
   disk: { syncMs: 1, segmentBytes: 8 * 1024, snapshotsKept: 1 },
   snapshots: {
@@ -63,24 +63,24 @@ export const snapshotPlan = {
   },
 } as const satisfies Partial<Plan>;
 
-/** Leaves each client some fifty calls by the end. */
+/** Gives each client about fifty calls during the final phase. */
 const endingThinkMs = 100;
 
-/** How a call of a script stands. */
-export interface Told {
+/** The live state of a script's call. */
+export interface TrackedCall {
   /** `pending`, `ok`, or the error's code and outcome. */
   status: string;
   value?: string | undefined;
 }
 
-/** A cluster that a test drives step by step; every checker watches, and `end` judges. */
+/** A cluster that a test drives step by step, with all checkers active. Finish with `end`. */
 export class Script {
   readonly gate: MessageGate;
   readonly #run: Run;
   readonly #slab = new Slab();
-  /** Values written by `fill`, each once. */
+  /** Counts `fill`'s values, to keep them unique. */
   #filled = 0;
-  /** Whether the clients of the plan have not begun. */
+  /** True until the plan's clients start. */
   #calm = true;
   readonly #workload: { thinkMs: number };
 
@@ -91,32 +91,29 @@ export class Script {
     this.gate = new MessageGate(this.#run.cluster.network);
   }
 
-  /** Starts a cluster and waits until it takes writes. Clients call it all the time. */
+  /** Starts a cluster under client load, and waits until it accepts writes. */
   static async start(changes: Partial<Plan> = {}): Promise<Script> {
     const script = new Script({ ...quietPlan, ...changes });
     script.#calm = false;
     script.#run.begin();
-    await script.#founded();
+    await script.#awaitBootstrap();
     return script;
   }
 
-  /** The same without clients before the end: nothing is written but by the script. */
+  /** Like `start`, but the clients stay idle until `end`, so only the script writes. */
   static async startCalm(changes: Partial<Plan> = {}): Promise<Script> {
     const script = new Script({ ...quietPlan, ...changes });
     for (const node of script.cluster.nodes) node.start();
-    await script.#founded();
+    await script.#awaitBootstrap();
     return script;
   }
 
-  async #founded(): Promise<void> {
+  async #awaitBootstrap(): Promise<void> {
     const { nodes } = this.cluster;
-    await this.until("the founding", () => nodes.some(({ takesWrites }) => takesWrites));
+    await this.until("the bootstrap", () => nodes.some(({ takesWrites }) => takesWrites));
   }
 
-  /**
-   * A cluster without clients whose nodes, lowest id first, hold noops of these terms and have
-   * been in term `term`. No node runs yet.
-   */
+  /** Creates a stopped cluster in `term`. Each node's log holds no-ops with the given terms. */
   static async withLogs(
     logs: readonly (readonly number[])[],
     term: number,
@@ -154,7 +151,7 @@ export class Script {
 
   status(node: SimulatedNode): RaftStatus {
     const status = node.kv?.driver.status();
-    expect(status, `node ${node.id} does not run`).toBeDefined();
+    expect(status, `node ${node.id} is not running`).toBeDefined();
     return status!;
   }
 
@@ -169,22 +166,22 @@ export class Script {
     this.#expectNoViolation();
   }
 
-  /** Lets time pass until `done`; fails after `withinMs`. */
+  /** Advances time until `done` returns true. Fails after `withinMs`. */
   async until(what: string, done: () => boolean, withinMs = 20_000): Promise<void> {
     const { world } = this.cluster;
     const came = await world.run(world.nowMs + withinMs, done);
     this.#expectNoViolation();
-    expect(came, `${what} did not come about within ${withinMs} ms`).toBe(true);
+    expect(came, `timed out after ${withinMs} ms waiting for ${what}`).toBe(true);
   }
 
-  /** The node that leads and serves, of these or of all. */
+  /** Waits for one of the nodes to be a ready leader, and returns it. */
   async leader(among: readonly SimulatedNode[] = this.cluster.nodes): Promise<SimulatedNode> {
     const serving = () => among.find((node) => node.kv?.driver.status().leaderReady === true);
     await this.until("a leader", () => serving() !== undefined);
     return serving()!;
   }
 
-  /** Lets no node but this one ask for votes, until the answer is called. */
+  /** Lets only this node request votes, until the returned function is called. */
   letCampaign(only: SimulatedNode): () => void {
     return this.gate.drop(
       ({ from, message }) =>
@@ -202,44 +199,44 @@ export class Script {
     }
   }
 
-  /** Cuts what `from` sends to the others, that direction alone. */
+  /** Cuts the node's outgoing links. */
   silence(from: SimulatedNode): void {
     for (const to of this.others(from)) this.cluster.network.cut(from.id, to.id);
   }
 
-  /** Cuts what the others send to `to`, that direction alone. */
+  /** Cuts the node's incoming links. */
   deafen(to: SimulatedNode): void {
     for (const from of this.others(to)) this.cluster.network.cut(from.id, to.id);
   }
 
-  /** Calls the node's write; the answer fills itself in. */
-  put(node: SimulatedNode, key: string, value: string, timeoutMs = 5_000): Told {
+  /** Starts a put on the node. The returned object is updated when it settles. */
+  put(node: SimulatedNode, key: string, value: string, timeoutMs = 5_000): TrackedCall {
     const command = encodePut(this.#slab, bytes(key), bytes(value));
-    return this.#tell(node, async () => {
+    return this.#trackOn(node, async () => {
       await node.kv!.write(command, { timeoutMs });
       return undefined;
     });
   }
 
-  get(node: SimulatedNode, key: string, consistency: Consistency, timeoutMs = 5_000): Told {
-    return this.#tell(node, async () => {
+  get(node: SimulatedNode, key: string, consistency: Consistency, timeoutMs = 5_000): TrackedCall {
+    return this.#trackOn(node, async () => {
       const [value] = await node.kv!.read([bytes(key)], { consistency, timeoutMs });
       return value === undefined ? undefined : String.fromCharCode(...value);
     });
   }
 
-  /** Asks the node to hand leadership over. */
-  transfer(node: SimulatedNode, target: SimulatedNode): Told {
-    return this.#tell(node, async () => {
+  /** Starts a leadership transfer to `target`. */
+  transfer(node: SimulatedNode, target: SimulatedNode): TrackedCall {
+    return this.#trackOn(node, async () => {
       await node.kv!.driver.transferLeadership(target.id as NodeId);
       return undefined;
     });
   }
 
-  /** Asks the node to change the members. */
-  change(node: SimulatedNode, change: MembershipChange, version?: number): Told {
+  /** Starts a membership change on the node. */
+  change(node: SimulatedNode, change: MembershipChange, version?: number): TrackedCall {
     const options = version === undefined ? {} : { version: version as LogIndex };
-    return this.#tell(node, async () => {
+    return this.#trackOn(node, async () => {
       const { members } = await node.driver!.changeMembership(change, options);
       return members.map(({ id, status }) => `${id} ${status}`).join(", ");
     });
@@ -251,14 +248,14 @@ export class Script {
     const node = this.node(id);
     if (node.isEnrolled) node.retire();
     const add = { kind: "addNode", nodeId: id as NodeId, address: node.address, status } as const;
-    const told = this.change(leader, add);
-    await this.until("the addition", () => told.status === "ok");
+    const tracked = this.change(leader, add);
+    await this.until("the addition", () => tracked.status === "ok");
     await node.prepareJoin(leader.driver!.configuration.logId.index, undefined);
     node.start();
     return node;
   }
 
-  /** Makes the node's log and state that much longer, write by write. */
+  /** Writes `count` values to grow the log and the state. */
   async fill(node: SimulatedNode, count: number, key = "x"): Promise<void> {
     const calls = Array.from({ length: count }, (_, i) => {
       this.#filled += 1;
@@ -267,14 +264,14 @@ export class Script {
     await this.until("the writes", () => calls.every(({ status }) => status === "ok"));
   }
 
-  /** The members that the node holds to be in effect, by id and status. */
+  /** Formats the node's active membership as ids and statuses. */
   members(node: SimulatedNode): string {
     const { members, outgoingVoters } = this.status(node).configuration;
     const text = members.map(({ id, status }) => `${id} ${status}`).join(", ");
     return outgoingVoters === undefined ? text : `${text}, leaving ${outgoingVoters.join(", ")}`;
   }
 
-  /** A client of the cluster that programs use over the network. */
+  /** Creates a production remote client of the cluster. */
   client(
     addresses = this.cluster.nodes.map(({ address }) => address),
     { isProxied = false } = {},
@@ -292,22 +289,22 @@ export class Script {
     return connectLazilyOver(ports, addresses, {});
   }
 
-  /** How a call of a client stands. */
-  tell(call: () => Promise<string | undefined>): Told {
-    const told: Told = { status: "pending" };
+  /** Starts a call, and returns an object that tracks its state. */
+  track(call: () => Promise<string | undefined>): TrackedCall {
+    const tracked: TrackedCall = { status: "pending" };
     call().then(
-      (value) => Object.assign(told, { status: "ok", value }),
+      (value) => Object.assign(tracked, { status: "ok", value }),
       (error: unknown) => {
-        told.status = isEngineError(error) ? `${error.code} ${error.outcome}` : String(error);
+        tracked.status = isEngineError(error) ? `${error.code} ${error.outcome}` : String(error);
       },
     );
-    return told;
+    return tracked;
   }
 
-  /** Heals everything, demands progress and agreement, and judges what clients were answered. */
+  /** Heals all faults, requires progress and agreement, and checks the history. */
   async end(): Promise<void> {
     this.cluster.network.gate = undefined;
-    // The scene is over. Calls without a pause would take most of the time, and show no more.
+    // Slow the clients down. A heavy load would dominate the run time without testing more.
     this.#workload.thinkMs = Math.max(this.#workload.thinkMs, endingThinkMs);
     if (this.#calm) this.#startClients();
     await this.#run.finish();
@@ -319,10 +316,10 @@ export class Script {
     this.#run.startClients();
   }
 
-  #tell(node: SimulatedNode, call: () => Promise<string | undefined>): Told {
-    expect(node.kv, `node ${node.id} does not run`).toBeDefined();
+  #trackOn(node: SimulatedNode, call: () => Promise<string | undefined>): TrackedCall {
+    expect(node.kv, `node ${node.id} is not running`).toBeDefined();
     const { process } = node;
-    return this.tell(
+    return this.track(
       () =>
         new Promise((resolve, reject) => {
           process?.enter(() => {

@@ -2,14 +2,14 @@ import type { KeySpan, RangeQuery, RangeResult } from "@d-engine/codec";
 import { toName } from "../workload/call.js";
 import { pairOf, type TwinRecord } from "./twin-record.js";
 
-/** Whether the key is in the span. Keys of a simulation are ASCII: strings order as bytes do. */
+/** Whether the key is in the span. Simulated keys are ASCII, so string order is byte order. */
 export function inSpan(key: string, { key: from, rangeEnd }: KeySpan): boolean {
   const first = toName(from);
   if (rangeEnd === undefined) return key === first;
   return key >= first && (rangeEnd.length === 0 || key < toName(rangeEnd));
 }
 
-/** A range read, by looking at every key there is. */
+/** Performs a range read by scanning every key. */
 export function readTwinRange(
   records: ReadonlyMap<string, TwinRecord>,
   revision: number,

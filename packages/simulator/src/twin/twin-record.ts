@@ -2,41 +2,41 @@ import type { CommandResult, KvPair, TxnResult } from "@d-engine/codec";
 import { assertNever } from "@d-engine/core";
 import { toBytes, toName } from "../workload/call.js";
 
-/** What the twin holds for a key. Values are names, as everywhere in a simulation. */
+/** A key's record in the reference model. Values are stored as attempt names. */
 export interface TwinRecord {
   readonly value: string;
   readonly createRevision: number;
   readonly modRevision: number;
   readonly version: number;
-  /** 0: none. Those of puts are numbered from `ownLeaseIdsFrom` up. */
+  /** The lease id, or 0 for none. Leases of TTL puts start at `implicitLeaseIdsFrom`. */
   readonly lease: number;
 }
 
-/** One change of one key. */
+/** A change to one key. */
 export interface TwinEvent {
   readonly revision: number;
   readonly key: string;
-  /** `undefined`: it was deleted. */
+  /** `undefined` for a delete. */
   readonly record: TwinRecord | undefined;
   readonly previous: TwinRecord | undefined;
 }
 
-/** What a command did, as far as whoever sent it is told. */
+/** A command's outcome, as its client sees it. */
 export interface TwinOutcome {
   readonly succeeded: boolean;
   readonly revision: number;
-  /** The code of a refusal. */
+  /** The error code, if the command was refused. */
   readonly refusal: string | undefined;
-  /** `describeResult` of what else it answered. */
+  /** The rest of the result, formatted by `describeResult`. */
   readonly detail: string;
 }
 
-/** Ids of leases that belong to a single put. */
-export const ownLeaseIdsFrom = 2 ** 52;
+/** The first id of the implicit leases that TTL puts create. */
+export const implicitLeaseIdsFrom = 2 ** 52;
 
-/** The lease as clients see it. */
+/** The lease id that clients see. Implicit leases appear as 0. */
 export function shownLease(lease: number): number {
-  return lease < ownLeaseIdsFrom ? lease : 0;
+  return lease < implicitLeaseIdsFrom ? lease : 0;
 }
 
 export function pairOf(key: string, record: TwinRecord, keysOnly: boolean): KvPair {
@@ -52,7 +52,7 @@ export function pairOf(key: string, record: TwinRecord, keysOnly: boolean): KvPa
   };
 }
 
-/** One line that is equal for equal results. */
+/** Formats a result canonically, for comparison. */
 export function describeResult(result: CommandResult | undefined): string {
   switch (result?.kind) {
     case undefined:
@@ -84,7 +84,7 @@ function describeTxn({ succeeded, results }: TxnResult): string {
   return `${succeeded ? "then" : "else"} (${parts.join(", ")})`;
 }
 
-/** The same for what a range read answered. */
+/** Formats a range result canonically, for comparison. */
 export function describeRange(range: {
   readonly entries: readonly KvPair[];
   readonly count: number;

@@ -6,7 +6,7 @@ interface TwinSession {
   readonly outcomes: Map<number, TwinOutcome>;
 }
 
-/** Which writes of sessions were executed, and what they answered (rule R17). */
+/** The reference model of exactly-once sessions: executed writes and their outcomes. */
 export class TwinSessions {
   readonly #sessions = new Map<number, TwinSession>();
 
@@ -18,7 +18,7 @@ export class TwinSessions {
     this.#sessions.delete(id);
   }
 
-  /** Executes a write that was not executed before. */
+  /** Executes a new write, or returns the cached outcome of a duplicate. */
   run(
     { id, sequence, acknowledged }: SessionMark,
     revision: number,

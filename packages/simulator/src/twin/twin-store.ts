@@ -12,7 +12,7 @@ import { toName } from "../workload/call.js";
 import { inSpan, readTwinRange } from "./twin-range.js";
 import {
   describeResult,
-  ownLeaseIdsFrom,
+  implicitLeaseIdsFrom,
   shownLease,
   type TwinEvent,
   type TwinOutcome,
@@ -24,7 +24,7 @@ import { planTwinTxn, type TwinTxnPlan } from "./twin-txn.js";
 interface TwinLease {
   readonly ttlMs: number;
   readonly deadlineMs: number;
-  /** What clients of etcd call it, if that is not its id. */
+  /** The lease's id in the etcd API, if that differs from its own id. */
   readonly alias?: bigint | undefined;
   readonly keysMax?: number | undefined;
 }
@@ -32,19 +32,18 @@ interface TwinLease {
 type Done = Omit<TwinOutcome, "revision">;
 
 /**
- * The key-value store once more: plain, slow, and written from what the rules say instead of from
- * the code. It is given the log once, whoever applies an entry first, and says what every replica
- * must do with it.
+ * The reference model of the key-value store: simple, slow, and written from the specification
+ * instead of the code. It applies each entry once, and defines what every replica must do.
  */
 export class TwinStore {
   readonly records = new Map<string, TwinRecord>();
   readonly leases = new Map<number, TwinLease>();
-  /** Of all revisions, in their order. */
+  /** All events, in revision order. */
   readonly events: TwinEvent[] = [];
   revision = 0;
-  /** Everything before is compacted. */
+  /** Earlier revisions are compacted. */
   oldestRevision = 0;
-  /** The time of the machine. */
+  /** The state machine's current time. */
   nowMs = 0;
   readonly #sessions = new TwinSessions();
   #ownLeases = 0;
@@ -52,16 +51,16 @@ export class TwinStore {
 
   apply(index: number, bytes: Uint8Array): TwinOutcome {
     const command = decodeWriteCommand(bytes);
-    if (command.kind === "none") throw new Error(`entry ${index} holds no command`);
+    if (command.kind === "none") throw new Error(`entry ${index} has no command`);
     const { stampMs, mark } = command;
     this.nowMs = Math.max(this.nowMs, stampMs ?? 0);
     if (mark === undefined) return this.#once(command, index);
     return this.#sessions.run(mark, this.revision, () => this.#once(command, index));
   }
 
-  /** Ids of leases that are not those of a put. */
+  /** The ids of explicitly granted leases. */
   get granted(): readonly number[] {
-    return [...this.leases.keys()].filter((id) => id < ownLeaseIdsFrom);
+    return [...this.leases.keys()].filter((id) => id < implicitLeaseIdsFrom);
   }
 
   #once(command: WriteCommand, index: number): TwinOutcome {
@@ -76,7 +75,7 @@ export class TwinStore {
       case "put": {
         const problem = this.#leaseProblem([command]);
         if (problem !== undefined) return refused(problem);
-        if (this.#keepsOfNone(command)) return refused("KEY_NOT_FOUND");
+        if (this.#keepsMissingKey(command)) return refused("KEY_NOT_FOUND");
         this.#write(command);
         return succeeded;
       }
@@ -94,7 +93,7 @@ export class TwinStore {
       case "leaseKeepAlive": {
         const id = this.#idOf(command.id, command.alias);
         const lease = this.leases.get(id);
-        if (lease === undefined || id >= ownLeaseIdsFrom) return refused("LEASE_NOT_FOUND");
+        if (lease === undefined || id >= implicitLeaseIdsFrom) return refused("LEASE_NOT_FOUND");
         this.leases.set(id, { ...lease, deadlineMs: this.nowMs + lease.ttlMs });
         return { ...succeeded, detail: `lease ${id} of ${lease.ttlMs} ms` };
       }
@@ -116,11 +115,11 @@ export class TwinStore {
         this.oldestRevision = command.revision;
         return succeeded;
       case "begin":
-        // etcd begins to count at 1.
+        // etcd's revisions start at 1.
         this.revision = Math.max(1, this.revision);
         return succeeded;
       case "time":
-      // Nobody is asked for in a simulation.
+      // Simulations do not use authentication.
       case "auth":
         return succeeded;
       default:
@@ -136,7 +135,7 @@ export class TwinStore {
       return refused(missing > this.revision ? "INVALID_REQUEST" : "COMPACTED");
     }
     const puts = operationsOf(plan).filter((one) => one.kind === "put");
-    if (puts.some((put) => this.#keepsOfNone(put))) return refused("KEY_NOT_FOUND");
+    if (puts.some((put) => this.#keepsMissingKey(put))) return refused("KEY_NOT_FOUND");
     const problem = this.#leaseProblem(puts);
     if (problem !== undefined) return refused(problem);
     const detail = describeResult({ kind: "txn", ...this.#runTxn(plan) });
@@ -159,14 +158,14 @@ export class TwinStore {
     const { ttlMs, alias, keysMax } = command;
     const named = this.#idOf(command.id, alias);
     if (named !== 0 && this.leases.has(named)) return refused("LEASE_EXISTS");
-    let id = alias === undefined ? command.id || index : ownLeaseIdsFrom - index;
+    let id = alias === undefined ? command.id || index : implicitLeaseIdsFrom - index;
     while (this.leases.has(id)) id += alias === undefined ? 1 : -1;
     this.leases.set(id, { ttlMs, deadlineMs: this.nowMs + ttlMs, alias, keysMax });
     if (command.session) this.#sessions.begin(id);
     return { ...succeeded, detail: `lease ${id} of ${ttlMs} ms` };
   }
 
-  /** Of a lease that is there; -1 if none has the alias. */
+  /** Resolves a lease id or alias. Returns -1 for an unknown alias. */
   #idOf(id: number, alias: bigint | undefined): number {
     if (alias === undefined) return id;
     return [...this.leases].find(([, lease]) => lease.alias === alias)?.[0] ?? -1;
@@ -213,21 +212,21 @@ export class TwinStore {
     const { key, value, lease = 0, leaseAlias, ttlMs, keepLease, keepValue } = command;
     const name = toName(key);
     const held = this.records.get(name);
-    const bound = ttlMs === 0 ? this.#idOf(lease, leaseAlias) : this.#own(ttlMs);
+    const bound = ttlMs === 0 ? this.#idOf(lease, leaseAlias) : this.#createImplicitLease(ttlMs);
     const content = keepValue ? held!.value : toName(value);
     this.#put(name, content, keepLease ? held!.lease : bound);
   }
 
-  /** Whether a put is to keep a part of a key that is not there. */
-  #keepsOfNone({ key, keepLease, keepValue }: PutCommand): boolean {
+  /** Whether a put tries to keep the value or lease of a missing key. */
+  #keepsMissingKey({ key, keepLease, keepValue }: PutCommand): boolean {
     return (keepLease || keepValue) === true && !this.records.has(toName(key));
   }
 
-  /** Of the first lease that is not there, or would have more keys than it may. */
+  /** Returns an error code if a lease is missing or would exceed its key limit. */
   #leaseProblem(puts: readonly PutCommand[]): string | undefined {
     const leaseOf = ({ lease = 0, leaseAlias }: PutCommand) => this.#idOf(lease, leaseAlias);
     for (const id of puts.map(leaseOf).filter((lease) => lease !== 0)) {
-      const lease = id >= ownLeaseIdsFrom ? undefined : this.leases.get(id);
+      const lease = id >= implicitLeaseIdsFrom ? undefined : this.leases.get(id);
       if (lease === undefined) return "LEASE_NOT_FOUND";
       const held = [...this.records].filter(([, record]) => record.lease === id);
       const added = puts.filter((put) => leaseOf(put) === id).map(({ key }) => toName(key));
@@ -237,10 +236,10 @@ export class TwinStore {
     return undefined;
   }
 
-  /** A lease for one put; 0 for a put that stays. */
-  #own(ttlMs: number): number {
+  /** Creates the implicit lease of a TTL put. Returns 0 if there is no TTL. */
+  #createImplicitLease(ttlMs: number): number {
     if (ttlMs === 0) return 0;
-    const id = ownLeaseIdsFrom + this.#ownLeases;
+    const id = implicitLeaseIdsFrom + this.#ownLeases;
     this.#ownLeases += 1;
     this.leases.set(id, { ttlMs, deadlineMs: this.nowMs + ttlMs });
     return id;
@@ -273,7 +272,7 @@ export class TwinStore {
     return keys.length;
   }
 
-  /** Ends leases, with their keys, lease by lease; how many keys. */
+  /** Removes the leases and their keys, and returns the number of keys deleted. */
   #end(ids: readonly number[]): number {
     let keys = 0;
     for (const id of ids) {
@@ -288,12 +287,12 @@ export class TwinStore {
     return keys;
   }
 
-  /** A key that is changed leaves the lease that it had; one of its own ends with that. */
+  /** Records a change. An implicit lease ends when its key is detached from it. */
   #changed(key: string, record: TwinRecord | undefined, previous: TwinRecord | undefined): void {
     this.#isChanged = true;
     this.events.push({ revision: this.revision + 1, key, record, previous });
     if (previous === undefined || previous.lease === record?.lease) return;
-    if (previous.lease >= ownLeaseIdsFrom) {
+    if (previous.lease >= implicitLeaseIdsFrom) {
       this.leases.delete(previous.lease);
     }
   }

@@ -9,14 +9,14 @@ import { toName } from "../workload/call.js";
 import { inSpan } from "./twin-range.js";
 import { shownLease, type TwinRecord } from "./twin-record.js";
 
-/** Which branch of a transaction is taken, and of those in it: known before anything is done. */
+/** The branches that a transaction and its nested ones take, decided before any writes. */
 export interface TwinTxnPlan {
   readonly kind: "plan";
   readonly succeeded: boolean;
   readonly operations: readonly (PutCommand | DeleteRangeCommand | RangeQuery | TwinTxnPlan)[];
 }
 
-/** What compares look at: the records, and what clients of etcd call their leases. */
+/** The state that compares read: the records and the leases' etcd ids. */
 export interface TwinState {
   readonly records: ReadonlyMap<string, TwinRecord>;
   aliasOf(lease: number): bigint;
@@ -30,7 +30,7 @@ export function planTwinTxn(state: TwinState, txn: TxnCommand): TwinTxnPlan {
   return { kind: "plan", succeeded, operations };
 }
 
-/** Of every key of the span; of no key as of one that does not exist. */
+/** Whether the compare holds for every key in the span. An empty span acts as a missing key. */
 function holds(state: TwinState, compare: Compare): boolean {
   const found = [...state.records].filter(([key]) => inSpan(key, compare));
   if (found.length === 0) return holdsOf(state, undefined, compare);

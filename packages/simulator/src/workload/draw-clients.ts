@@ -8,10 +8,10 @@ import { RoutedCaller } from "./routed-caller.js";
 import { SimulatedClient } from "./simulated-client.js";
 
 /**
- * The clients of a run, which write into `history`. Half of the routed ones run beside a node, and are cut off
- * with it. Of the others, which run in the processes of nodes, half let these forward.
+ * Creates a run's clients, which record into `history`. Half of the remote clients share a node's
+ * machine and partitions. Half of the embedded ones let their node forward calls.
  *
- * A run must be answered in the end, so its clients are never all beside nodes that stay broken.
+ * At least one client stays off the permanently broken nodes, so that some calls succeed.
  */
 export function drawClients(cluster: Cluster, history: HistoryOperation[]): SimulatedClient[] {
   const { clients, routedClients } = cluster.plan.workload;

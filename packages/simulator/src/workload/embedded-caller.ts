@@ -7,15 +7,15 @@ import type { Answer, Call, Caller, Request } from "./call.js";
 import { answerOf, perform } from "./perform.js";
 
 export interface EmbeddedCallerOptions {
-  /** Whether the node forwards what only the leader can do. @defaultValue the caller follows hints */
+  /** Whether the node forwards leader-only calls. @defaultValue false (the caller follows hints) */
   readonly forwards?: boolean;
-  /** The node that is asked first; 0: any. */
+  /** The node to try first, or 0 for any. */
   readonly leader?: number | undefined;
-  /** @defaultValue as long as the plan says */
+  /** @defaultValue the plan's timeout */
   readonly timeoutMs?: number;
 }
 
-/** Calls made by the programs that run the nodes, with the client of their own process. */
+/** Makes calls through a node's embedded client. */
 export class EmbeddedCaller implements Caller {
   readonly #cluster: Cluster;
   readonly #random: Prng;
@@ -48,7 +48,7 @@ export class EmbeddedCaller implements Caller {
       });
     });
     if (answer.status === "ok" && request.op !== "get") this.#leader = node.id;
-    // A handler that stalled in its middle has answered when its stall was over.
+    // If the handler stalled, the call ended when the stall did.
     const endMs = process.alive ? process.nowMs : world.nowMs;
     const name = `${node.id}.${process.incarnation}`;
     return { answer, node: name, nodeId: node.id, callMs, endMs };

@@ -2,7 +2,7 @@ import type { EngineClient } from "@d-engine/client";
 import type { EngineError } from "@d-engine/core";
 import { type Answer, padded, type Request, toBytes, toName } from "./call.js";
 
-/** Asks one operation of a client. Rejects with what the client does. */
+/** Performs one operation with a client, and passes on its errors. */
 export async function perform(
   client: EngineClient,
   { op, key, value, expect, consistency }: Request,
@@ -29,7 +29,7 @@ export async function perform(
   }
 }
 
-/** What a failed operation proves. A read has no effect, whatever became of it. */
+/** Classifies an error. A failed read never has an effect, so it is never `unknown`. */
 export function answerOf({ outcome }: EngineError, op: Request["op"]): Answer {
   return { status: outcome === "unknown" && op !== "get" ? "unknown" : "fail" };
 }

@@ -12,8 +12,8 @@ import { answerOf, perform } from "./perform.js";
 const proxyChance = 0.3;
 
 /**
- * The client that programs use over the network, unchanged, on simulated connections: it looks for
- * the leader, tries again, and says itself what is unknown (rule R21).
+ * Runs the production remote client over simulated connections, including its leader discovery,
+ * retries and reporting of unknown outcomes.
  */
 export class RoutedCaller implements Caller {
   readonly #cluster: Cluster;
@@ -21,7 +21,7 @@ export class RoutedCaller implements Caller {
   readonly #client: RemoteClient;
   #knowsMembers = false;
 
-  /** `place`: the node on whose machine the client runs, or 0. */
+  /** `place` is the node whose machine the client shares, or 0 for none. */
   constructor(cluster: Cluster, name: string, place: number, random: Prng) {
     this.#cluster = cluster;
     const isProxied = random.chance(proxyChance);
@@ -43,7 +43,7 @@ export class RoutedCaller implements Caller {
     return { answer, node, nodeId: lastAnswerer?.id ?? 0, callMs, endMs: world.nowMs };
   }
 
-  /** As whoever connects when there is a cluster. From then on the client has to see to it by itself. */
+  /** Fetches the members once, as `connect` would. The client keeps them current after that. */
   #learnMembers(): void {
     if (this.#knowsMembers) return;
     this.#knowsMembers = true;

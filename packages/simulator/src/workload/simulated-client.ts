@@ -4,8 +4,8 @@ import type { Prng } from "../prng.js";
 import type { Answer, Call, Caller, Request } from "./call.js";
 
 /**
- * Calls the cluster one operation at a time, and writes down what it asked and what it heard. Each
- * value is written once ever, so that it names the attempt that wrote it.
+ * Calls the cluster sequentially and records the history. Each value is unique, so that it
+ * identifies the attempt that wrote it.
  */
 export class SimulatedClient {
   readonly #cluster: Cluster;
@@ -32,7 +32,7 @@ export class SimulatedClient {
     this.#history = history;
   }
 
-  /** Whether an operation is under way. */
+  /** Whether an operation is in flight. */
   get busy(): boolean {
     return this.#busy;
   }
@@ -92,7 +92,7 @@ export class SimulatedClient {
     this.#remember(request, answer);
   }
 
-  /** What compare-and-swaps will expect. */
+  /** Remembers the key's last known value, for the next compare-and-swap. */
   #remember({ op, key, value }: Request, answer: Answer): void {
     if (answer.status !== "ok") return;
     if (op === "get") this.#seen.set(key, answer.value);

@@ -7,12 +7,11 @@ import { STRANGER_CLUSTER_ID, STRANGER_VALUE } from "../cluster/stranger.js";
 import type { ClusterPlan } from "../swarm/plan.js";
 import { WorldClock } from "../world/world-clock.js";
 
-/** Writes that are made after the stranger has gone, when its address leads to the cluster under test again. */
+/** Writes made after the foreign node has exited and its address leads to our cluster again. */
 const lateWrites = 2;
 
 /**
- * A client of another cluster on the same network. It writes to that cluster's node, and its list of endpoints also
- * has a wrong one, where a node of the cluster under test listens.
+ * A client of a foreign cluster, whose endpoints wrongly include a node of the cluster under test.
  */
 export async function runStrangerClient(
   cluster: Cluster<ClusterPlan>,

@@ -1,7 +1,7 @@
-/** Something that will happen at a moment of simulated time, unless it is cancelled before. */
+/** A cancelable event at a point in simulated time. */
 export interface ScheduledEvent {
   readonly atMs: number;
-  /** Orders events of the same moment: first planned, first run. */
+  /** Breaks ties: simultaneous events run in scheduling order. */
   readonly order: number;
   readonly run: () => void;
   cancelled: boolean;
@@ -16,7 +16,7 @@ export class EventQueue {
     return this.#heap.length;
   }
 
-  /** How many wait that are not cancelled. Looks at each. */
+  /** The number of events that are not canceled. Takes linear time. */
   get planned(): number {
     return this.#heap.reduce((count, { cancelled }) => (cancelled ? count : count + 1), 0);
   }
@@ -29,13 +29,13 @@ export class EventQueue {
     return event;
   }
 
-  /** When the next event that is not cancelled happens. */
+  /** The time of the next event that is not canceled. */
   get nextMs(): number | undefined {
     while (this.#heap[0]?.cancelled === true) this.#removeFirst();
     return this.#heap[0]?.atMs;
   }
 
-  /** Takes the next event that is not cancelled. */
+  /** Removes and returns the next event that is not canceled. */
   pop(): ScheduledEvent | undefined {
     for (;;) {
       const first = this.#heap[0];

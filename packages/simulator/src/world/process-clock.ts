@@ -2,22 +2,22 @@ import type { Clock, Timer } from "@d-engine/core";
 import type { Prng } from "../prng.js";
 import type { Process } from "./process.js";
 
-/** How a node's clocks go, apart from true time. Changed by faults while the node runs. */
+/** How a node's clocks deviate from world time. Faults change this during a run. */
 export interface ClockState {
-  /** Local milliseconds in one of true time. */
+  /** Local milliseconds per millisecond of world time. */
   rate: number;
-  /** What is added to true time to get the wall clock. */
+  /** The wall clock's offset from world time. */
   wallOffsetMs: number;
 }
 
-/** Pauses in the middle of a handler, at a look at the clock: a garbage collection, a SIGSTOP. */
+/** Random stalls when a handler reads the clock, modeling garbage collection or SIGSTOP. */
 export interface StallProfile {
-  /** Chance at each look. */
+  /** The probability of a stall per clock read. */
   chance: number;
   readonly maxMs: number;
 }
 
-/** The clock of one process. Monotonic time begins anew with each process, at any value. */
+/** A process's clock. Its monotonic time starts at a random value in each process. */
 export class ProcessClock implements Clock {
   readonly #process: Process;
   readonly #state: ClockState;
@@ -50,8 +50,8 @@ export class ProcessClock implements Clock {
 
   setTimer(delayMs: number, callback: () => void): Timer {
     this.#advance();
-    // Node's timers wait for a millisecond at least. It also makes time move: what is left of a
-    // wait after rounding may be too little to be added to the time of day.
+    // Like Node's timers, wait at least 1 ms. This also guarantees progress, because a tiny delay
+    // could be lost to floating-point rounding.
     const event = this.#process.schedule(Math.max(1, delayMs) / this.#rate, () => {
       if (!cancelled) callback();
     });
@@ -68,7 +68,7 @@ export class ProcessClock implements Clock {
     this.#process.schedule(0, callback);
   }
 
-  /** Adds what passed since the last look at the rate that held then. */
+  /** Adds the time since the last read, at the rate that applied then. */
   #advance(): number {
     const trueMs = this.#process.nowMs;
     this.#localMs += (trueMs - this.#trueMs) * this.#rate;

@@ -1,15 +1,14 @@
 import type { ScheduledEvent } from "./event-queue.js";
-import { TurnCost, usualPrice, type WorkPrice } from "./turn-cost.js";
+import { defaultPrice, TurnCost, type WorkPrice } from "./turn-cost.js";
 import type { Turn, World } from "./world.js";
 
 /**
- * One run of a node's operating-system process, from its start to its end. Whatever reaches it
- * comes through `enter`: nothing after its end, and late while it is paused, as with SIGSTOP or a
- * blocked event loop.
+ * One incarnation of a node's OS process. All input goes through `enter`, which delays it while the
+ * process is paused and drops it after the process exits.
  */
 export class Process implements Turn {
   readonly nodeId: number;
-  /** Counts the starts of this node, from 1. */
+  /** The node's start count, from 1. */
   readonly incarnation: number;
   readonly #world: World;
   readonly #entered: (process: Process) => void;
@@ -20,13 +19,13 @@ export class Process implements Turn {
   readonly #onEnd: (() => void)[] = [];
   readonly #cost: TurnCost;
 
-  /** `entered` is told before each event inside the process. */
+  /** `entered` is called before each event in the process. */
   constructor(
     world: World,
     nodeId: number,
     incarnation: number,
     entered: (process: Process) => void,
-    price: WorkPrice = usualPrice,
+    price: WorkPrice = defaultPrice,
   ) {
     this.#cost = new TurnCost(price);
     this.#world = world;
@@ -39,7 +38,7 @@ export class Process implements Turn {
     return this.#alive;
   }
 
-  /** True time as far as this process has come: ahead of the world's while it is stalled. */
+  /** The process's world time, which runs ahead of the world during a stall. */
   get nowMs(): number {
     return Math.max(this.#world.nowMs, this.#resumesMs) + this.#cost.tookMs;
   }
@@ -48,10 +47,7 @@ export class Process implements Turn {
     return this.#resumesMs > this.#world.nowMs;
   }
 
-  /**
-   * Stands still from this moment on. Called from inside, in the middle of a handler, it is the
-   * rest of that handler that happens late.
-   */
+  /** Pauses the process. If called from a handler, the rest of that handler counts as late. */
   pause(durationMs: number): void {
     if (!this.#alive) return;
     this.#resumesMs = Math.max(this.#resumesMs, this.#world.nowMs + durationMs);
@@ -64,7 +60,7 @@ export class Process implements Turn {
     this.#resume ??= this.#world.scheduleAt(this.#resumesMs, () => this.#drain());
   }
 
-  /** Stands still for as long as what it did in this turn takes. */
+  /** Ends the event-loop iteration, and pauses for the time that its work cost. */
   end(): void {
     const { nowMs } = this;
     if (this.#cost.end() > 0) this.pause(nowMs - this.#world.nowMs);
@@ -74,7 +70,7 @@ export class Process implements Turn {
     this.#cost.spare(steps);
   }
 
-  /** Runs `handler` now, when the pause is over, or never. */
+  /** Runs `handler` now, after the current pause, or never if the process has exited. */
   enter(handler: () => void): void {
     if (!this.#alive) return;
     if (this.isPaused || this.#backlog.length > 0) {
@@ -84,13 +80,13 @@ export class Process implements Turn {
     this.#runNow(handler);
   }
 
-  /** Plans `handler` inside this process, `delayMs` of true time from where it is now. */
+  /** Schedules `handler` in this process, `delayMs` of world time after its `nowMs`. */
   schedule(delayMs: number, handler: () => void): ScheduledEvent {
     const atMs = this.nowMs + Math.max(0, delayMs);
     return this.#world.scheduleAt(atMs, () => this.enter(handler));
   }
 
-  /** `kill -9`: nothing of it runs any more. */
+  /** Stops the process immediately, like `kill -9`. */
   kill(): void {
     if (!this.#alive) return;
     this.#alive = false;
@@ -98,7 +94,7 @@ export class Process implements Turn {
     for (const listener of this.#onEnd.splice(0)) listener();
   }
 
-  /** Called once, when the process ends; at once when it has. */
+  /** Calls `listener` once when the process exits, or immediately if it already has. */
   whenEnded(listener: () => void): void {
     if (this.#alive) this.#onEnd.push(listener);
     else listener();
@@ -111,7 +107,7 @@ export class Process implements Turn {
     handler();
   }
 
-  /** Each handler that waited is an event of its own, in the order of arrival. */
+  /** Runs the queued handlers in arrival order, one per event. */
   #drain(): void {
     this.#resume = undefined;
     if (!this.#alive) return;

@@ -1,4 +1,4 @@
-/** One noted event; `detail` is only called when somebody wants to read it. */
+/** A recorded event. `detail` is evaluated only when the trace is printed. */
 interface TracedEvent {
   readonly atMs: number;
   readonly what: string;
@@ -6,13 +6,10 @@ interface TracedEvent {
   readonly detail: (() => string) | undefined;
 }
 
-/** Events kept for the report of a failure. */
+/** The number of events kept for failure reports. */
 const keptMax = 4_000;
 
-/**
- * What happened in a run: a hash over all of it, equal for equal runs, and the newest events as
- * text for people.
- */
+/** A run's trace: a hash of all events for determinism checks, and the latest events as text. */
 export class Trace {
   readonly #kept: TracedEvent[] = [];
   #next = 0;
@@ -20,7 +17,7 @@ export class Trace {
   #right = 0x9e37_79b9;
   #count = 0;
 
-  /** `subject` is a node, or 0 for the world; `value` is what else must be equal in equal runs. */
+  /** Records an event. `subject` is a node id, or 0 for the world. `value` is only hashed. */
   note(atMs: number, what: string, subject: number, value: number, detail?: () => string): void {
     this.#count += 1;
     this.#mix(Math.floor(atMs * 1000));
@@ -31,7 +28,7 @@ export class Trace {
     this.#next = (this.#next + 1) % keptMax;
   }
 
-  /** Mixes a number into the hash without keeping anything to read. */
+  /** Mixes a number into the hash without recording an event. */
   digest(value: number): void {
     this.#mix(value);
   }
@@ -40,14 +37,14 @@ export class Trace {
     return this.#count;
   }
 
-  /** 16 hexadecimal digits over everything noted so far. */
+  /** The hash of all events so far, as 16 hex digits. */
   get hash(): string {
     return [this.#left, this.#right]
       .map((lane) => (lane >>> 0).toString(16).padStart(8, "0"))
       .join("");
   }
 
-  /** The newest events, oldest first, one line each. */
+  /** The latest events, oldest first, one per line. */
   tail(lines: number): string[] {
     const ordered = [...this.#kept.slice(this.#next), ...this.#kept.slice(0, this.#next)];
     return ordered.slice(ordered.length - lines).map(({ atMs, what, subject, detail }) => {

@@ -1,19 +1,19 @@
 import { stepsDone, type WorkDone, type WorkKind, workDone, workSince } from "@d-engine/core";
 
-/** What work costs in a process. */
+/** The simulated cost of work in a process. */
 export interface WorkPrice {
-  /** Milliseconds for a step of work. */
+  /** Milliseconds per step of work. */
   readonly stepMs: number;
-  /** Told of each turn that took a millisecond or longer, and of what was done in it. */
+  /** Called for each event-loop iteration of 1 ms or more, with the work done in it. */
   readonly onTurn?: (tookMs: number, work: readonly (readonly [WorkKind, number])[]) => void;
 }
 
-/** A step is a key, an event, an entry or a KiB: about a microsecond. */
-export const usualPrice: WorkPrice = { stepMs: 0.001 };
+/** A step (one key, event, entry or KiB) takes about a microsecond. */
+export const defaultPrice: WorkPrice = { stepMs: 0.001 };
 
 /**
- * Charges a process for the work of its present turn, in whole milliseconds: its clock goes on while it
- * works, as that of a real one does.
+ * Charges a process for the work in its current event-loop iteration, in whole milliseconds, so
+ * that its clock advances while it works.
  */
 export class TurnCost {
   readonly #price: WorkPrice;
@@ -32,12 +32,12 @@ export class TurnCost {
     return Math.floor((stepsDone() - this.#from.steps) * this.#price.stepMs);
   }
 
-  /** Takes steps out that somebody else did. */
+  /** Excludes steps that the process did not perform itself. */
   spare(steps: number): void {
     if (this.#from !== undefined) this.#from.steps += steps;
   }
 
-  /** Returns what it took. */
+  /** Ends the iteration and returns its duration. */
   end(): number {
     const { tookMs } = this;
     const from = this.#from;

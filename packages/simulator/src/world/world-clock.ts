@@ -1,10 +1,10 @@
 import type { Clock, Timer } from "@d-engine/core";
 import type { World } from "./world.js";
 
-/** The year in which simulations take place: 2023-11-14T22:13:20Z. */
+/** The wall-clock start of every simulation: 2023-11-14T22:13:20Z. */
 const epochMs = 1_700_000_000_000;
 
-/** True simulated time as a clock, for what runs outside of the nodes. */
+/** A drift-free clock in world time, for code that runs outside the nodes. */
 export class WorldClock implements Clock {
   readonly #world: World;
 
@@ -12,12 +12,12 @@ export class WorldClock implements Clock {
     this.#world = world;
   }
 
-  /** Virtual milliseconds since the simulation began, with fractions. */
+  /** Fractional virtual milliseconds since the simulation began. */
   nowMs(): number {
     return this.#world.nowMs;
   }
 
-  /** A time of day: always the same one at the same virtual moment. */
+  /** The wall-clock time, which is deterministic for a given virtual moment. */
   wallMs(): number {
     return epochMs + this.#world.nowMs;
   }

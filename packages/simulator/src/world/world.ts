@@ -1,20 +1,19 @@
-// By import, so that a test that replaces the timers of the global object does not stop the world.
+// Import the real timer, so that fake global timers in a test cannot freeze the simulation.
 import { setImmediate } from "node:timers";
 import { stepsDone } from "@d-engine/core";
 import { EventQueue, type ScheduledEvent } from "./event-queue.js";
 import { Trace } from "./trace.js";
 
-/** One turn of a process's event loop: an event in it, and all promises that settle after it. */
+/** One event-loop iteration of a process: an event, and the promises that it settles. */
 export interface Turn {
   end(): void;
-  /** So many steps of work were not its own. */
+  /** Excludes `steps` from the work charged to this iteration. */
   spare(steps: number): void;
 }
 
 /**
- * Simulated time. Events run one after the other, in the order of their moments; between two of
- * them every promise that can settle does, so that promises in the code under test never make a
- * run depend on anything but its seed.
+ * The simulated timeline. Events run in time order, and all microtasks drain between them, so a run
+ * depends only on its seed.
  */
 export class World {
   readonly trace = new Trace();
@@ -24,25 +23,25 @@ export class World {
   #nowMs = 0;
   #stopped = false;
   #events = 0;
-  /** Of the process that runs at this moment. */
+  /** The event-loop iteration of the currently running process. */
   #turn: Turn | undefined;
 
-  /** True time, which no node sees: their clocks drift from it. */
+  /** World time: the true simulated time, from which the nodes' clocks drift. */
   get nowMs(): number {
     return this.#nowMs;
   }
 
-  /** Events that happened. */
+  /** The number of events run so far. */
   get events(): number {
     return this.#events;
   }
 
-  /** Events that wait for their moment, cancelled ones included. */
+  /** The number of queued events, including canceled ones. */
   get pending(): number {
     return this.#queue.length;
   }
 
-  /** Events that will happen. */
+  /** The number of queued events that are not canceled. */
   get planned(): number {
     return this.#queue.planned;
   }
@@ -51,7 +50,7 @@ export class World {
     return this.#queue.push(this.#nowMs + Math.max(0, delayMs), run);
   }
 
-  /** Never before now. */
+  /** Schedules an event. A time in the past means now. */
   scheduleAt(atMs: number, run: () => void): ScheduledEvent {
     return this.#queue.push(Math.max(this.#nowMs, atMs), run);
   }
@@ -66,7 +65,7 @@ export class World {
     this.trace.note(this.#nowMs, what, subject, value, detail);
   }
 
-  /** What happens from here on, until the event ends or another turn begins, is of this turn. */
+  /** Charges work to `turn` until the event ends or another iteration begins. */
   beginTurn(turn: Turn): void {
     if (this.#turn !== turn) this.endTurn();
     this.#turn = turn;
@@ -78,7 +77,7 @@ export class World {
     turn?.end();
   }
 
-  /** Looks at something on behalf of a checker: nobody is charged for it. */
+  /** Runs a checker's inspection without charging any process for it. */
   aside<T>(look: () => T): T {
     const before = stepsDone();
     const seen = look();
@@ -86,16 +85,18 @@ export class World {
     return seen;
   }
 
-  /** Makes the present `run` return before the next event. */
+  /** Makes the current `run` return before the next event. */
   stop(): void {
     this.#stopped = true;
   }
 
-  /** Lets time pass until `untilMs`, or until `done`; says whether it ended because of `done`. */
+  /**
+   * Advances time until `untilMs` or until `done` returns true. Resolves with true for the latter.
+   */
   run(untilMs: number, done: () => boolean = never): Promise<boolean> {
     this.#stopped = false;
     return new Promise((resolve, reject) => {
-      // Promises settle in the middle of a callback of Node's, never in the middle of a promise's.
+      // Microtasks can be drained from a Node.js callback, but not from inside another microtask.
       setImmediate(() => {
         try {
           resolve(this.#runEvents(untilMs, done));
@@ -129,7 +130,7 @@ function never(): boolean {
 }
 
 /**
- * Runs every queued microtask, those queued meanwhile included. As nothing in a simulation waits for
- * real I/O, nothing else could happen in a turn of the real event loop, which costs ten times as much.
+ * Drains the microtask queue. Simulations do no real I/O, so this is equivalent to a real
+ * event-loop iteration at a tenth of the cost.
  */
 const settle = (process as unknown as { _tickCallback: () => void })._tickCallback;
