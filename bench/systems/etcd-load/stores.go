@@ -43,7 +43,7 @@ func (s etcdStore) get(key string, isSerializable bool) error {
 	}
 	found, err := s.client.Get(context.Background(), key, options...)
 	if err == nil && len(found.Kvs) == 0 {
-		return errors.New("a key that was put is missing")
+		return errors.New("a prefilled key is missing")
 	}
 	return err
 }
@@ -86,7 +86,7 @@ func (s engineStore) get(key string, isSerializable bool) error {
 		return err
 	}
 	if results := bytesOf(bytesOf(answer, 3), 1); results == nil {
-		return errors.New("a key that was put is missing")
+		return errors.New("a prefilled key is missing")
 	}
 	return nil
 }
