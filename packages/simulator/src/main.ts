@@ -80,18 +80,18 @@ async function main(): Promise<number> {
     const last = first + count("--fresh", values.fresh) - 1;
     console.log(`fresh seeds: npm run simulate -- --seeds ${first}..${last}`);
     const shouldRun = (seed: number) => seed <= last;
-    return await runRange({ ...manner, first, shouldRun: goesOn, total: last - first + 1 });
+    return await runRange({ ...manner, first, shouldRun, total: last - first + 1 });
   }
   if (values.minutes !== undefined) {
     const first = freshSeed();
     const endMs = performance.now() + Number(values.minutes) * 60_000;
     const shouldRun = () => performance.now() < endMs;
-    return await runRange({ ...manner, first, shouldRun: goesOn, total: undefined });
+    return await runRange({ ...manner, first, shouldRun, total: undefined });
   }
   const [from, to] = (values.seeds ?? "1..200").split("..").map((text) => count("--seeds", text));
   const last = to ?? from!;
   const shouldRun = (seed: number) => seed <= last;
-  return await runRange({ ...manner, first: from!, shouldRun: goesOn, total: last - from! + 1 });
+  return await runRange({ ...manner, first: from!, shouldRun, total: last - from! + 1 });
 }
 
 /** Runs started in different seconds share no seeds. */
@@ -169,7 +169,7 @@ interface CampaignResult {
 
 /** Runs seeds starting at `first`, then reruns the first few. */
 async function campaign(
-  { first, shouldRun: goesOn, jobs, keepsGoing, focus }: Range,
+  { first, shouldRun, jobs, keepsGoing, focus }: Range,
   progress: Progress,
 ): Promise<CampaignResult> {
   let seed = first;
@@ -186,7 +186,7 @@ async function campaign(
     workerScript: fileURLToPath(import.meta.url),
     next: () => {
       if (failed !== undefined) return undefined;
-      if (goesOn(seed)) {
+      if (shouldRun(seed)) {
         progress.running.add(seed);
         return seed++;
       }

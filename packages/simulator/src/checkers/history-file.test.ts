@@ -38,7 +38,7 @@ describe("parseHistory", () => {
     {
       name: "a return time before the call time",
       line: good.replace('"return":2', '"return":0'),
-      message: /lies before/,
+      message: /is before/,
     },
     {
       name: "a put without a value",

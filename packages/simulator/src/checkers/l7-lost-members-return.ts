@@ -41,9 +41,7 @@ export async function lostMembersReturn(
   );
 }
 
-/**
- * A node rolled back to before a start that no peer saw has lost nothing, so it needs no replacing.
- */
+/** A rolled-back node needs no replacing if no peer saw its later starts. */
 function hasRecovered(
   { driver, isDamaged, hasTwin }: SimulatedNode,
   cluster: Cluster<ClusterPlan>,

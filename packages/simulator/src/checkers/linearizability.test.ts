@@ -273,7 +273,7 @@ describe("checkHistory", () => {
     });
     const verdict = checkHistory(operations, { stepsMaxPerKey: 20 });
     expect(verdict).toMatchObject({ kind: "undecided" });
-    if (verdict.kind === "undecided") expect(verdict.explanation).toMatch(/\d+ of \d+ answers/);
+    if (verdict.kind === "undecided") expect(verdict.explanation).toMatch(/\d+ of \d+ operations/);
   });
 
   it("does not pass a history with too few completed operations", () => {

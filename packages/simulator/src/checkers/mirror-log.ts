@@ -60,7 +60,7 @@ export class MirrorLog {
   }
 
   /** Reconciles the log with a snapshot, as opening the log does (rule: log-replay). */
-  applySnapshot(label: LogId | undefined): void {
+  lay(label: LogId | undefined): void {
     if (label === undefined || this.holds(label.index, label.term)) return;
     this.restart(label);
     const { hardState } = this;

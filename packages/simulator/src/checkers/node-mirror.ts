@@ -129,7 +129,7 @@ export class NodeMirror {
   #differs(found: MirrorLog, before: MirrorLog, snapshot: LogId | undefined): string | undefined {
     const expected = new MirrorLog();
     expected.copyFrom(before);
-    expected.applySnapshot(snapshot);
+    expected.lay(snapshot);
     const a = found.hardState;
     const b = expected.hardState;
     if (a?.term !== b?.term || a?.votedFor !== b?.votedFor) {

@@ -35,14 +35,10 @@ export interface SimulatedNodeSetup {
   readonly witness: Witness;
   readonly raftOptions: RaftOptions;
   readonly driverOptions: DriverOptions;
-  /**
-   * Milliseconds of silence before a lost directory may be replaced. @defaultValue 0 (manual only)
-   */
+  /** Silence before a lost directory may be replaced. @defaultValue 0 (manual only) */
   readonly replaceAfterMs?: number | undefined;
   readonly stalls: StallProfile;
-  /**
-   * The simulated cost of work. @defaultValue 1 µs per step, with no listener for long iterations
-   */
+  /** The simulated cost of work. @defaultValue 1 µs per step */
   readonly price?: WorkPrice;
   readonly random: Prng;
   readonly createMachine: (watch: MachineWatch) => ObservedMachine;

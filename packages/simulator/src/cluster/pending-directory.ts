@@ -1,10 +1,7 @@
 import type { PendingInstance } from "@d-engine/node";
 import { instanceIdOf } from "./node-outside.js";
 
-/**
- * The pending directory id with which an empty node asks to rejoin. It survives restarts, but not a
- * wipe.
- */
+/** The directory id that an empty node rejoins with. It survives restarts, but not a wipe. */
 export class PendingDirectory implements PendingInstance {
   readonly #nodeId: number;
   readonly #next: () => number;

@@ -193,9 +193,7 @@ export class SimulatedNode {
     return true;
   }
 
-  /**
-   * Records whether peers know the deleted directory. They do not if they bootstrapped without it.
-   */
+  /** Records whether peers know the deleted directory, or bootstrapped without it. */
   formerIsKnown(isKnown: boolean): void {
     if (this.mirror.former !== undefined) this.#isWiped = isKnown;
   }

@@ -90,9 +90,7 @@ export class World {
     this.#stopped = true;
   }
 
-  /**
-   * Advances time until `untilMs` or until `done` returns true. Resolves with true for the latter.
-   */
+  /** Advances time until `untilMs` or `done()`, and resolves with whether `done` ended it. */
   run(untilMs: number, done: () => boolean = never): Promise<boolean> {
     this.#stopped = false;
     return new Promise((resolve, reject) => {
