@@ -194,7 +194,7 @@ export {
   /** @deprecated */ withinCluster,
 } from "./connections/known-cluster.js";
 export { /** @deprecated */ NodeConnections } from "./connections/node-connections.js";
-export { /** @deprecated */ FOR_MEMBER_HEADER } from "./connections/reached-nodes.js";
+export { /** @deprecated */ FOR_MEMBER_HEADER } from "./connections/relaying-channel.js";
 export {
   /** @deprecated */ type ChannelSecurity,
   /** @deprecated */ channelSecurity,

@@ -44,7 +44,7 @@ export { nodeChannel, socketPorts } from "./connections/default-ports.js";
 export { InboundStream } from "./connections/inbound-stream.js";
 export { CLUSTER_HEADER, FOR_CLUSTER_HEADER, withinCluster } from "./connections/known-cluster.js";
 export { NodeConnections } from "./connections/node-connections.js";
-export { FOR_MEMBER_HEADER } from "./connections/reached-nodes.js";
+export { FOR_MEMBER_HEADER } from "./connections/relaying-channel.js";
 export { failureOfStatus } from "./protocol/call-failure.js";
 export type {
   TransportAnswer,

@@ -5,7 +5,7 @@ import type { AuthCommand } from "@d-engine/codec";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { Attempts } from "../../server/src/auth/attempts.js";
 import { hashPassword } from "../../server/src/auth/password.js";
-import { newLastingToken } from "../../server/src/auth/token.js";
+import { newLongLivedToken } from "../../server/src/auth/token.js";
 import { startGrpcServer } from "../../server/src/wire/grpc-server.js";
 import { addUsers, authChange, type GivenChange } from "../../server/test/auth-changes.js";
 import { type KvServer, startKvServer } from "./kv-server.js";
@@ -135,7 +135,7 @@ describe("a client with credentials", () => {
   });
 
   it("tolerates a token function that sometimes fails, and never reveals its output", async () => {
-    const { token, hash } = newLastingToken("alice", "ci");
+    const { token, hash } = newLongLivedToken("alice", "ci");
     await change("addToken", { user: "alice", token: "ci", secret: hash });
     await change("enable");
     let give: () => unknown = () => `${token}\r\n`;
@@ -163,7 +163,7 @@ describe("a client with credentials", () => {
   });
 
   it("authenticates with an API token until the token is deleted", async () => {
-    const { token, hash } = newLastingToken("alice", "ci");
+    const { token, hash } = newLongLivedToken("alice", "ci");
     await change("addToken", { user: "alice", token: "ci", secret: hash });
     await change("enable");
     await using client = await connect([server.address], { token });

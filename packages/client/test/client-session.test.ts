@@ -3,7 +3,7 @@ import { EngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
 import { EmbeddedClient } from "../../node/src/clients/embedded-client.js";
 import { ForwardingClient } from "../../node/src/clients/forwarding-client.js";
-import { follow, resolved, told } from "../../node/src/driver/testing/outcome.js";
+import { follow, outcomeOf, resolved } from "../../node/src/driver/testing/outcome.js";
 import {
   type Cluster,
   type RunningKvNode,
@@ -208,7 +208,7 @@ describe("concurrent writes", () => {
     expect(network.held).toBe(1_024);
     given.abort(new Error("enough"));
     await cluster.clock.advance(450);
-    expect([told(late()), aborted().kind]).toEqual(["RATE_LIMITED rejected", "threw"]);
+    expect([outcomeOf(late()), aborted().kind]).toEqual(["RATE_LIMITED rejected", "threw"]);
     holding = false;
     network.release();
     await done(Promise.all(writes));
@@ -225,7 +225,8 @@ describe("concurrent writes", () => {
     await expect(session.put("k", "v", bounds)).rejects.toMatchObject({ code: "RATE_LIMITED" });
     await cluster.clock.advance(400);
     const counts = new Map<string, number>();
-    for (const one of standing) counts.set(told(one()), (counts.get(told(one())) ?? 0) + 1);
+    for (const one of standing)
+      counts.set(outcomeOf(one()), (counts.get(outcomeOf(one())) ?? 0) + 1);
     expect(counts.get("OUTCOME_UNKNOWN unknown")).toBe(1_024);
     expect(counts.get("RATE_LIMITED rejected")).toBe(10_000);
   });
@@ -353,7 +354,7 @@ describe("a session", () => {
     const closed = client.close();
     await expect(session.put("k", "2")).rejects.toMatchObject({ code: "CLOSED" });
     await done(closed);
-    expect(told(put())).toBe("resolved");
+    expect(outcomeOf(put())).toBe("resolved");
     await cluster.clock.advance(20_000);
     expect(leader().store.leaseCount).toBe(0);
   });

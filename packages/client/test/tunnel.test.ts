@@ -14,7 +14,7 @@ import type { ConnectionPorts } from "../src/connections/connection-ports.js";
 import { grpcPorts } from "../src/connections/default-ports.js";
 import { withinCluster } from "../src/connections/known-cluster.js";
 import { NodeConnections } from "../src/connections/node-connections.js";
-import { throughReached } from "../src/connections/reached-nodes.js";
+import { withRelays } from "../src/connections/relaying-channel.js";
 import { connect, type RemoteClient } from "../src/index.js";
 import { connectOver } from "../src/remote/connect.js";
 
@@ -49,7 +49,7 @@ async function connected(session: boolean): Promise<RemoteClient> {
     openChannel: (address) =>
       new Http2Channel(address === leaderAddress ? nowhere : address, { answerBytesMax }),
   };
-  const reaching = withinCluster(throughReached(ports));
+  const reaching = withinCluster(withRelays(ports));
   const options = { session, timeoutMs: 2_000 };
   const transport = new NodeConnections(resolveConnectOptions([tunnel], options), reaching);
   return await connectOver({ transport, ...reaching }, [tunnel], options);

@@ -8,8 +8,8 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { smallDisk } from "../../server/test/small-disk.js";
 import { formatCheckedJson } from "../../storage/src/directory/checked-json.js";
 import { EmbeddedEngine, SharedEngine } from "../src/index.js";
+import { nodeElectionDeps } from "../src/shared/election-deps.js";
 import { HostElection } from "../src/shared/host-election.js";
-import { nodeElectionDeps } from "../src/shared/place-ports.js";
 import { ended, SharedProcesses } from "./shared-processes.js";
 
 function newDirectory(): string {

@@ -40,8 +40,14 @@ export { trialStart } from "./driver/recovery/trial-start.js";
 export type { DeadlineOptions, MembershipChangeOptions } from "./driver/request-options.js";
 export { loadNewestSnapshot } from "./driver/snapshots/load-newest-snapshot.js";
 export { TurnBudget } from "./driver/turn-budget.js";
-export type { PendingInstance, PlaceSetup } from "./joining/find-place.js";
-export { findPlace } from "./joining/find-place.js";
+export type { MemberSlotSetup, PendingInstance } from "./joining/claim-member-slot.js";
+export {
+  claimMemberSlot,
+  /** @deprecated Use `claimMemberSlot`. */
+  claimMemberSlot as findPlace,
+  /** @deprecated Use `MemberSlotSetup`. */
+  type MemberSlotSetup as PlaceSetup,
+} from "./joining/claim-member-slot.js";
 export type { Connect } from "./joining/join-caller.js";
 export type { JoinAs, Joined, JoinOptions } from "./joining/join-cluster.js";
 export { joinCluster } from "./joining/join-cluster.js";

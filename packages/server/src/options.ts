@@ -43,7 +43,7 @@ import {
   type StorageSettings,
   WATCH_RULES,
 } from "./settings/setting-rules.js";
-import { QUOTA_DEFAULTS, QUOTA_RULES, type RoomSettings } from "./settings/store-room.js";
+import { QUOTA_DEFAULTS, QUOTA_RULES, type RoomSettings } from "./settings/store-quota.js";
 import {
   PORT_DEFAULTS,
   PORT_RULES,

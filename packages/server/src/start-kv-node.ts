@@ -11,7 +11,7 @@ import type { ResolvedSettings } from "./options.js";
 import type { PeerTransport } from "./peers/peer-transport.js";
 import type { NodeSecurity } from "./security/node-security.js";
 import { settingAdvice } from "./settings/setting-conflicts.js";
-import { ownQuota, watchHeap } from "./settings/store-room.js";
+import { ownQuota, watchHeap } from "./settings/store-quota.js";
 import { keepingStoredFiles } from "./settings/stored-files.js";
 import { givenAddresses, joinTransport, type StartSurroundings, startNode } from "./start-node.js";
 import { type NodePorts, nodePorts, requestMemoryBytes } from "./wire/node-ports.js";

@@ -7,7 +7,7 @@ import { isEngineError } from "@d-engine/core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { grpcPorts, nodeChannel } from "../../../packages/client/src/connections/default-ports.js";
 import { withinCluster } from "../../../packages/client/src/connections/known-cluster.js";
-import { throughReached } from "../../../packages/client/src/connections/reached-nodes.js";
+import { withRelays } from "../../../packages/client/src/connections/relaying-channel.js";
 import {
   type ConnectOptions,
   connectLazily,
@@ -152,7 +152,7 @@ async function connectThrough(
   const closedPort = `127.0.0.1:${await freePort()}`;
   const resolved = resolveConnectOptions([endpoint], { ...patient, ...options });
   const ports = withinCluster(
-    throughReached({
+    withRelays({
       ...grpcPorts(resolved),
       openChannel: (address) => nodeChannel(address === endpoint ? address : closedPort, resolved),
     }),

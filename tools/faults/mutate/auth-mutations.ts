@@ -83,7 +83,7 @@ export const authMutations: readonly Mutation[] = [
     name: "session-opened-with-an-old-token",
     breaks: "a client is refused although it has authenticated anew",
     file: `${client}/src/connections/connection.ts`,
-    find: "this.#sessions.replace();\n    return",
+    find: "this.#operations.replace();\n    return",
     replace: "return",
     tests: [`${client}/test/auth.test.ts`],
   },

@@ -27,7 +27,7 @@ export const coordinationMutations: readonly Mutation[] = [
     name: "watch-stays-at-a-deaf-node",
     breaks: "W3: a reader who could go elsewhere is told nothing",
     file: `${node}/watch/watch-hub.ts`,
-    find: 'for (const watch of [...this.#needing]) this.#end(watch, error, "kept");',
+    find: 'for (const watch of [...this.#needingLeader]) this.#end(watch, error, "kept");',
     replace: "",
     tests: [`${node}/watch/watch-hub.test.ts`],
   },

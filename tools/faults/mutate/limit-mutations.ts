@@ -76,8 +76,8 @@ export const limitMutations: readonly Mutation[] = [
     name: "port-lets-half-a-handshake-in",
     breaks: "who takes no note of the node's bounds is let in",
     file: "packages/rpc/src/http2/http2-connection.ts",
-    find: "return this.#hasTheirSettings && this.#hasAcknowledged;",
-    replace: "return this.#hasTheirSettings;",
+    find: "return this.#hasPeerSettings && this.#hasAcknowledged;",
+    replace: "return this.#hasPeerSettings;",
     tests: limits,
   },
   {

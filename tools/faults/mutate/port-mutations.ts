@@ -166,7 +166,7 @@ export const portMutations: readonly Mutation[] = [
     file: "packages/client/src/connections/operations/write-order.ts",
     find: "this.#inFlight === 0 || (request === this.#request && !this.#queue.hasHeld)",
     replace: "true",
-    tests: ["packages/client/test/session-rotation.test.ts"],
+    tests: ["packages/client/test/stream-rotation.test.ts"],
   },
   {
     name: "stream-outgrows-the-proxy",
@@ -174,15 +174,15 @@ export const portMutations: readonly Mutation[] = [
     file: "packages/client/src/connections/operations/request-stream.ts",
     find: "if (isProxied(headers)) this.#bytesMax = limits.bytesMax;",
     replace: "",
-    tests: ["packages/client/test/session-rotation.test.ts"],
+    tests: ["packages/client/test/stream-rotation.test.ts"],
   },
   {
     name: "stream-never-ages",
     breaks: "streams are replaced before a proxy's timeout",
-    file: "packages/client/src/connections/operations/session-stream.ts",
+    file: "packages/client/src/connections/operations/operation-stream.ts",
     find: "onLook: () => this.#streams.sweep(),",
     replace: "",
-    tests: ["packages/client/test/session-rotation.test.ts"],
+    tests: ["packages/client/test/stream-rotation.test.ts"],
   },
   {
     name: "proxy-error-refuses-a-stream",

@@ -17,7 +17,7 @@ import { startWatches, type WatchInbound } from "./contract/start-watches.js";
 import { UnaryCalls } from "./contract/unary-calls.js";
 import { type Credentials, headersOf, lacksToken } from "./credentials.js";
 import type { InboundStream } from "./inbound-stream.js";
-import { OperationLink } from "./operations/session-link.js";
+import { OperationLink } from "./operations/operation-link.js";
 import { PROXY_LIMITS } from "./request-limits.js";
 import { StaleConnectionDetector } from "./stale-connection-detector.js";
 import { startStream } from "./start-stream.js";
@@ -53,7 +53,7 @@ export class Connection {
   readonly #address: string;
   readonly #options: ConnectionOptions;
   readonly #ports: ConnectionPorts;
-  readonly #sessions: OperationLink;
+  readonly #operations: OperationLink;
   /** The token that the current operation stream was opened with. */
   #streamToken: string | undefined;
   readonly #channel: NodeChannel;
@@ -74,7 +74,7 @@ export class Connection {
       headers: () => headersOf(options.credentials?.token),
     };
     this.#unaryCalls = new UnaryCalls(this.#target);
-    this.#sessions = new OperationLink({
+    this.#operations = new OperationLink({
       address,
       open: (listener, greeted) => {
         this.#streamToken = options.credentials?.token;
@@ -109,7 +109,7 @@ export class Connection {
   }
 
   get isIdle(): boolean {
-    return this.#callsInFlight === 0 && this.#sessions.isIdle;
+    return this.#callsInFlight === 0 && this.#operations.isIdle;
   }
 
   /** Starts connecting ahead of the next call. */
@@ -126,7 +126,7 @@ export class Connection {
   #reconnectIfStale(): void {
     if (!this.#staleness.isStale || !this.isIdle || !this.isUp) return;
     this.#staleness.reset();
-    this.#sessions.replace();
+    this.#operations.replace();
     this.#channel.renew();
   }
 
@@ -171,7 +171,7 @@ export class Connection {
       ? undefined
       : await this.#renewToken(credentials, used, answer.failure, rest);
     if (failure !== undefined) return { kind: "failed", failure };
-    this.#sessions.replace();
+    this.#operations.replace();
     return await this.#attempt(request, withRemainingTime(options, deadlineMs - clock.nowMs()));
   }
 
@@ -197,9 +197,9 @@ export class Connection {
   #attempt(request: TransportRequest, options: TransportCallOptions): Promise<TransportAnswer> {
     const useStream = this.#options.session && request.kind !== "metadata";
     // An open operation stream detects a dead channel itself, so skip the connectivity check.
-    if (!useStream || !this.#sessions.takesCalls) return this.#connectAndCall(request, options);
+    if (!useStream || !this.#operations.takesCalls) return this.#connectAndCall(request, options);
     if (options.signal?.aborted) return Promise.resolve(this.#abortedBefore());
-    return this.#sessions.call(request, options);
+    return this.#operations.call(request, options);
   }
 
   /** Connects if necessary, then feeds `stream` until it ends. */
@@ -255,7 +255,7 @@ export class Connection {
   }
 
   close(): void {
-    this.#sessions.close();
+    this.#operations.close();
     this.#channel.close();
   }
 
@@ -273,7 +273,7 @@ export class Connection {
       if (options.signal?.aborted) return this.#abortedBefore();
       const rest = withRemainingTime(options, deadlineMs - clock.nowMs());
       if (this.#options.session && request.kind !== "metadata") {
-        return await this.#sessions.call(request, rest);
+        return await this.#operations.call(request, rest);
       }
       return await this.#unary(request, rest);
     } finally {

@@ -4,7 +4,7 @@ import { type ChannelOptions, Http2Channel, socketPlace } from "@d-engine/rpc/ht
 import { systemClock, systemRandom } from "../api/system-clock.js";
 import type { ConnectionPorts } from "./connection-ports.js";
 import { withinCluster } from "./known-cluster.js";
-import { throughReached } from "./reached-nodes.js";
+import { withRelays } from "./relaying-channel.js";
 import { NO_LIMITS } from "./request-limits.js";
 
 /**
@@ -32,7 +32,7 @@ export function clusterPorts(
   },
 ): ConnectionPorts {
   const [first = ""] = options.endpoints ?? [];
-  const ports = isSocket(first) ? socketPorts(first, options) : throughReached(grpcPorts(options));
+  const ports = isSocket(first) ? socketPorts(first, options) : withRelays(grpcPorts(options));
   return withinCluster(ports, options.clusterId);
 }
 

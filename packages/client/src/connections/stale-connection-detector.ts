@@ -1,5 +1,5 @@
 /** Longer than any election takes. */
-const patienceMs = 10_000;
+const staleAfterMs = 10_000;
 /** Retries are more frequent than this, so a longer gap means that the node served in between. */
 const gapMaxMs = 5_000;
 
@@ -12,7 +12,7 @@ export class StaleConnectionDetector {
   #lastMs = Number.NEGATIVE_INFINITY;
 
   get isStale(): boolean {
-    return this.#lastMs > this.#sinceMs + patienceMs;
+    return this.#lastMs > this.#sinceMs + staleAfterMs;
   }
 
   /** Records that the node failed to serve a call or watch. */

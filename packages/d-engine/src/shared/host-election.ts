@@ -20,9 +20,9 @@ import {
 } from "@d-engine/server/internal";
 import type { EmbeddedEngine } from "../embedded-engine.js";
 import type { ThreadedEngine } from "../thread/threaded-engine.js";
+import { type ElectionDeps, nodeElectionDeps } from "./election-deps.js";
 import { HostSource } from "./host-source.js";
 import { JoinedDirectory } from "./joined-directory.js";
-import { type ElectionDeps, nodeElectionDeps } from "./place-ports.js";
 import {
   frozenMs,
   hiddenHostError,

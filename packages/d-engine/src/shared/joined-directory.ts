@@ -1,7 +1,7 @@
 import { EngineError, isEngineError, type Timer } from "@d-engine/core";
 import { Presence } from "@d-engine/server";
 import { DIRECTORY_CHECK_MS, type GuestDirectory } from "@d-engine/server/internal";
-import type { ElectionDeps } from "./place-ports.js";
+import type { ElectionDeps } from "./election-deps.js";
 
 /**
  * The state of a process in a shared directory, as host or guest: the pinned directory and store, and the

@@ -1,7 +1,7 @@
 import { EngineError } from "@d-engine/core";
 import { Election, KV, type LeaderResponse, Lease, Lock } from "@d-engine/proto/etcd";
 import { beforeEach, describe, expect, it } from "vitest";
-import { follow, told } from "../../../node/src/driver/testing/outcome.js";
+import { follow, outcomeOf } from "../../../node/src/driver/testing/outcome.js";
 import { startCluster } from "../../../node/src/driver/testing/start-kv-node.js";
 import { Bed } from "../../test/bed.js";
 import { plain } from "../../test/comparable.js";
@@ -24,7 +24,7 @@ describe("the etcd Lock service", () => {
     const standing = follow(bed.begin(Lock.method.lock, { name, lease }, { signal }));
     return {
       standing,
-      until: () => bed.running.clock.advanceUntil(() => told(standing()) !== "pending"),
+      until: () => bed.running.clock.advanceUntil(() => outcomeOf(standing()) !== "pending"),
     };
   };
   const pass = (): Promise<void> => bed.running.clock.advance(1_000);
@@ -38,13 +38,16 @@ describe("the etcd Lock service", () => {
     await bed.ask(KV.method.put, { key: bytes("jobs/c"), lease: 0xcn });
     const [first, second] = [lock(0xbn), lock(0xan)];
     await pass();
-    expect([told(first.standing()), told(second.standing())]).toEqual(["pending", "pending"]);
+    expect([outcomeOf(first.standing()), outcomeOf(second.standing())]).toEqual([
+      "pending",
+      "pending",
+    ]);
     expect(await keys()).toEqual(["jobs/a", "jobs/b", "jobs/c"]);
     await bed.ask(KV.method.deleteRange, { key: bytes("jobs/c") });
     await first.until();
     expect(plain(first.standing())).toMatchObject({ value: { answer: { key: "jobs/b" } } });
     await pass();
-    expect(told(second.standing())).toBe("pending");
+    expect(outcomeOf(second.standing())).toBe("pending");
     await bed.ask(Lock.method.unlock, { key: bytes("jobs/b") });
     await second.until();
     expect(plain(second.standing())).toMatchObject({ value: { answer: { key: "jobs/a" } } });
@@ -113,13 +116,13 @@ describe("the etcd Election service", () => {
     const first = await elected("a");
     const second = follow(bed.begin(campaign, { name, value: bytes("b") }));
     await bed.running.clock.advance(1_000);
-    expect(told(second())).toBe("pending");
+    expect(outcomeOf(second())).toBe("pending");
     expect(await bed.ask(proclaim, { leader: first, value: bytes("c") })).toHaveProperty("answer");
     expect(plain(await bed.ask(leader, { name }))).toMatchObject({
       answer: { kv: { value: "c" } },
     });
     await bed.ask(resign, { leader: first });
-    await bed.running.clock.advanceUntil(() => told(second()) === "resolved");
+    await bed.running.clock.advanceUntil(() => outcomeOf(second()) === "resolved");
     expect(plain(await bed.ask(leader, { name }))).toMatchObject({
       answer: { kv: { value: "b" } },
     });

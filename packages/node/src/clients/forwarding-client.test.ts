@@ -2,7 +2,7 @@ import type { ReadOptions } from "@d-engine/client";
 import type { EncodingClient } from "@d-engine/client/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { MemberPlaces } from "../driver/membership/member-places.js";
+import { MemberAddresses } from "../driver/membership/member-addresses.js";
 import { follow } from "../driver/testing/outcome.js";
 import { type Cluster, type RunningKvNode, startCluster } from "../driver/testing/start-kv-node.js";
 import { EmbeddedClient } from "./embedded-client.js";
@@ -48,7 +48,7 @@ describe("ForwardingClient", () => {
   it("does not look up addresses for calls that the local node serves", async () => {
     const { cluster, leader } = await start();
     const { client } = clientOf(cluster, leader, leader);
-    const shown = vi.spyOn(MemberPlaces.prototype, "shown");
+    const shown = vi.spyOn(MemberAddresses.prototype, "shown");
     onTestFinished(() => shown.mockRestore());
     const calls = Promise.all([client.put("key", "value"), client.get("key")]);
     expect(shown).not.toHaveBeenCalled();

@@ -1,7 +1,7 @@
 import type { NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { put, text, utf8 } from "./testing/commands.js";
-import { follow, told } from "./testing/outcome.js";
+import { follow, outcomeOf } from "./testing/outcome.js";
 import { type Cluster, startCluster } from "./testing/start-kv-node.js";
 
 const key = utf8("k");
@@ -23,7 +23,7 @@ describe("Driver in a three-node cluster", () => {
     const { clock, nodes, leader } = await startCluster();
     const write = follow(leader()?.node.write(put("k", "1")) ?? Promise.reject(new Error()));
     await clock.advanceUntil(() => write().kind !== "pending");
-    expect(told(write())).toBe("resolved");
+    expect(outcomeOf(write())).toBe("resolved");
     const holders = nodes.filter(({ storage }) => storage.durable.length === 2);
     expect(holders.length).toBeGreaterThanOrEqual(2);
     await clock.advance(500);
@@ -37,10 +37,10 @@ describe("Driver in a three-node cluster", () => {
     for (const { storage, node } of nodes) storage.automatic = node.status().role === "leader";
     const write = follow(leader()?.node.write(put("k", "1")) ?? Promise.reject(new Error()));
     await clock.advance(300);
-    expect(told(write())).toBe("pending");
+    expect(outcomeOf(write())).toBe("pending");
     for (const { storage } of nodes) storage.sync();
     await clock.advance(10);
-    expect(told(write())).toBe("resolved");
+    expect(outcomeOf(write())).toBe("resolved");
   });
 
   it("sends no response that depends on a failed disk, even if the disk recovers", async () => {
@@ -57,7 +57,7 @@ describe("Driver in a three-node cluster", () => {
     voter.storage.fail(new Error("EIO"));
     voter.storage.sync();
     await clock.advance(300);
-    expect(told(write())).toBe("pending");
+    expect(outcomeOf(write())).toBe("pending");
     expect(voter.node.driver.state).toBe("failed");
   });
 
@@ -97,11 +97,11 @@ describe("Driver in a three-node cluster", () => {
     const { fresh, nodeId } = await deposeLeader(cluster);
     const kept = follow(fresh.node.write(put("a", "kept")));
     await clock.advance(50);
-    expect(told(kept())).toBe("resolved");
-    expect(lost.map((write) => told(write()))).toEqual(["pending", "pending"]);
+    expect(outcomeOf(kept())).toBe("resolved");
+    expect(lost.map((write) => outcomeOf(write()))).toEqual(["pending", "pending"]);
     cluster.network.heal(nodeId);
     await clock.advance(3_000);
-    expect(lost.map((write) => told(write()))).toEqual([
+    expect(lost.map((write) => outcomeOf(write()))).toEqual([
       "PROPOSE_FAILED rejected",
       "PROPOSE_FAILED rejected",
     ]);
@@ -118,7 +118,7 @@ describe("Driver in a three-node cluster", () => {
       follow(lead.node.write(put(`k${at}`, "v"))),
     );
     await cluster.clock.advance(500);
-    expect(new Set(writes.map((write) => told(write())))).toEqual(
+    expect(new Set(writes.map((write) => outcomeOf(write())))).toEqual(
       new Set(["OUTCOME_UNKNOWN unknown"]),
     );
     expect(lead.node.driver.metrics()).toMatchObject({ pendingProposals: 0 });
@@ -129,7 +129,7 @@ describe("Driver in a three-node cluster", () => {
     const { old, fresh } = await deposeLeader(cluster);
     const write = follow(fresh.node.write(put("k", "new")));
     await cluster.clock.advance(20);
-    expect(told(write())).toBe("resolved");
+    expect(outcomeOf(write())).toBe("resolved");
     const stale = (["lease", "linearizable"] as const).map((consistency) =>
       follow(old.node.read([key], { consistency, timeoutMs: 500 })),
     );

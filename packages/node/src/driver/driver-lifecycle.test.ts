@@ -1,7 +1,7 @@
 import { EngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { put, text, utf8 } from "./testing/commands.js";
-import { follow, told } from "./testing/outcome.js";
+import { follow, outcomeOf } from "./testing/outcome.js";
 import { startKvNode, startLeader } from "./testing/start-kv-node.js";
 
 describe("Driver after a disk failure", () => {
@@ -24,7 +24,7 @@ describe("Driver after a disk failure", () => {
       follow(node.read([utf8("a")], { consistency: "eventual" })),
     ];
     await clock.turn();
-    expect([durable, proposed, queued, read, ...later].map((call) => told(call()))).toEqual([
+    expect([durable, proposed, queued, read, ...later].map((call) => outcomeOf(call()))).toEqual([
       "resolved",
       "STORAGE_IO_ERROR unknown",
       "STORAGE_IO_ERROR rejected",
@@ -48,7 +48,7 @@ describe("Driver after a disk failure", () => {
     };
     const writes = ["a", "b", "c"].map((key) => follow(node.write(put(key, "1"))));
     await clock.advance(100);
-    expect(writes.map((write) => told(write()))).toEqual([
+    expect(writes.map((write) => outcomeOf(write()))).toEqual([
       "resolved",
       "STORAGE_IO_ERROR unknown",
       "STORAGE_IO_ERROR unknown",
@@ -74,7 +74,7 @@ describe("Driver.close", () => {
     const late = [follow(node.write(put("b", "2"))), follow(node.read([utf8("a")]))];
     expect(node.driver.state).toBe("closing");
     await clock.advance(5);
-    expect([queued, read, ...late, closing].map((call) => told(call()))).toEqual([
+    expect([queued, read, ...late, closing].map((call) => outcomeOf(call()))).toEqual([
       "resolved",
       "resolved",
       "CLOSED rejected",
@@ -93,9 +93,12 @@ describe("Driver.close", () => {
     const proposed = follow(node.write(put("a", "1")));
     const closing = follow(node.driver.close());
     await clock.advance(290);
-    expect([told(proposed()), told(closing())]).toEqual(["pending", "pending"]);
+    expect([outcomeOf(proposed()), outcomeOf(closing())]).toEqual(["pending", "pending"]);
     await clock.advance(30);
-    expect([told(proposed()), told(closing())]).toEqual(["OUTCOME_UNKNOWN unknown", "resolved"]);
+    expect([outcomeOf(proposed()), outcomeOf(closing())]).toEqual([
+      "OUTCOME_UNKNOWN unknown",
+      "resolved",
+    ]);
   });
 
   it("can be called repeatedly, even while closing", async () => {
@@ -104,7 +107,7 @@ describe("Driver.close", () => {
     await clock.turn();
     closings.push(follow(node.driver.close()));
     await clock.turn();
-    expect(closings.map((closing) => told(closing()))).toEqual([
+    expect(closings.map((closing) => outcomeOf(closing()))).toEqual([
       "resolved",
       "resolved",
       "resolved",
@@ -119,7 +122,10 @@ describe("Driver.close", () => {
     await clock.turn();
     storage.fail(new Error("EIO"));
     await clock.turn();
-    expect([told(write()), told(closing())]).toEqual(["STORAGE_IO_ERROR unknown", "resolved"]);
+    expect([outcomeOf(write()), outcomeOf(closing())]).toEqual([
+      "STORAGE_IO_ERROR unknown",
+      "resolved",
+    ]);
     expect(node.driver.state).toBe("failed");
     expect(await node.driver.closed).toMatchObject({ message: "EIO" });
   });
@@ -134,7 +140,10 @@ describe("Driver.start", () => {
     storage.automatic = false;
     const unacknowledged = follow(first.node.write(put("b", "2")));
     await clock.turn();
-    expect([told(acknowledged()), told(unacknowledged())]).toEqual(["resolved", "pending"]);
+    expect([outcomeOf(acknowledged()), outcomeOf(unacknowledged())]).toEqual([
+      "resolved",
+      "pending",
+    ]);
     storage.crash();
     storage.automatic = true;
     const second = await startLeader({ clock, storage });
@@ -148,7 +157,7 @@ describe("Driver.start", () => {
     for (const value of ["1", "2"]) {
       const write = follow(node.write(put("k", value)));
       await clock.advance(1);
-      expect(told(write())).toBe("resolved");
+      expect(outcomeOf(write())).toBe("resolved");
     }
     storage.crash();
     // With three voters there is no leader yet, so only the log's commit index can be applied.

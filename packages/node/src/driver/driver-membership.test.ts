@@ -15,7 +15,7 @@ import {
 } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { put, utf8 } from "./testing/commands.js";
-import { follow, told } from "./testing/outcome.js";
+import { follow, outcomeOf } from "./testing/outcome.js";
 import { startCluster, startKvNode, startLeader } from "./testing/start-kv-node.js";
 
 const add = (id: number): MembershipChange => ({
@@ -161,9 +161,9 @@ describe("Driver membership", () => {
     const closing = follow(driver.close());
     const late = follow(driver.changeMembership(add(2)));
     await clock.advance(100);
-    expect(told(bad())).toBe("INVALID_REQUEST rejected");
+    expect(outcomeOf(bad())).toBe("INVALID_REQUEST rejected");
     expect(aborted()).toEqual({ kind: "threw", reason: "no" });
-    expect([told(late()), told(closing())]).toEqual(["CLOSED rejected", "resolved"]);
+    expect([outcomeOf(late()), outcomeOf(closing())]).toEqual(["CLOSED rejected", "resolved"]);
   });
 });
 
@@ -202,7 +202,7 @@ describe("Driver.changeMembership", () => {
     storage.automatic = false;
     const change = follow(node.driver.changeMembership(add(2), { timeoutMs: 100 }));
     await clock.advance(200);
-    expect(told(change())).toBe("OUTCOME_UNKNOWN unknown");
+    expect(outcomeOf(change())).toBe("OUTCOME_UNKNOWN unknown");
     storage.sync();
     await clock.advance(5);
     expect(ids(node.driver.configuration)).toEqual([1, 2]);
@@ -217,7 +217,7 @@ describe("Driver.changeMembership", () => {
       follow(node.driver.changeMembership(add(4))),
     ];
     await clock.advance(5);
-    expect(calls.map((call) => told(call()))).toEqual([
+    expect(calls.map((call) => outcomeOf(call()))).toEqual([
       "VERSION_CONFLICT rejected",
       "resolved",
       "CHANGE_IN_PROGRESS rejected",
@@ -238,14 +238,14 @@ describe("a removed node", () => {
     const id = old?.node.status().nodeId ?? 0;
     const change = follow(old?.node.driver.changeMembership(remove(id)) ?? never());
     await clock.advance(200);
-    expect(told(change())).toBe("resolved");
+    expect(outcomeOf(change())).toBe("resolved");
     expect(old?.node.driver.failure).toMatchObject({ code: "NODE_REMOVED" });
     const next = leader();
     // This is well before any election timeout.
     expect(next).toBeDefined();
     const write = follow(next?.node.write(put("k", "1")) ?? never());
     await clock.advance(10);
-    expect(told(write())).toBe("resolved");
+    expect(outcomeOf(write())).toBe("resolved");
     expect(nodes.filter(({ node }) => node.driver.state === "running")).toHaveLength(2);
   });
 
@@ -263,7 +263,7 @@ describe("a removed node", () => {
     expect([transport.closed, storage.isOpen, clock.pending]).toEqual([true, false, 0]);
     const calls = [follow(node.write(put("a", "1"))), follow(node.read([utf8("a")]))];
     await clock.turn();
-    expect(calls.map((call) => told(call()))).toEqual([
+    expect(calls.map((call) => outcomeOf(call()))).toEqual([
       "NODE_REMOVED rejected",
       "NODE_REMOVED rejected",
     ]);

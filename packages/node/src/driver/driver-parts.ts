@@ -8,7 +8,7 @@ import { LeaderTracker } from "./leadership/leader-tracker.js";
 import { Leadership, leaderHintOf } from "./leadership/leadership.js";
 import { Lifecycle } from "./lifecycle.js";
 import { type BootstrapGate, OPEN_GATE } from "./membership/bootstrap-gate.js";
-import { MemberPlaces } from "./membership/member-places.js";
+import { MemberAddresses } from "./membership/member-addresses.js";
 import { Membership } from "./membership/membership.js";
 import { ReachableMembers } from "./membership/reachable-members.js";
 import { Latencies } from "./metrics/latencies.js";
@@ -41,7 +41,7 @@ export class DriverParts<Result> {
   readonly leadership: Leadership;
   readonly lifecycle: Lifecycle;
   readonly takingPart: BootstrapGate;
-  readonly places: MemberPlaces;
+  readonly places: MemberAddresses;
 
   constructor(setup: DriverSetup<Result>, recovered: Recovered) {
     const { clock, raftOptions, options, transport, storage, logger = silentLogger } = setup;
@@ -56,7 +56,7 @@ export class DriverParts<Result> {
     this.time = new ClusterTime(clock, setup.stamps);
     this.time.restored(tail);
     this.takingPart = takingPart;
-    this.places = new MemberPlaces(setup.places, setup.announcedPlaces);
+    this.places = new MemberAddresses(setup.places, setup.announcedPlaces);
     takingPart.logged(tail);
     setup.onLogged?.(tail);
     this.membership = new Membership({ identity, configuration, clock, logger, electionTimeoutMs });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { put, text, utf8 } from "./testing/commands.js";
 import { ManualStorage } from "./testing/manual-storage.js";
-import { follow, told } from "./testing/outcome.js";
+import { follow, outcomeOf } from "./testing/outcome.js";
 import { type RunningKvNode, startKvNode, startLeader } from "./testing/start-kv-node.js";
 import { VirtualClock } from "./testing/virtual-clock.js";
 
@@ -32,7 +32,7 @@ describe("Driver.read", () => {
     );
     expect(values).toEqual(["1"]);
     await clock.turn();
-    expect([told(first()), told(second()), told(read())]).toEqual([
+    expect([outcomeOf(first()), outcomeOf(second()), outcomeOf(read())]).toEqual([
       "resolved",
       "pending",
       "resolved",
@@ -68,11 +68,11 @@ describe("Driver.read", () => {
     const { clock, node, storage } = await startUnready();
     const read = follow(node.read([key]));
     await clock.advance(100);
-    expect(told(read())).toBe("pending");
+    expect(outcomeOf(read())).toBe("pending");
     storage.automatic = true;
     storage.sync();
     await clock.advance(100);
-    expect(told(read())).toBe("resolved");
+    expect(outcomeOf(read())).toBe("resolved");
   });
 
   it("reads the value before checking the lease against the clock", async () => {
@@ -94,7 +94,7 @@ describe("Driver.read", () => {
     );
     clock.nowMs = nowMs;
     await clock.turn();
-    expect(told(read())).toBe("resolved");
+    expect(outcomeOf(read())).toBe("resolved");
     expect(order).toEqual(["value", "clock"]);
     expect(node.driver.metrics()).toMatchObject({ readsLease: 1, leaseFallbacks: 0 });
   });
@@ -105,7 +105,7 @@ describe("Driver.read", () => {
     clock.setWall(3_600_000);
     const read = follow(node.read([key], { consistency: "lease" }));
     await clock.turn();
-    expect(told(read())).toBe("resolved");
+    expect(outcomeOf(read())).toBe("resolved");
     expect(node.driver.metrics()).toMatchObject({ readsLease: 0, leaseFallbacks: 1 });
   });
 
@@ -121,11 +121,11 @@ describe("Driver.read", () => {
       ),
     );
     await clock.advance(20);
-    expect([told(read()), calls]).toEqual(["pending", 1]);
+    expect([outcomeOf(read()), calls]).toEqual(["pending", 1]);
     storage.automatic = true;
     storage.sync();
     await clock.advance(20);
-    expect([told(read()), calls]).toEqual(["resolved", 2]);
+    expect([outcomeOf(read()), calls]).toEqual(["resolved", 2]);
     expect(node.driver.metrics()).toMatchObject({ readsLease: 0, leaseFallbacks: 1 });
   });
 
@@ -137,7 +137,7 @@ describe("Driver.read", () => {
     const { clock, node } = await startKvNode({ voters: ["a:1", "b:2", "c:3"] });
     const read = follow(node.read([key], { consistency: sample.consistency }));
     await clock.turn();
-    expect(told(read())).toBe(sample.expected);
+    expect(outcomeOf(read())).toBe(sample.expected);
   });
 
   it.each([
@@ -147,7 +147,7 @@ describe("Driver.read", () => {
     const { clock, node } = await startLeader();
     const read = follow(node.read([key], options));
     await clock.turn();
-    expect(told(read())).toBe("INVALID_REQUEST rejected");
+    expect(outcomeOf(read())).toBe("INVALID_REQUEST rejected");
   });
 
   it.each([
@@ -159,7 +159,7 @@ describe("Driver.read", () => {
       follow(node.read([bytes], { consistency })),
     );
     await clock.turn();
-    expect(reads.map((read) => told(read()))).toEqual([
+    expect(reads.map((read) => outcomeOf(read()))).toEqual([
       "INVALID_REQUEST rejected",
       "INVALID_REQUEST rejected",
       "INVALID_REQUEST rejected",
@@ -172,7 +172,7 @@ describe("Driver.read", () => {
     const reads = [plain, eventual].map(({ node }) => follow(node.read([key])));
     await plain.clock.turn();
     await eventual.clock.turn();
-    expect(reads.map((read) => told(read()))).toEqual(["resolved", "resolved"]);
+    expect(reads.map((read) => outcomeOf(read()))).toEqual(["resolved", "resolved"]);
     expect(plain.node.driver.metrics().readsLinearizable).toBe(1);
     expect(eventual.node.driver.metrics().readsEventual).toBe(1);
   });
@@ -183,7 +183,7 @@ describe("Driver.read", () => {
       follow(node.read([key], { consistency })),
     );
     await clock.turn();
-    expect(reads.map((read) => told(read()))).toEqual([
+    expect(reads.map((read) => outcomeOf(read()))).toEqual([
       "resolved",
       "resolved",
       "INVALID_REQUEST rejected",
@@ -194,7 +194,7 @@ describe("Driver.read", () => {
     const { clock, node } = await startLeader({ options: { pendingReadsMax: 2 } });
     const reads = [1, 2, 3].map(() => follow(node.read([key])));
     await clock.turn();
-    expect(reads.map((read) => told(read()))).toEqual([
+    expect(reads.map((read) => outcomeOf(read()))).toEqual([
       "resolved",
       "resolved",
       "RATE_LIMITED rejected",
@@ -223,7 +223,7 @@ describe("Driver.read", () => {
     const { clock, node } = await startLeader();
     const write = follow(node.write(put("a", "1")));
     await clock.advance(1);
-    expect(told(write())).toBe("resolved");
+    expect(outcomeOf(write())).toBe("resolved");
     const read = node.read([utf8("a"), utf8("none"), utf8("a")]);
     await clock.turn();
     expect((await read).map(text)).toEqual(["1", undefined, "1"]);

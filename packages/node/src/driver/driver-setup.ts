@@ -13,7 +13,7 @@ import {
 } from "@d-engine/core";
 import type { StampSource } from "./cluster-time.js";
 import type { BootstrapGate } from "./membership/bootstrap-gate.js";
-import type { AnnouncedPlaces, PlaceRecords } from "./membership/member-places.js";
+import type { AnnouncedPlaces, PlaceRecords } from "./membership/member-addresses.js";
 import type { DriverObserver } from "./observer.js";
 import type { DriverOptions } from "./options.js";
 import type { LeaseFeed } from "./reads/lease-feed.js";

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { put, text, utf8 } from "./testing/commands.js";
 import { kv, watchEvents } from "./testing/kv-commands.js";
 import { ManualStorage } from "./testing/manual-storage.js";
-import { follow, resolved, told } from "./testing/outcome.js";
+import { follow, outcomeOf, resolved } from "./testing/outcome.js";
 import { startCluster, startLeader } from "./testing/start-kv-node.js";
 import { VirtualClock } from "./testing/virtual-clock.js";
 
@@ -79,17 +79,17 @@ describe("Driver in the middle of a large command", () => {
       follow(node.read([utf8("k/1")], { consistency })),
     );
     await clock.turn();
-    expect([...reads.map((read) => told(read())), told(deleted())]).toEqual(
+    expect([...reads.map((read) => outcomeOf(read())), outcomeOf(deleted())]).toEqual(
       Array(4).fill("pending"),
     );
     expect(node.status()).toMatchObject({ ...before, keys: 3_000 });
     expect(text(store.get(utf8("k/1")))).toBe("v");
     expect(events).toEqual([]);
-    await clock.advanceUntil(() => reads.every((read) => told(read()) !== "pending"));
+    await clock.advanceUntil(() => reads.every((read) => outcomeOf(read()) !== "pending"));
     expect(reads.map((read) => read())).toEqual(
       Array(3).fill({ kind: "resolved", value: [undefined] }),
     );
-    expect(told(deleted())).toBe("resolved");
+    expect(outcomeOf(deleted())).toBe("resolved");
     expect(events.length).toBe(3_000);
     expect(new Set(events.map(({ revision }) => revision))).toEqual(new Set([before.revision + 1]));
   });

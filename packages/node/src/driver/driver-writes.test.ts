@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { create, put, text, utf8 } from "./testing/commands.js";
-import { follow, told } from "./testing/outcome.js";
+import { follow, outcomeOf } from "./testing/outcome.js";
 import { startKvNode, startLeader } from "./testing/start-kv-node.js";
 
 describe("Driver.propose", () => {
@@ -29,10 +29,10 @@ describe("Driver.propose", () => {
     expect(storage.unsynced).toBe(2);
     storage.sync(1);
     await clock.turn();
-    expect([told(first()), told(second())]).toEqual(["resolved", "pending"]);
+    expect([outcomeOf(first()), outcomeOf(second())]).toEqual(["resolved", "pending"]);
     storage.sync(1);
     await clock.turn();
-    expect(told(second())).toBe("resolved");
+    expect(outcomeOf(second())).toBe("resolved");
   });
 
   it("writes the calls of one event-loop iteration as one batch, in call order", async () => {
@@ -41,7 +41,7 @@ describe("Driver.propose", () => {
     const writes = ["x", "y", "z"].map((value) => follow(node.write(put("k", value))));
     await clock.advance(1);
     expect(node.driver.metrics().batchesWritten).toBe(before + 1);
-    expect(writes.map((write) => told(write()))).toEqual(["resolved", "resolved", "resolved"]);
+    expect(writes.map((write) => outcomeOf(write()))).toEqual(["resolved", "resolved", "resolved"]);
     expect(text(store.get(utf8("k")))).toBe("z");
     expect(storage.durable.map(({ payload }) => payload.kind)).toEqual([
       "noop",
@@ -79,7 +79,7 @@ describe("Driver.propose", () => {
     const { clock, node } = await startKvNode({ voters: ["a:1", "b:2", "c:3"] });
     const write = follow(node.write(put("a", "1")));
     await clock.turn();
-    expect(told(write())).toBe("NOT_LEADER rejected");
+    expect(outcomeOf(write())).toBe("NOT_LEADER rejected");
     expect(node.driver.metrics().proposalsRefused).toBe(1);
   });
 
@@ -94,8 +94,8 @@ describe("Driver.propose", () => {
     const bad = follow(node.write(command));
     const good = follow(node.write(put("k", "v")));
     await clock.advance(1);
-    expect(told(bad())).toBe("INVALID_REQUEST rejected");
-    expect(told(good())).toBe("resolved");
+    expect(outcomeOf(bad())).toBe("INVALID_REQUEST rejected");
+    expect(outcomeOf(good())).toBe("resolved");
     expect(storage.durable).toHaveLength(2);
   });
 });
@@ -106,7 +106,7 @@ describe("Driver deadlines", () => {
     const write = follow(node.write(put("a", "1"), { timeoutMs: 5 }));
     clock.stall(50); // the event loop is busy, so the proposal is delayed
     await clock.advance(100);
-    expect(told(write())).toBe("CLUSTER_UNAVAILABLE rejected");
+    expect(outcomeOf(write())).toBe("CLUSTER_UNAVAILABLE rejected");
     expect(storage.durable).toHaveLength(1);
   });
 
@@ -115,9 +115,9 @@ describe("Driver deadlines", () => {
     storage.automatic = false;
     const write = follow(node.write(put("a", "1"), { timeoutMs: 50 }));
     await clock.advance(45);
-    expect(told(write())).toBe("pending");
+    expect(outcomeOf(write())).toBe("pending");
     await clock.advance(20);
-    expect(told(write())).toBe("OUTCOME_UNKNOWN unknown");
+    expect(outcomeOf(write())).toBe("OUTCOME_UNKNOWN unknown");
     storage.sync();
     await clock.turn();
     expect(text(store.get(utf8("a")))).toBe("1");
@@ -128,9 +128,9 @@ describe("Driver deadlines", () => {
     storage.automatic = false;
     const write = follow(node.write(put("a", "1")));
     await clock.advance(190);
-    expect(told(write())).toBe("pending");
+    expect(outcomeOf(write())).toBe("pending");
     await clock.advance(30);
-    expect(told(write())).toBe("OUTCOME_UNKNOWN unknown");
+    expect(outcomeOf(write())).toBe("OUTCOME_UNKNOWN unknown");
   });
 
   it("rejects with the abort reason, both before and after proposing", async () => {
@@ -163,7 +163,7 @@ describe("Driver deadlines", () => {
     const { clock, node } = await startLeader();
     const write = follow(node.write(put("a", "1"), { timeoutMs }));
     await clock.turn();
-    expect(told(write())).toBe("INVALID_REQUEST rejected");
+    expect(outcomeOf(write())).toBe("INVALID_REQUEST rejected");
   });
 });
 
@@ -175,7 +175,7 @@ describe("Driver limits", () => {
     const writes = [1, 2, 3].map((at) => node.write(put(`k${at}`, "v")));
     const followed = writes.map(follow);
     await clock.turn();
-    expect(followed.map((write) => told(write()))).toEqual([
+    expect(followed.map((write) => outcomeOf(write()))).toEqual([
       "pending",
       "pending",
       "RATE_LIMITED rejected",
@@ -188,7 +188,7 @@ describe("Driver limits", () => {
     await clock.turn();
     storage.sync();
     await clock.turn();
-    expect(told(next())).toBe("resolved");
+    expect(outcomeOf(next())).toBe("resolved");
   });
 
   it("rejects writes beyond pendingProposalBytesMax, but never a single large write", async () => {
@@ -203,7 +203,10 @@ describe("Driver limits", () => {
     await clock.turn();
     storage.sync();
     await clock.turn();
-    expect(writes.map((write) => told(write()))).toEqual(["resolved", "RATE_LIMITED rejected"]);
+    expect(writes.map((write) => outcomeOf(write()))).toEqual([
+      "resolved",
+      "RATE_LIMITED rejected",
+    ]);
     expect(node.driver.metrics().pendingProposalBytes).toBe(0);
   });
 
@@ -215,7 +218,7 @@ describe("Driver limits", () => {
     const refused = follow(node.write(put("b", "2")));
     const read = follow(node.read([utf8("a")], { consistency: "linearizable" }));
     await clock.advance(1);
-    expect([told(kept()), told(refused()), told(read())]).toEqual([
+    expect([outcomeOf(kept()), outcomeOf(refused()), outcomeOf(read())]).toEqual([
       "resolved",
       "DISK_FULL rejected",
       "resolved",
@@ -223,7 +226,7 @@ describe("Driver limits", () => {
     storage.room(true);
     const accepted = follow(node.write(put("b", "2")));
     await clock.advance(1);
-    expect(told(accepted())).toBe("resolved");
+    expect(outcomeOf(accepted())).toBe("resolved");
     expect(node.driver.metrics().diskFull).toBe(1);
   });
 
@@ -232,7 +235,7 @@ describe("Driver limits", () => {
     const queued = follow(node.write(put("a", "1")));
     storage.room(false);
     await clock.advance(1);
-    expect(told(queued())).toBe("DISK_FULL rejected");
+    expect(outcomeOf(queued())).toBe("DISK_FULL rejected");
     expect(storage.durable).toHaveLength(1);
   });
 

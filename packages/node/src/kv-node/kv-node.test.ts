@@ -4,7 +4,7 @@ import { KvStateMachine } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
 import { put, text, utf8 } from "../driver/testing/commands.js";
 import { grant, keepAlive, kv, putBound, putFor } from "../driver/testing/kv-commands.js";
-import { follow, resolved, settled, told } from "../driver/testing/outcome.js";
+import { follow, resolved, settled } from "../driver/testing/outcome.js";
 import {
   type RunningKvNode,
   startCluster,
@@ -58,7 +58,7 @@ describe("KvNode.write with commands that depend on cluster time", () => {
     const leader = await startLeader();
     const before = command.slice();
     const fromMs = leader.node.driver.time.nowMs();
-    expect(told(await outcomeOf(leader, leader.node.write(command)))).toBe("resolved");
+    expect(outcomeOf(await outcomeOf(leader, leader.node.write(command)))).toBe("resolved");
     expect(command).toEqual(before);
     const [stamp] = stampsIn(leader);
     expect(stamp).toBeGreaterThanOrEqual(fromMs);
@@ -97,13 +97,15 @@ describe("KvNode.write with commands that depend on cluster time", () => {
       return running.node.status().role === "leader";
     });
     expect(running.node.status().leaderReady).toBe(false);
-    expect(told(await settled(running.node.write(grant(1, 5_000))))).toBe(
+    expect(outcomeOf(await settled(running.node.write(grant(1, 5_000))))).toBe(
       "LEADER_CHANGED rejected",
     );
     running.storage.automatic = true;
     running.storage.sync();
     await running.clock.advanceUntil(() => running.node.status().leaderReady);
-    expect(told(await outcomeOf(running, running.node.write(grant(1, 5_000))))).toBe("resolved");
+    expect(outcomeOf(await outcomeOf(running, running.node.write(grant(1, 5_000))))).toBe(
+      "resolved",
+    );
   });
 
   it("rejects immediately on a follower, so that no command is proposed without a timestamp", async () => {
@@ -158,7 +160,7 @@ describe("KvNode.write with commands reserved for the leader", () => {
   ])("rejects $name from a client", async ({ command }) => {
     const leader = await startLeader();
     const refused = await settled(leader.node.write(command));
-    expect(told(refused)).toBe("INVALID_REQUEST rejected");
+    expect(outcomeOf(refused)).toBe("INVALID_REQUEST rejected");
     await leader.clock.advance(100);
     expect(leader.store.lastStampMs).toBe(0);
     expect(leader.node.driver.time.newestStampMs).toBe(0);
@@ -179,9 +181,9 @@ describe("KvNode.write with a feature gate", () => {
       kv({ kind: "compact", revision: 1 }),
       kv({ kind: "deleteRange", key: utf8("k"), rangeEnd: undefined }),
     ]) {
-      expect(told(await settled(node.write(command)))).toBe("VERSION_MISMATCH rejected");
+      expect(outcomeOf(await settled(node.write(command)))).toBe("VERSION_MISMATCH rejected");
     }
-    expect(told(await outcomeOf(leader, node.write(put("k", "v"))))).toBe("resolved");
+    expect(outcomeOf(await outcomeOf(leader, node.write(put("k", "v"))))).toBe("resolved");
   });
 
   it("requires exactly the feature level that a command needs", async () => {
@@ -213,12 +215,12 @@ describe("KvNode.write with commands that fail when applied", () => {
   it("rejects with the matching error code from both write and writeWith", async () => {
     const leader = await startLeader();
     const { node, clock } = leader;
-    expect(told(await outcomeOf(leader, node.write(putBound("k", 9))))).toBe(
+    expect(outcomeOf(await outcomeOf(leader, node.write(putBound("k", 9))))).toBe(
       "LEASE_NOT_FOUND rejected",
     );
     await resolved(clock, node.write(grant(9, 5_000)));
     const again = node.writeWith(grant(9, 5_000), () => "unseen");
-    expect(told(await outcomeOf(leader, again))).toBe("LEASE_EXISTS rejected");
+    expect(outcomeOf(await outcomeOf(leader, again))).toBe("LEASE_EXISTS rejected");
     const granted = await resolved(clock, node.write(grant(0, 5_000)));
     expect(granted.detail).toMatchObject({ kind: "lease", ttlMs: 5_000 });
   });
@@ -254,9 +256,13 @@ describe("KvNode.query", () => {
     const { node, clock } = leader;
     for (const value of ["1", "2", "3"]) await resolved(clock, node.write(put("k", value)));
     await resolved(clock, node.write(kv({ kind: "compact", revision: 2 })));
-    expect(told(await settled(node.query(Uint8Array.of(0xff))))).toBe("INVALID_REQUEST rejected");
-    expect(told(await outcomeOf(leader, node.query(range(1))))).toBe("COMPACTED rejected");
-    expect(told(await outcomeOf(leader, node.query(range(9))))).toBe("INVALID_REQUEST rejected");
+    expect(outcomeOf(await settled(node.query(Uint8Array.of(0xff))))).toBe(
+      "INVALID_REQUEST rejected",
+    );
+    expect(outcomeOf(await outcomeOf(leader, node.query(range(1))))).toBe("COMPACTED rejected");
+    expect(outcomeOf(await outcomeOf(leader, node.query(range(9))))).toBe(
+      "INVALID_REQUEST rejected",
+    );
   });
 
   it("reports a lease's remaining TTL in cluster time, on followers too", async () => {

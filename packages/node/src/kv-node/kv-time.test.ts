@@ -10,7 +10,7 @@ import {
   type SeenEvent,
   watchEvents,
 } from "../driver/testing/kv-commands.js";
-import { follow, resolved, told } from "../driver/testing/outcome.js";
+import { follow, outcomeOf, resolved } from "../driver/testing/outcome.js";
 import { SnapshotCluster } from "../driver/testing/snapshot-cluster.js";
 import { type RunningKvNode, startCluster, startLeader } from "../driver/testing/start-kv-node.js";
 
@@ -161,14 +161,14 @@ describe("A lease", () => {
       await clock.advance(1_000);
       const renewal = follow(cluster.leader().node.write(keepAlive(7)));
       await clock.advanceUntil(() => renewal().kind !== "pending");
-      expect(told(renewal())).toBe("resolved");
+      expect(outcomeOf(renewal())).toBe("resolved");
     }
     expect(text(cluster.leader().store.get(utf8("lock")))).toBe("v");
     await clock.advance(5_000);
     expect(cluster.leader().store.get(utf8("lock"))).toBeUndefined();
     const late = follow(cluster.leader().node.write(keepAlive(7)));
     await clock.advanceUntil(() => late().kind !== "pending");
-    expect(told(late())).toBe("LEASE_NOT_FOUND rejected");
+    expect(outcomeOf(late())).toBe("LEASE_NOT_FOUND rejected");
     // An expired lease never comes back.
     await clock.advance(10_000);
     expect(await cluster.agreed()).toBe(true);
@@ -215,7 +215,7 @@ describe("A lease", () => {
       await clock.advance(1_000);
       await resolved(clock, node.write(keepAlive(1)));
     }
-    expect([told(refused()), told(granted())]).toEqual([
+    expect([outcomeOf(refused()), outcomeOf(granted())]).toEqual([
       "DISK_FULL rejected",
       "DISK_FULL rejected",
     ]);

@@ -2,7 +2,7 @@ import { workDone, workSince } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { put, text, utf8 } from "../driver/testing/commands.js";
 import { grant } from "../driver/testing/kv-commands.js";
-import { follow, resolved, told } from "../driver/testing/outcome.js";
+import { follow, outcomeOf, resolved } from "../driver/testing/outcome.js";
 import { startLeader } from "../driver/testing/start-kv-node.js";
 
 async function startWith(keys: number) {
@@ -27,7 +27,7 @@ describe("KvNode.scan", () => {
     const standing = follow(scan);
     const overwritten = follow(node.write(put("k/23999", "new")));
     await clock.advanceUntil(() => overwritten().kind !== "pending");
-    expect([told(overwritten()), told(standing())]).toEqual(["resolved", "pending"]);
+    expect([outcomeOf(overwritten()), outcomeOf(standing())]).toEqual(["resolved", "pending"]);
     const { entries, revision: seen } = await resolved(clock, scan);
     expect(entries).toEqual(Array.from({ length: 14_000 }, (_, at) => `k/${10_000 + at} old`));
     expect(seen).toBe(revision);
@@ -38,7 +38,7 @@ describe("KvNode.scan", () => {
     const before = workDone();
     const scan = follow(node.scan(utf8("k/"), { bytesMax: 20_000, consistency: "eventual" }));
     await clock.turn();
-    expect(told(scan())).toBe("INVALID_REQUEST rejected");
+    expect(outcomeOf(scan())).toBe("INVALID_REQUEST rejected");
     const steps = workSince(before).find(([kind]) => kind === "reading keys")?.[1] ?? 0;
     expect(steps).toBeLessThanOrEqual(1_001);
   });

@@ -1,6 +1,6 @@
 import type { Logger } from "@d-engine/core";
 import { type Clock, isEngineError, type Member, type NodeId } from "@d-engine/core";
-import type { AnnouncedPlaces } from "../driver/membership/member-places.js";
+import type { AnnouncedPlaces } from "../driver/membership/member-addresses.js";
 import {
   encodeSystemCommand,
   type Place,

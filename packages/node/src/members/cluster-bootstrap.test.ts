@@ -11,8 +11,8 @@ import { fromBinary, peer } from "@d-engine/proto";
 import { describe, expect, it } from "vitest";
 import { encodeSystemCommand } from "../driver/membership/system-command.js";
 import { VirtualClock } from "../driver/testing/virtual-clock.js";
+import type { BootstrapSetup } from "./bootstrap-setup.js";
 import { ClusterBootstrap } from "./cluster-bootstrap.js";
-import type { BootstrapSetup } from "./founding-setup.js";
 import { IncarnationTracker } from "./incarnation-tracker.js";
 import { encodeGreeting, type Greet, introductionOf } from "./introduction.js";
 

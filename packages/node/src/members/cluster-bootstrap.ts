@@ -9,8 +9,6 @@ import {
   type Term,
 } from "@d-engine/core";
 import type { BootstrapGate, WaitingNode } from "../driver/membership/bootstrap-gate.js";
-import { otherInitialMembers } from "./first-others.js";
-import type { BootstrapSetup } from "./founding-setup.js";
 import {
   ASKS_AGAIN,
   JOINS_AGAIN,
@@ -18,7 +16,8 @@ import {
   notAllRecorded,
   replaced,
   waitingFor,
-} from "./founding-words.js";
+} from "./bootstrap-messages.js";
+import type { BootstrapSetup } from "./bootstrap-setup.js";
 import { refusePeer, removedReason } from "./handshake.js";
 import { maskedGreeting } from "./instance-mask.js";
 import {
@@ -28,6 +27,7 @@ import {
   type Introduction,
 } from "./introduction.js";
 import { LoggedMembers } from "./logged-members.js";
+import { otherInitialMembers } from "./other-initial-members.js";
 import type { PeerProof } from "./peer-proof.js";
 
 /** Initial and maximum backoff between handshakes with a member. */
@@ -70,7 +70,7 @@ export class ClusterBootstrap implements BootstrapGate {
   /** Callers that this node is currently querying in return. */
   readonly #askedBack = new Set<NodeId>();
   readonly #isInitialMember: boolean;
-  #mayTakePart: boolean;
+  #mayParticipate: boolean;
   #takesCommands = false;
   #node: WaitingNode | undefined;
   /** The highest term reported by any member. */
@@ -81,23 +81,23 @@ export class ClusterBootstrap implements BootstrapGate {
     const { identity, isEmpty, foundWithout, addresses } = setup;
     this.#setup = setup;
     this.#others = otherInitialMembers(identity, addresses);
-    const isFounder = identity.joinedAt === 0 && this.#others.length > 0;
-    this.#isInitialMember = isFounder;
-    this.#mayTakePart = !isFounder || !isEmpty;
-    this.#takesCommands = !isFounder;
+    const isInitialMember = identity.joinedAt === 0 && this.#others.length > 0;
+    this.#isInitialMember = isInitialMember;
+    this.#mayParticipate = !isInitialMember || !isEmpty;
+    this.#takesCommands = !isInitialMember;
     for (const { id } of this.#others) {
       if (!foundWithout.includes(id)) this.#missing.set(id, "no answer");
     }
   }
 
   get refusal(): EngineError | undefined {
-    if (this.#mayTakePart) return undefined;
+    if (this.#mayParticipate) return undefined;
     return new EngineError("CLUSTER_UNAVAILABLE", this.#waiting());
   }
 
   begin(node: WaitingNode): void {
     this.#node = node;
-    if (this.#mayTakePart) return;
+    if (this.#mayParticipate) return;
     for (const member of this.#others) void this.#ask(member);
     void this.#warnWhileWaiting();
   }
@@ -331,7 +331,7 @@ export class ClusterBootstrap implements BootstrapGate {
   }
 
   #notePeer({ nodeId, clusterId, hasData, term }: Introduction): void {
-    if (this.#mayTakePart || clusterId !== this.#setup.identity.clusterId) return;
+    if (this.#mayParticipate || clusterId !== this.#setup.identity.clusterId) return;
     if (term > this.#highestTermSeen) this.#highestTermSeen = term;
     if (hasData) return;
     this.#empty.add(nodeId);
@@ -342,7 +342,7 @@ export class ClusterBootstrap implements BootstrapGate {
   /** Starts participating, but abstains from past terms, in which a lost directory may have voted. */
   #participate(why: string): void {
     if (this.#highestTermSeen > 0) this.#node?.abstain(this.#highestTermSeen);
-    this.#mayTakePart = true;
+    this.#mayParticipate = true;
     this.#setup.logger.info(`this node takes part in its cluster: ${why}`);
   }
 
@@ -352,7 +352,7 @@ export class ClusterBootstrap implements BootstrapGate {
   }
 
   get #isOver(): boolean {
-    return this.#mayTakePart || this.#hasEnded;
+    return this.#mayParticipate || this.#hasEnded;
   }
 
   /** Returns the initial members that must still be recorded before the cluster accepts data. */

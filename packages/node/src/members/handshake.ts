@@ -8,7 +8,7 @@ import {
 import type { MemorySize } from "@d-engine/kv";
 import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 import type { Place } from "../driver/membership/system-command.js";
-import { formatCapacity, parseCapacity } from "./announced-room.js";
+import { formatCapacity, parseCapacity } from "./announced-capacity.js";
 import { shortInstanceId } from "./instance-mask.js";
 import { placeHeaders, readPlace } from "./member-place.js";
 

@@ -38,13 +38,13 @@ type SeenPeer = Pick<PeerIdentity, "nodeId" | "instanceId">;
 export class InstanceRegistrar {
   readonly #setup: InstanceRegistrarSetup;
   /** Members seen but not yet recorded. Bounded by the cluster size. */
-  readonly #met = new Map<NodeId, SeenPeer>();
+  readonly #seen = new Map<NodeId, SeenPeer>();
   readonly #inFlight = new Set<NodeId>();
   readonly #unsubscribe: () => void;
 
   constructor(setup: InstanceRegistrarSetup) {
     this.#setup = setup;
-    this.#met.set(setup.self.nodeId, setup.self);
+    this.#seen.set(setup.self.nodeId, setup.self);
     this.#unsubscribe = setup.leader.subscribe(() => this.#recordAll());
     this.#recordAll();
   }
@@ -53,7 +53,7 @@ export class InstanceRegistrar {
   contact(peer: SeenPeer): void {
     const { directory, isMember } = this.#setup;
     if (directory.instanceOf(peer.nodeId) !== undefined || !isMember(peer.nodeId)) return;
-    this.#met.set(peer.nodeId, peer);
+    this.#seen.set(peer.nodeId, peer);
     this.#recordAll();
   }
 
@@ -62,12 +62,12 @@ export class InstanceRegistrar {
    * and recording it would lock the new one out.
    */
   logged(entries: readonly Entry[]): void {
-    if (this.#met.size === 0) return;
+    if (this.#seen.size === 0) return;
     const { self, reconnect } = this.#setup;
     for (const { payload } of entries) {
       if (payload.kind !== "config" || payload.change.kind !== "addNode") continue;
       const { nodeId } = payload.change;
-      if (nodeId !== self.nodeId && this.#met.delete(nodeId)) reconnect?.(nodeId);
+      if (nodeId !== self.nodeId && this.#seen.delete(nodeId)) reconnect?.(nodeId);
     }
   }
 
@@ -98,14 +98,14 @@ export class InstanceRegistrar {
 
   close(): void {
     this.#unsubscribe();
-    this.#met.clear();
+    this.#seen.clear();
   }
 
   #recordAll(): void {
     const { leader, self, directory } = this.#setup;
     if (leader.current?.leaderId !== self.nodeId) return;
-    for (const peer of [...this.#met.values()]) {
-      if (directory.instanceOf(peer.nodeId) !== undefined) this.#met.delete(peer.nodeId);
+    for (const peer of [...this.#seen.values()]) {
+      if (directory.instanceOf(peer.nodeId) !== undefined) this.#seen.delete(peer.nodeId);
       else if (!this.#inFlight.has(peer.nodeId)) void this.#record(peer);
     }
   }
@@ -115,7 +115,7 @@ export class InstanceRegistrar {
     this.#inFlight.add(nodeId);
     try {
       await propose(encodeSystemCommand({ kind: "registerInstance", nodeId, instanceId }));
-      this.#met.delete(nodeId);
+      this.#seen.delete(nodeId);
       logger.info(`recorded instance ${instanceId} of node ${nodeId}`);
     } catch (error) {
       // This or another leader will record it on the next contact.

@@ -42,9 +42,9 @@ export class MemberDirectories implements InstanceDirectory {
   }
 
   isFormer(id: NodeId, instanceId: string): boolean {
-    const isAddedAnew = (this.#added.get(id) ?? 0) > this.lastApplied;
-    if (isAddedAnew && this.instanceOf(id) === instanceId) return true;
-    const isMember = isAddedAnew || this.#recorded.isMember(id);
+    const isReadded = (this.#added.get(id) ?? 0) > this.lastApplied;
+    if (isReadded && this.instanceOf(id) === instanceId) return true;
+    const isMember = isReadded || this.#recorded.isMember(id);
     return isMember && this.removalOf(id, instanceId) !== undefined;
   }
 

@@ -120,7 +120,7 @@ export class PeerAdmission {
     // A removed node still knows our instance ID, and must not be able to stop us with it.
     const ownRemoval = by === undefined ? readOwnRemoval(headers, this.identity) : undefined;
     if (ownRemoval !== undefined) this.#options.onRemoved?.(ownRemoval);
-    if (by === undefined) return this.#refuseFormer(peer) ?? this.#metCaller(peer);
+    if (by === undefined) return this.#refuseFormer(peer) ?? this.#admitInbound(peer);
     return { ...this.#refuse(peer.nodeId, removedReason(peer, by)), removed: { peer, by } };
   }
 
@@ -203,7 +203,7 @@ export class PeerAdmission {
   }
 
   /** Only callers are relocated, since a peer that responded has already been reached. */
-  #metCaller(peer: PeerIdentity): Admission {
+  #admitInbound(peer: PeerIdentity): Admission {
     if (peer.address !== undefined) this.#options.relocate?.(peer.nodeId, peer.address);
     return this.#admit(peer);
   }

@@ -63,7 +63,7 @@ export function joinCluster(
   return async (bytes, { signal, timeoutMs, authority, headers }) => {
     const request = decodeRequest(cluster.JoinRequestSchema, bytes);
     const joiner = joinerOf(request);
-    refuseStranger(secret, headers, joiner);
+    checkSecret(secret, headers, joiner);
     refuseUnlessLeader(node);
     const options = { signal, timeoutMs };
     // With authentication enabled, only the cluster secret proves that the caller is the member.
@@ -107,7 +107,7 @@ async function recordJoiner(records: InstanceRecords, { id, instanceId }: Joiner
 }
 
 /** Requires the cluster secret, because a joiner receives all data and may become a voter. */
-function refuseStranger(
+function checkSecret(
   secret: PeerProof | undefined,
   headers: ReceivedHeaders,
   { id, instanceId }: Joiner,

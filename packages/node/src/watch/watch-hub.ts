@@ -3,7 +3,7 @@ import { type Clock, countWork, EngineError, type Timer } from "@d-engine/core";
 import type { RevisionEvents } from "@d-engine/kv";
 import { CatchUp } from "./catch-up.js";
 import { HubWatch, type WatchOwner } from "./hub-watch.js";
-import { LeaderSilence } from "./leader-need.js";
+import { LeaderSilence } from "./leader-silence.js";
 import type { LocalWatch, WatchSpec } from "./local-watch.js";
 import { comparisonsPerStep, type RangeEvents } from "./shared-event-batch.js";
 import { UnreadEvents } from "./unread-events.js";
@@ -65,7 +65,7 @@ export class WatchHub implements WatchOwner {
   readonly #watches = new Set<HubWatch>();
   readonly #live = new WatchIndex<HubWatch>();
   readonly #progressing = new Set<HubWatch>();
-  readonly #needing = new Set<HubWatch>();
+  readonly #needingLeader = new Set<HubWatch>();
   readonly #leaderSilence = new LeaderSilence();
   readonly #limits: BufferLimits;
   readonly #unreadBytesMax: number;
@@ -145,7 +145,7 @@ export class WatchHub implements WatchOwner {
     if (watch.phase.kind === "live") this.#live.add(watch);
     else this.#catchUp.add(watch);
     if (watch.wantsProgress) this.#progressing.add(watch);
-    if (needsLeader) this.#needing.add(watch);
+    if (needsLeader) this.#needingLeader.add(watch);
     if (check !== undefined) this.#checked.set(watch, check);
     this.#schedule();
     if (signal !== undefined) this.#endOnAbort(watch, signal);
@@ -156,7 +156,7 @@ export class WatchHub implements WatchOwner {
   review(leaderSilentMs: number): void {
     const error = this.#leaderSilence.review(leaderSilentMs);
     if (error === undefined) return;
-    for (const watch of [...this.#needing]) this.#end(watch, error, "kept");
+    for (const watch of [...this.#needingLeader]) this.#end(watch, error, "kept");
   }
 
   /** Ends the watches whose readers have lost permission, and drops their unread events. */
@@ -327,7 +327,7 @@ export class WatchHub implements WatchOwner {
     this.#live.delete(watch);
     this.#catchUp.delete(watch);
     this.#progressing.delete(watch);
-    this.#needing.delete(watch);
+    this.#needingLeader.delete(watch);
     this.#checked.delete(watch);
     watch.release?.();
     watch.release = undefined;

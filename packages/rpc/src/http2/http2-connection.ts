@@ -3,6 +3,7 @@ import type { Timer } from "@d-engine/core";
 import { checkFrame } from "./check-frame.js";
 import { reportConnectionError } from "./connection-errors.js";
 import { ConnectionFault, protocolFault, windowFault } from "./connection-fault.js";
+import { type FieldBlock, FieldBlockAssembler } from "./field-block-assembler.js";
 import { FrameReader } from "./frame-reader.js";
 import {
   FLAG,
@@ -19,7 +20,6 @@ import { HeaderEncoder, type HeaderFields } from "./header-encoder.js";
 import type { HeaderList } from "./header-list.js";
 import { HpackDecoder } from "./hpack-decoder.js";
 import type { BrokenStream, Http2Stream, StreamOwner } from "./http2-stream.js";
-import { type FieldBlock, FieldBlockAssembler } from "./open-block.js";
 import { withoutPadding } from "./padding.js";
 import { ReceiveWindow } from "./receive-window.js";
 import { Sending } from "./sending.js";
@@ -71,7 +71,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   readonly #window: ReceiveWindow;
   /** The number of DATA frames sent as of the peer's last PING. */
   #framesAtPing = 0;
-  #hasTheirSettings = false;
+  #hasPeerSettings = false;
   #hasAcknowledged = false;
   #hangingUp: Timer | undefined;
   /** True once we have stopped reading. Sent data may still be in transit. */
@@ -99,7 +99,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
 
   /** Whether we have received the peer's SETTINGS and the peer has acknowledged ours. */
   get settingsAcked(): boolean {
-    return this.#hasTheirSettings && this.#hasAcknowledged;
+    return this.#hasPeerSettings && this.#hasAcknowledged;
   }
 
   /** Bytes queued in the streams, the writer and the socket. */
@@ -295,7 +295,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     if (this.#block.isOpen && type !== FRAME.continuation) {
       throw protocolFault("expected a CONTINUATION frame");
     }
-    if (!this.#hasTheirSettings && type !== FRAME.settings) {
+    if (!this.#hasPeerSettings && type !== FRAME.settings) {
       throw protocolFault("the first frame is not SETTINGS");
     }
     checkFrame(type, flags, id, payload);
@@ -377,8 +377,8 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     for (let at = 0; at < payload.length; at += 6) {
       this.setting(payload.readUInt16BE(at), payload.readUInt32BE(at + 2));
     }
-    const isFirst = !this.#hasTheirSettings;
-    this.#hasTheirSettings = true;
+    const isFirst = !this.#hasPeerSettings;
+    this.#hasPeerSettings = true;
     this.pings += 1;
     this.writer.begin(FRAME.settings, FLAG.ack, 0, 0);
     if (isFirst) this.greeted();

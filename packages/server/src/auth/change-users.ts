@@ -6,7 +6,7 @@ import type { AuthOptions, LocalNode, UsersChange } from "@d-engine/node";
 import type { auth as proto } from "@d-engine/proto";
 import type { Attempts } from "./attempts.js";
 import { hashPassword } from "./password.js";
-import { newLastingToken } from "./token.js";
+import { newLongLivedToken } from "./token.js";
 
 /** The result of a change to users or roles. */
 export interface UsersChanged {
@@ -77,7 +77,7 @@ async function secretOf(
       return { secret: await attempts.inTurn(() => hashPassword(password)), token: "" };
     }
     case "addToken": {
-      const { token, hash } = newLastingToken(user, id);
+      const { token, hash } = newLongLivedToken(user, id);
       return { secret: hash, token };
     }
     default:

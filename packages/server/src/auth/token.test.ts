@@ -6,7 +6,7 @@ import { describe, expect, it } from "vitest";
 import { ANONYMOUS, LOCAL_IDENTITY } from "../../../node/src/kv-node/caller.js";
 import { authChange, type GivenChange } from "../../test/auth-changes.js";
 import { Callers } from "./callers.js";
-import { newLastingToken, signToken, TokenCaller } from "./token.js";
+import { newLongLivedToken, signToken, TokenCaller } from "./token.js";
 
 const slab = new Slab();
 const key = new Uint8Array(32).fill(7);
@@ -98,7 +98,7 @@ describe("login tokens", () => {
     { name: "an oversized token", made: () => `de1.${"A".repeat(2_000)}.A` },
     {
       name: "a long-lived token of an unknown user",
-      made: () => newLastingToken("bob", "t").token,
+      made: () => newLongLivedToken("bob", "t").token,
     },
     { name: "a long-lived token with a malformed name", made: () => "det.e30.e30" },
     { name: "a long-lived token with invalid JSON", made: () => "det.AAAA.e30" },
@@ -126,7 +126,7 @@ function forged(token: string): string {
 describe("long-lived tokens", () => {
   it("stays valid across password changes until it is deleted", () => {
     const { change } = guarded();
-    const { token, hash } = newLastingToken("alice", "ci");
+    const { token, hash } = newLongLivedToken("alice", "ci");
     const auth = change("addToken", { user: "alice", token: "ci", secret: hash });
     const caller = new TokenCaller(token, ports());
     expect(caller.identityIn(auth)).toEqual(alice);

@@ -43,7 +43,7 @@ export function signToken(
 }
 
 /** Creates a long-lived token and the hash to store for it. */
-export function newLastingToken(
+export function newLongLivedToken(
   user: string,
   id: string,
 ): { readonly token: string; readonly hash: Uint8Array } {

@@ -2,7 +2,7 @@ import type { ServedCall } from "@d-engine/node";
 import { create, storage, toBinary } from "@d-engine/proto";
 import { beforeEach, describe, expect, it } from "vitest";
 import { SnapshotLearner } from "./snapshot-learner.js";
-import type { SnapshotSender } from "./snapshot-sending.js";
+import type { SnapshotSender } from "./snapshot-sender.js";
 
 let learner: SnapshotLearner;
 let isPaused: boolean;

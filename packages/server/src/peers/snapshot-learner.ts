@@ -1,6 +1,6 @@
 import { decodeRequest, type ServedCall, type ServedStream } from "@d-engine/node";
 import { storage } from "@d-engine/proto";
-import type { SnapshotSender } from "./snapshot-sending.js";
+import type { SnapshotSender } from "./snapshot-sender.js";
 
 /** The learner's end of a StreamSnapshot call. Its acks determine which chunks are sent. */
 export class SnapshotLearner implements ServedStream {
@@ -13,7 +13,7 @@ export class SnapshotLearner implements ServedStream {
   #silence: NodeJS.Timeout | undefined;
   #isGone = false;
   /** Rejects the send of the chunk that has not been flushed yet. */
-  #giveUpChunk: (reason: unknown) => void = () => undefined;
+  #rejectSend: (reason: unknown) => void = () => undefined;
 
   constructor(call: ServedCall, silenceMs: number) {
     this.#call = call;
@@ -40,7 +40,7 @@ export class SnapshotLearner implements ServedStream {
   send(chunk: Uint8Array): Promise<void> {
     return new Promise((resolve, reject) => {
       if (this.#isGone) reject(gone());
-      this.#giveUpChunk = reject;
+      this.#rejectSend = reject;
       this.#call.send(chunk, resolve);
     });
   }
@@ -48,7 +48,7 @@ export class SnapshotLearner implements ServedStream {
   /** Stops the silence timer and rejects any pending send. */
   stop(): void {
     clearTimeout(this.#silence);
-    this.#giveUpChunk(new Error("the snapshot transfer has stopped"));
+    this.#rejectSend(new Error("the snapshot transfer has stopped"));
   }
 
   received(bytes: Uint8Array): void {
@@ -67,7 +67,7 @@ export class SnapshotLearner implements ServedStream {
   closed(): void {
     this.#isGone = true;
     this.#reject(gone());
-    this.#giveUpChunk(gone());
+    this.#rejectSend(gone());
   }
 }
 

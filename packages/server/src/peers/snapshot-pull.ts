@@ -15,7 +15,7 @@ import { reasonOf } from "./call-end.js";
 import { CallReader } from "./call-reader.js";
 import { PEER_PATHS } from "./peer-methods.js";
 import { type ChunkFrame, decodeChunk } from "./snapshot-codec.js";
-import { type Ack, FINAL, requestAck, SnapshotReceiver } from "./snapshot-receipt.js";
+import { type Ack, FINAL, requestAck, SnapshotReceiver } from "./snapshot-receiver.js";
 
 export interface PullProgress {
   readonly label: SnapshotLabel;

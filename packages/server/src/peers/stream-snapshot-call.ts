@@ -5,7 +5,7 @@ import type { CallStatus } from "@d-engine/rpc";
 import { memberStream } from "./member-stream.js";
 import type { PeerTransport } from "./peer-transport.js";
 import { SnapshotLearner } from "./snapshot-learner.js";
-import { type SendingOptions, SnapshotSender } from "./snapshot-sending.js";
+import { type SendingOptions, SnapshotSender } from "./snapshot-sender.js";
 import type { SnapshotSource } from "./snapshot-source.js";
 
 export interface StreamSnapshotOptions extends SendingOptions {

@@ -13,7 +13,7 @@ import { type FileStorageTuning, STORAGE_BOUNDS } from "@d-engine/storage";
 import { SECURITY_RULES } from "../security/security-settings.js";
 import { PORT_RULES } from "../wire/port-settings.js";
 import { PLACE_RULES } from "./place-settings.js";
-import { QUOTA_RULES } from "./store-room.js";
+import { QUOTA_RULES } from "./store-quota.js";
 
 export type StorageSettings = Required<FileStorageTuning>;
 

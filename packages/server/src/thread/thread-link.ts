@@ -5,6 +5,7 @@ import { Slab } from "@d-engine/codec";
 import { assertNever, EngineError, isEngineError } from "@d-engine/core";
 import { ReadYielder } from "@d-engine/node";
 import { nodeClock } from "@d-engine/storage";
+import { BatchingOutbox } from "./batching-outbox.js";
 import { ELSEWHERE, LocalCopy } from "./local-copy.js";
 import { receivedError, sendable, sendableCommand } from "./sendable.js";
 import type {
@@ -17,7 +18,6 @@ import type {
   ThreadStatus,
   ThreadWelcome,
 } from "./thread-messages.js";
-import { BatchingOutbox } from "./turn-outbox.js";
 
 /** Limits on the calls and write bytes that may wait for a busy engine. */
 const callsMax = 100_000;

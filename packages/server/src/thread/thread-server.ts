@@ -4,6 +4,7 @@ import { Slab } from "@d-engine/codec";
 import { assertNever } from "@d-engine/core";
 import type { ForwardingClient, KvNode, LeaseFeed } from "@d-engine/node";
 import { membershipSnapshotOf } from "@d-engine/node";
+import { BatchingOutbox } from "./batching-outbox.js";
 import { CopyFeed } from "./copy-feed.js";
 import { sendable, sentError } from "./sendable.js";
 import { LeasePublisher, newLeaseMemory } from "./shared-lease.js";
@@ -17,7 +18,6 @@ import type {
   ThreadStatus,
   ThreadWelcome,
 } from "./thread-messages.js";
-import { BatchingOutbox } from "./turn-outbox.js";
 
 export interface ThreadServerSetup {
   readonly node: KvNode;

@@ -1,5 +1,5 @@
 import type { Clock, Logger, NodeIdentity, OpenedStorage, Term } from "@d-engine/core";
-import { findPlace, type GivenAddress, greeter } from "@d-engine/node";
+import { claimMemberSlot, type GivenAddress, greeter } from "@d-engine/node";
 import type { ProcessClock } from "../world/process-clock.js";
 import type { connecting } from "./member-program.js";
 import type { Directory } from "./node-setup.js";
@@ -32,7 +32,7 @@ export async function openOrRejoin(
   if (setup === undefined || !isEmptyFounder(opened)) return { ...directory, opened };
   const { identity } = opened;
   const { connect, addresses } = setup;
-  const joined = await findPlace({
+  const joined = await claimMemberSlot({
     identity,
     start: opened.starts?.own,
     term: opened.log.recovered.hardState?.term ?? (0 as Term),

@@ -4,7 +4,7 @@ import { afterPrefix, compareBytes } from "../../api/key-selection.js";
 import type { KeyRecord, WatchEvent } from "../../api/watch-types.js";
 import type { WatchInput } from "../../protocol/watch-messages.js";
 import { safeNumber } from "../../protocol/wire-messages.js";
-import { unreported } from "./not-said.js";
+import { unreported } from "./unreported.js";
 
 type Creation = WatchInput & { readonly kind: "create" };
 

@@ -9,8 +9,8 @@ import type {
 } from "../../protocol/client-transport.js";
 import { UNARY_PATHS, unaryAnswer } from "../../protocol/unary-call.js";
 import { encodeRequest } from "../../protocol/wire-messages.js";
-import { unreported } from "./not-said.js";
 import { type CallTarget, OwnServices, unsupported } from "./own-services.js";
+import { unreported } from "./unreported.js";
 
 /**
  * Unary calls to any server that implements the common contract. A request that needs more than the

@@ -1,4 +1,4 @@
-import type { OperationCall } from "./session-call.js";
+import type { OperationCall } from "./operation-call.js";
 
 /** A FIFO queue of unsent calls. Calls that end while queued are skipped and dropped. */
 export class CallQueue {

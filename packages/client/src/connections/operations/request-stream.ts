@@ -2,7 +2,7 @@ import { encodeSessionRequest, type SessionOperation, type SessionWindow } from 
 import type { CallEnd, CallListener, OpenCall, ReceivedHeaders } from "@d-engine/rpc";
 import { MESSAGE_PREFIX_BYTES } from "@d-engine/rpc/http2";
 import { isProxied, type RequestLimits } from "../request-limits.js";
-import type { OperationCall } from "./session-call.js";
+import type { OperationCall } from "./operation-call.js";
 
 /** Starts one HTTP/2 request of an operation stream. `onHeaders` receives the response headers. */
 export type OpenRequest = (

@@ -13,7 +13,7 @@ export interface WatchdogSetup {
   readonly onSilent: () => void;
   readonly onIdle: () => void;
   /** Called on every tick, four times per `silenceTimeoutMs`. */
-  readonly onLook?: (() => void) | undefined;
+  readonly onTick?: (() => void) | undefined;
 }
 
 /** Ticks per silence timeout. */
@@ -66,9 +66,9 @@ export class Watchdog {
       onQuiet,
       onSilent,
       onIdle,
-      onLook,
+      onTick,
     } = this.#setup;
-    onLook?.();
+    onTick?.();
     const bytes = this.#setup.bytesReceived?.();
     if (bytes !== this.#bytes) this.heard();
     this.#bytes = bytes;

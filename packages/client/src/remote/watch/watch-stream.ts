@@ -71,7 +71,7 @@ export class WatchStream {
       onQuiet: () => this.#askForProgress(),
       onSilent: () => this.#stream?.cancel(),
       onIdle: () => undefined,
-      onLook: setup.onTick,
+      onTick: setup.onTick,
     });
   }
 

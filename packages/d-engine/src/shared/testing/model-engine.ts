@@ -8,7 +8,7 @@ import {
 } from "@d-engine/server/internal";
 import { socketBehind } from "../../../../storage/src/index.js";
 import { lockDirectory } from "../../../../storage/src/internal.js";
-import type { ElectionDeps } from "../place-ports.js";
+import type { ElectionDeps } from "../election-deps.js";
 import type { ModelProcess } from "./model-process.js";
 
 const againMs = 20;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { put } from "../testing/commands.js";
-import { follow, told } from "../testing/outcome.js";
+import { follow, outcomeOf } from "../testing/outcome.js";
 import { type RunningKvNode, startCluster } from "../testing/start-kv-node.js";
 import type { VirtualClock } from "../testing/virtual-clock.js";
 
@@ -23,12 +23,12 @@ describe("DiskFailover", () => {
     const late = follow(old.node.write(put("k", "2")));
     await clock.advance(300);
     // Both writes are redirected to the next leader instead of failing permanently.
-    expect([told(queued()), told(late())]).not.toContain("DISK_FULL rejected");
+    expect([outcomeOf(queued()), outcomeOf(late())]).not.toContain("DISK_FULL rejected");
     expect(leader()).toBe(roomy);
     expect(old.node.health()).toMatchObject({ ready: true, replica: true });
     const follower = follow(old.node.write(put("k", "3")));
     await clock.advance(10);
-    expect(told(follower())).toBe("NOT_LEADER rejected");
+    expect(outcomeOf(follower())).toBe("NOT_LEADER rejected");
   });
 
   it("rejects writes while every disk is full, until one has space again", async () => {
@@ -38,7 +38,7 @@ describe("DiskFailover", () => {
     old.storage.room(false);
     const write = follow(old.node.write(put("k", "1")));
     await clock.advance(20_000);
-    expect(told(write())).toBe("DISK_FULL rejected");
+    expect(outcomeOf(write())).toBe("DISK_FULL rejected");
     expect(leader()).toBe(old);
     const { reasons, ready } = old.node.health();
     expect({ ready, reasons }).toEqual({
@@ -58,7 +58,7 @@ describe("DiskFailover", () => {
     old.storage.automatic = false;
     const write = follow(old.node.write(put("k", "0")));
     await clock.advance(2_000);
-    expect([told(write()), leader()]).toEqual(["resolved", old]);
+    expect([outcomeOf(write()), leader()]).toEqual(["resolved", old]);
     await writeFor(clock, old, 3_000);
     expect(leader()).not.toBe(old);
     expect(old.node.health().live).toBe(true);

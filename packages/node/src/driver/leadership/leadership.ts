@@ -1,6 +1,6 @@
 import type { LeaderInfo } from "@d-engine/client";
 import type { LeaderHint, Logger, RaftNode, RoleChange } from "@d-engine/core";
-import type { MemberPlaces } from "../membership/member-places.js";
+import type { MemberAddresses } from "../membership/member-addresses.js";
 import type { Counters } from "../metrics/metrics.js";
 import type { DriverObserver } from "../observer.js";
 import type { LeaderTracker } from "./leader-tracker.js";
@@ -64,7 +64,7 @@ export class Leadership {
 }
 
 /** Returns the leader's ID and address, if the node knows them. */
-export function leaderHintOf(node: RaftNode, places: MemberPlaces): LeaderHint | undefined {
+export function leaderHintOf(node: RaftNode, places: MemberAddresses): LeaderHint | undefined {
   const { leaderId, configuration } = node;
   if (leaderId === undefined) return undefined;
   const member = places.shown(configuration).members.find(({ id }) => id === leaderId);

@@ -11,7 +11,7 @@ import {
   type Term,
 } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { follow, told } from "../testing/outcome.js";
+import { follow, outcomeOf } from "../testing/outcome.js";
 import { MembershipChanges } from "./membership-changes.js";
 
 const simple: MembershipConfiguration = {
@@ -46,7 +46,7 @@ describe("MembershipChanges", () => {
     const { changes, call } = proposed();
     changes.applied(entry(4, 2), simple);
     await settled();
-    expect(told(call())).toBe("pending");
+    expect(outcomeOf(call())).toBe("pending");
     changes.applied(entry(5, 2), simple);
     await settled();
     expect(call()).toEqual({ kind: "resolved", value: simple });
@@ -58,7 +58,7 @@ describe("MembershipChanges", () => {
     changes.applied(entry(5, 2), joint);
     changes.applied(entry(6, 2), joint);
     await settled();
-    expect(told(call())).toBe("pending");
+    expect(outcomeOf(call())).toBe("pending");
     // A different leader may end the joint configuration.
     changes.applied(entry(7, 3), simple);
     await settled();
@@ -69,17 +69,17 @@ describe("MembershipChanges", () => {
     const { changes, call } = proposed();
     changes.applied(entry(4, 3), simple);
     await settled();
-    expect(told(call())).toBe("PROPOSE_FAILED rejected");
+    expect(outcomeOf(call())).toBe("PROPOSE_FAILED rejected");
   });
 
   it("rejects a change replaced by an entry from an older term (Raft figure 8)", async () => {
     const { changes, call } = proposed();
     changes.applied(entry(4, 1), simple);
     await settled();
-    expect(told(call())).toBe("pending");
+    expect(outcomeOf(call())).toBe("pending");
     changes.applied(entry(5, 1), simple);
     await settled();
-    expect(told(call())).toBe("PROPOSE_FAILED rejected");
+    expect(outcomeOf(call())).toBe("PROPOSE_FAILED rejected");
   });
 
   it("resolves a change that the next leader commits", async () => {
@@ -88,7 +88,7 @@ describe("MembershipChanges", () => {
     changes.applied(entry(5, 2), simple);
     changes.applied(entry(6, 3), simple);
     await settled();
-    expect(told(call())).toBe("resolved");
+    expect(outcomeOf(call())).toBe("resolved");
   });
 
   it("reports an unknown outcome on timeout, snapshot install or shutdown", async () => {
@@ -98,14 +98,14 @@ describe("MembershipChanges", () => {
     const replaced = proposed();
     replaced.changes.skipped(4 as LogIndex);
     await settled();
-    expect(told(replaced.call())).toBe("pending");
+    expect(outcomeOf(replaced.call())).toBe("pending");
     replaced.changes.skipped(5 as LogIndex);
     const ended = proposed();
     const error = (code: "CLOSED" | "OUTCOME_UNKNOWN") => new EngineError(code, "over");
     ended.changes.failAll(error("CLOSED"), error("OUTCOME_UNKNOWN"));
     await settled();
     const unknown = "OUTCOME_UNKNOWN unknown";
-    expect([late, replaced, ended].map(({ call }) => told(call()))).toEqual([
+    expect([late, replaced, ended].map(({ call }) => outcomeOf(call()))).toEqual([
       unknown,
       unknown,
       unknown,
@@ -121,7 +121,7 @@ describe("MembershipChanges", () => {
     expect(changes.refused(8 as RequestId, new Error())).toBe(false);
     expect(changes.refused(requestId, new EngineError("CHANGE_IN_PROGRESS", "entry 3"))).toBe(true);
     await settled();
-    expect(told(call())).toBe("CHANGE_IN_PROGRESS rejected");
+    expect(outcomeOf(call())).toBe("CHANGE_IN_PROGRESS rejected");
     expect(changes.proposed(requestId, 1 as Term, 1 as LogIndex)).toBe(false);
   });
 

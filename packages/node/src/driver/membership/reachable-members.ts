@@ -1,5 +1,5 @@
 import type { Member, MembershipConfiguration, RaftNode, Transport } from "@d-engine/core";
-import type { MemberPlaces } from "./member-places.js";
+import type { MemberAddresses } from "./member-addresses.js";
 
 /**
  * Keeps the transport's peer list up to date. It includes the current members, the outgoing voters
@@ -8,12 +8,12 @@ import type { MemberPlaces } from "./member-places.js";
 export class ReachableMembers {
   readonly #node: RaftNode;
   readonly #transport: Transport;
-  readonly #places: MemberPlaces;
+  readonly #places: MemberAddresses;
   #registered: readonly Member[] = [];
   /** Removed members that the leader still replicates to. */
   #departing: readonly Member[] = [];
 
-  constructor(node: RaftNode, transport: Transport, places: MemberPlaces) {
+  constructor(node: RaftNode, transport: Transport, places: MemberAddresses) {
     this.#node = node;
     this.#transport = transport;
     this.#places = places;

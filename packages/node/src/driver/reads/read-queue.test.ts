@@ -1,7 +1,7 @@
 import { EngineError, type LogIndex, type RequestId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import type { WaitTimer } from "../metrics/latencies.js";
-import { follow, told } from "../testing/outcome.js";
+import { follow, outcomeOf } from "../testing/outcome.js";
 import { VirtualClock } from "../testing/virtual-clock.js";
 import { TurnBudget } from "../turn-budget.js";
 import { Gauge } from "../waiter.js";
@@ -99,7 +99,7 @@ describe("ReadQueue", () => {
     queue.ask(id(2));
     queue.refused(id(2), new Error("no read is left to receive this error"));
     await new Promise((resolve) => setImmediate(resolve));
-    expect(calls.map((call) => told(call()))).toEqual([
+    expect(calls.map((call) => outcomeOf(call()))).toEqual([
       "CLUSTER_UNAVAILABLE rejected",
       "resolved",
       "CLUSTER_UNAVAILABLE rejected",

@@ -1,6 +1,6 @@
 import { EngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { follow, told } from "../testing/outcome.js";
+import { follow, outcomeOf } from "../testing/outcome.js";
 import { VirtualClock } from "../testing/virtual-clock.js";
 import { TurnBudget } from "../turn-budget.js";
 import { Gauge } from "../waiter.js";
@@ -121,7 +121,7 @@ describe("ReadScheduler", () => {
     await clock.advance(100);
     expect(served).toEqual(["long"]);
     expect(gauge.count).toBe(0);
-    expect(calls.slice(1).map((call) => told(call()))).toEqual([
+    expect(calls.slice(1).map((call) => outcomeOf(call()))).toEqual([
       "CLUSTER_UNAVAILABLE rejected",
       "threw",
       "CLOSED rejected",

@@ -14,7 +14,7 @@ import { Counters } from "../metrics/metrics.js";
 import { DRIVER_DEFAULTS } from "../options.js";
 import { put, text, utf8 } from "../testing/commands.js";
 import { ManualSnapshots } from "../testing/manual-snapshots.js";
-import { follow, resolved, told } from "../testing/outcome.js";
+import { follow, outcomeOf, resolved } from "../testing/outcome.js";
 import { fill } from "../testing/snapshot-state.js";
 import { startKvNode, startLeader } from "../testing/start-kv-node.js";
 import { VirtualClock } from "../testing/virtual-clock.js";
@@ -80,7 +80,10 @@ describe("LogPurger", () => {
     const refused = follow(node.write(put("k", "1")));
     const read = follow(node.read([utf8("key-1")]));
     await clock.advance(10);
-    expect([told(refused()), told(read())]).toEqual(["RATE_LIMITED rejected", "resolved"]);
+    expect([outcomeOf(refused()), outcomeOf(read())]).toEqual([
+      "RATE_LIMITED rejected",
+      "resolved",
+    ]);
     expect(node.driver.metrics().logFull).toBe(1);
     storage.snapshots.fault = () => undefined;
     await clock.advance(60_000);

@@ -3,7 +3,7 @@ import { KvStateMachine } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
 import { put, text, utf8 } from "../testing/commands.js";
 import type { SnapshotOperation } from "../testing/manual-snapshots.js";
-import { follow, type PromiseState, told } from "../testing/outcome.js";
+import { follow, outcomeOf, type PromiseState } from "../testing/outcome.js";
 import { followerOf, SnapshotCluster } from "../testing/snapshot-cluster.js";
 import { fill, stateInSnapshot } from "../testing/snapshot-state.js";
 
@@ -114,7 +114,7 @@ describe("receiving a snapshot", () => {
     const { node } = cluster.node(lagging);
     const closed = follow(node.driver.close());
     await cluster.clock.advanceUntil(() => closed().kind !== "pending");
-    expect(told(closed())).toBe("resolved");
+    expect(outcomeOf(closed())).toBe("resolved");
     expect(cluster.storage(lagging).snapshots.handles).toBe(0);
     const kept = cluster.storage(lagging).partialBytes ?? 0;
     expect(kept).toBeGreaterThan(10_000);
@@ -139,10 +139,10 @@ describe("receiving a snapshot", () => {
     );
     await fill(cluster.leader(), 100);
     await cluster.snapshot(cluster.leader());
-    expect(lost.map((write) => told(write()))).toEqual(["pending", "pending"]);
+    expect(lost.map((write) => outcomeOf(write()))).toEqual(["pending", "pending"]);
     cluster.network.heal(nodeId);
     expect(await cluster.agreed()).toBe(true);
-    expect(lost.map((write) => told(write()))).toEqual([
+    expect(lost.map((write) => outcomeOf(write()))).toEqual([
       "OUTCOME_UNKNOWN unknown",
       "OUTCOME_UNKNOWN unknown",
     ]);
@@ -162,7 +162,7 @@ describe("sending a snapshot", () => {
     await fill(leader, 50, 200, "newer");
     const saved = follow(leader.node.driver.saveSnapshot());
     await cluster.clock.advance(1_000);
-    expect(told(saved())).toBe("resolved");
+    expect(outcomeOf(saved())).toBe("resolved");
     expect(leader.storage.base.index).toBe(first);
     expect(await cluster.agreed()).toBe(true);
     expect(leader.node.driver.metrics()).toMatchObject({
@@ -228,7 +228,7 @@ describe("sending a snapshot", () => {
     await cluster.clock.advanceUntil(() => old.storage.snapshots.handles === 1);
     const closed = follow(old.node.driver.close());
     await cluster.clock.advanceUntil(() => closed().kind !== "pending");
-    expect(told(closed())).toBe("resolved");
+    expect(outcomeOf(closed())).toBe("resolved");
     expect(old.storage.snapshots.handles).toBe(0);
     expect(old.storage.isOpen).toBe(false);
   });

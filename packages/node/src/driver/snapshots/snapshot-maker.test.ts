@@ -3,7 +3,7 @@ import { KvStateMachine, type WriteOutcome } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
 import { put } from "../testing/commands.js";
 import type { SnapshotOperation } from "../testing/manual-snapshots.js";
-import { follow, resolved, settled, told } from "../testing/outcome.js";
+import { follow, outcomeOf, resolved, settled } from "../testing/outcome.js";
 import { fill, stateFromEntries, stateInSnapshot } from "../testing/snapshot-state.js";
 import { startKvNode, startLeader } from "../testing/start-kv-node.js";
 import { VirtualClock } from "../testing/virtual-clock.js";
@@ -195,7 +195,7 @@ describe("SnapshotMaker", () => {
     expect(node.driver.metrics()).toMatchObject({ snapshotsMade: 0, snapshotsFailed: 1 });
     const asked = follow(node.driver.saveSnapshot());
     await clock.advance(100);
-    expect(told(asked())).toBe("DISK_FULL rejected");
+    expect(outcomeOf(asked())).toBe("DISK_FULL rejected");
     await clock.advance(10_000);
     const { snapshotsFailed } = node.driver.metrics();
     expect(snapshotsFailed).toBeGreaterThan(2);
@@ -231,10 +231,10 @@ describe("SnapshotMaker", () => {
     const asked = follow(node.driver.saveSnapshot());
     const closed = follow(node.driver.closed);
     await clock.advance(100);
-    expect([told(asked()), told(closed())]).toEqual(["CLOSED rejected", "resolved"]);
+    expect([outcomeOf(asked()), outcomeOf(closed())]).toEqual(["CLOSED rejected", "resolved"]);
     expect(storage.snapshots).toMatchObject({ newest: undefined, handles: 0 });
     expect(clock.pending).toBe(0);
-    expect(told(await settled(node.driver.saveSnapshot()))).toBe("CLOSED rejected");
+    expect(outcomeOf(await settled(node.driver.saveSnapshot()))).toBe("CLOSED rejected");
   });
 
   it("releases the frozen state on success and on every failure", async () => {
@@ -271,7 +271,7 @@ describe("SnapshotMaker", () => {
     const aborted = follow(node.driver.saveSnapshot({ signal: aborting.signal }));
     aborting.abort(new Error("enough"));
     await clock.advance(100);
-    expect([told(patient()), told(aborted())]).toEqual(["resolved", "threw"]);
+    expect([outcomeOf(patient()), outcomeOf(aborted())]).toEqual(["resolved", "threw"]);
   });
 
   it("rejects if nothing is applied or the state machine does not support snapshots", async () => {
@@ -283,8 +283,8 @@ describe("SnapshotMaker", () => {
     const never = follow(without.node.driver.saveSnapshot());
     const file = follow(without.node.driver.openSnapshot());
     await clock.advance(10);
-    expect(told(early())).toBe("INVALID_REQUEST rejected");
-    expect([told(never()), told(file())]).toEqual([
+    expect(outcomeOf(early())).toBe("INVALID_REQUEST rejected");
+    expect([outcomeOf(never()), outcomeOf(file())]).toEqual([
       "UNIMPLEMENTED rejected",
       "UNIMPLEMENTED rejected",
     ]);

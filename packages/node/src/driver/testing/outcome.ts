@@ -26,7 +26,7 @@ export function follow<T>(promise: Promise<T>): () => PromiseState<T> {
 }
 
 /** Summarizes a promise state as a short string for assertions. */
-export function told(standing: PromiseState<unknown>): string {
+export function outcomeOf(standing: PromiseState<unknown>): string {
   if (standing.kind === "rejected") return `${standing.code} ${standing.outcome}`;
   return standing.kind;
 }

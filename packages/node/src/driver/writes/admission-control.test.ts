@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { put } from "../testing/commands.js";
-import { follow, told } from "../testing/outcome.js";
+import { follow, outcomeOf } from "../testing/outcome.js";
 import { startLeader } from "../testing/start-kv-node.js";
 import type { Admission } from "./admission-control.js";
 
@@ -26,8 +26,8 @@ async function atLimit(bound: "disk" | "queue" | "bytes"): Promise<Record<string
   storage.automatic = true;
   storage.sync();
   await clock.advance(10);
-  const [normal, renewal, upkeep] = writes.map((write) => told(write()));
-  return { normal: `${normal}`, renewal: `${renewal}`, upkeep: `${upkeep}`, own: told(own()) };
+  const [normal, renewal, upkeep] = writes.map((write) => outcomeOf(write()));
+  return { normal: `${normal}`, renewal: `${renewal}`, upkeep: `${upkeep}`, own: outcomeOf(own()) };
 }
 
 describe("AdmissionControl", () => {
@@ -57,10 +57,10 @@ describe("AdmissionControl", () => {
     const write = follow(node.write(put("k", "1")));
     storage.room(false);
     await clock.advance(10);
-    expect(told(write())).toBe("DISK_FULL rejected");
+    expect(outcomeOf(write())).toBe("DISK_FULL rejected");
     storage.room(true);
     const later = follow(node.write(put("k", "2")));
     await clock.advance(10);
-    expect(told(later())).toBe("resolved");
+    expect(outcomeOf(later())).toBe("resolved");
   });
 });

@@ -1,7 +1,7 @@
 import type { NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { put, utf8 } from "../testing/commands.js";
-import { follow, told } from "../testing/outcome.js";
+import { follow, outcomeOf } from "../testing/outcome.js";
 import { startCluster } from "../testing/start-kv-node.js";
 
 /** Starts three warmed-up nodes with 4 ms disk writes and a network latency of `delayMs`. */
@@ -50,7 +50,7 @@ describe("writes that arrive while earlier ones are uncommitted", () => {
     await clock.advance(2);
     sync();
     await clock.advance(2);
-    expect(new Set(all.map((one) => told(one())))).toEqual(new Set(["resolved"]));
+    expect(new Set(all.map((one) => outcomeOf(one())))).toEqual(new Set(["resolved"]));
   });
 
   it("delays them for at most two ticks", async () => {
@@ -89,7 +89,7 @@ describe("batched writes after the earlier writes commit", () => {
     await clock.advance(3);
     sync();
     await clock.advance(1);
-    expect(told(first!())).toBe("resolved");
+    expect(outcomeOf(first!())).toBe("resolved");
   }
 
   async function commitAll({ clock, node, sync }: Cluster): Promise<void> {

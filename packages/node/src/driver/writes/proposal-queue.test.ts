@@ -7,7 +7,7 @@ import {
   type Term,
 } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { follow, told } from "../testing/outcome.js";
+import { follow, outcomeOf } from "../testing/outcome.js";
 import { ProposalQueue } from "./proposal-queue.js";
 
 const limits = { entriesMax: 100, bytesMax: 1_000 };
@@ -27,7 +27,7 @@ function accepted(...batches: { term: number; first: number; count: number }[]) 
   }
   const standings = async () => {
     await new Promise((resolve) => setImmediate(resolve));
-    return calls.map((call) => told(call()));
+    return calls.map((call) => outcomeOf(call()));
   };
   return { queue, standings };
 }
@@ -135,7 +135,7 @@ describe("ProposalQueue.expire", () => {
     queue.expire(29);
     queue.applied(command(9, 1), "in time");
     await new Promise((resolve) => setImmediate(resolve));
-    expect(calls.map((call) => told(call()))).toEqual([
+    expect(calls.map((call) => outcomeOf(call()))).toEqual([
       "CLUSTER_UNAVAILABLE rejected",
       "CLUSTER_UNAVAILABLE rejected",
       "resolved",

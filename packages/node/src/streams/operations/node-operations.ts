@@ -21,7 +21,7 @@ import { Cancellation } from "./cancellation.js";
 import { failureOf } from "./failure.js";
 import { LongReads } from "./long-reads.js";
 import { LongResult, type ResultList } from "./long-result.js";
-import { type PendingRead, type ReadOperation, ReadThrottle } from "./read-turns.js";
+import { type PendingRead, type ReadOperation, ReadThrottle } from "./read-throttle.js";
 
 type Operation = Exclude<DecodedSessionOperation, { readonly kind: "cancel" }> | SessionLongRead;
 type Write = Extract<Operation, { readonly kind: "write" }>;

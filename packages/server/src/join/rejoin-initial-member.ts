@@ -1,5 +1,5 @@
 import type { NodeIdentity, OpenedStorage, Term } from "@d-engine/core";
-import { findPlace, greeter, type Joined, type PlaceSetup } from "@d-engine/node";
+import { claimMemberSlot, greeter, type Joined, type MemberSlotSetup } from "@d-engine/node";
 import { type FileSystem, nodeClock } from "@d-engine/storage";
 import { ProcessRef } from "../process-ref.js";
 import type { Dial } from "../wire/dial.js";
@@ -7,7 +7,7 @@ import { forgetPendingJoin, knownPendingInstance, pendingInstanceId } from "./pe
 
 export interface RejoinSetup
   extends Pick<
-    PlaceSetup,
+    MemberSlotSetup,
     "address" | "addresses" | "mayReplace" | "secret" | "logger" | "signal"
   > {
   readonly directory: string;
@@ -25,7 +25,7 @@ export async function rejoinInitialMember(
 ): Promise<Joined | undefined> {
   if (!isEmptyInitialMember(storage)) return undefined;
   const connect = (address: string) => dial(address, { kind: "join" });
-  const place = findPlace({
+  const place = claimMemberSlot({
     ...setup,
     identity: storage.identity,
     start: storage.starts?.own,

@@ -11,7 +11,6 @@ import {
   sleep,
   type Term,
 } from "@d-engine/core";
-import { otherInitialMembers } from "../members/first-others.js";
 import { maskedInstanceId } from "../members/instance-mask.js";
 import {
   decodeGreeting,
@@ -20,6 +19,7 @@ import {
   type Greeting,
 } from "../members/introduction.js";
 import type { GivenAddress } from "../members/member-search.js";
+import { otherInitialMembers } from "../members/other-initial-members.js";
 import type { PeerProof } from "../members/peer-proof.js";
 import type { Connect } from "./join-caller.js";
 import { type Attempt, attemptToJoin, type Joined, type Joining } from "./join-cluster.js";
@@ -37,7 +37,7 @@ export interface PendingInstance {
   forget(): Promise<void>;
 }
 
-export interface PlaceSetup {
+export interface MemberSlotSetup {
   /** The identity of the empty data directory. */
   readonly identity: NodeIdentity;
   readonly start: DirectoryStart | undefined;
@@ -71,7 +71,7 @@ const attemptMs = 12_000;
  *
  * @throws EngineError `NODE_REPLACED` if the leader refuses the node permanently
  */
-export async function findPlace(setup: PlaceSetup): Promise<Joined | undefined> {
+export async function claimMemberSlot(setup: MemberSlotSetup): Promise<Joined | undefined> {
   const { clock, logger, signal, pending } = setup;
   let slot: MemberSlot | undefined;
   let lastLogged = "";
@@ -119,7 +119,7 @@ interface MemberSlot {
 }
 
 function slotFor(
-  { mayReplace }: PlaceSetup,
+  { mayReplace }: MemberSlotSetup,
   { standing, mustJoin, knownAs }: Greeting,
   pending: string | undefined,
 ): MemberSlot | undefined {
@@ -141,7 +141,7 @@ function slotFor(
 }
 
 async function attemptToClaim(
-  setup: PlaceSetup,
+  setup: MemberSlotSetup,
   { replaces }: MemberSlot,
   pending: string | undefined,
 ): Promise<Attempt | Refused> {
@@ -175,7 +175,7 @@ const final: ReadonlySet<EngineErrorCode> = new Set([
 ] as const);
 
 /** Returns the handshake response of the verified member with the highest applied index. */
-async function newestHandshake(setup: PlaceSetup): Promise<Greeting | undefined> {
+async function newestHandshake(setup: MemberSlotSetup): Promise<Greeting | undefined> {
   const { identity, addresses, start, term, greet, secret } = setup;
   const { clusterId, nodeId, instanceId } = identity;
   const headers = secret?.sign({}, identity) ?? {};

@@ -14,7 +14,7 @@ export const FOR_MEMBER_HEADER = "x-d-engine-for-member";
  * to a member that was never reachable are relayed through one that is. A direct connection is used
  * as soon as it is available.
  */
-export function throughReached(ports: ConnectionPorts): ConnectionPorts {
+export function withRelays(ports: ConnectionPorts): ConnectionPorts {
   const direct = new Set<DirectRoute>();
   return {
     ...ports,

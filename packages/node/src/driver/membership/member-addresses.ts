@@ -23,7 +23,7 @@ type PlaceOf = (member: Member) => { readonly address: string; readonly zone: st
  * keeps the address that a member was added with, because the wire protocol has no membership
  * change that updates an address.
  */
-export class MemberPlaces {
+export class MemberAddresses {
   readonly #records: PlaceRecords | undefined;
   readonly #announced: AnnouncedPlaces | undefined;
 

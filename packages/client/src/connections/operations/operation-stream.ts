@@ -5,14 +5,14 @@ import type { RequestLimits } from "../request-limits.js";
 import { Alarm } from "./alarm.js";
 import { Arrival } from "./arrival.js";
 import { CallQueue } from "./call-queue.js";
-import type { OpenRequest, RequestStream } from "./request-stream.js";
 import {
   type MakeCall,
   OperationCall,
   type OperationCallOwner,
   type OperationRequest,
-} from "./session-call.js";
-import type { OperationStreamEnd } from "./session-end.js";
+} from "./operation-call.js";
+import type { OperationStreamEnd } from "./operation-stream-end.js";
+import type { OpenRequest, RequestStream } from "./request-stream.js";
 import { StreamRotation } from "./stream-rotation.js";
 import { Watchdog } from "./watchdog.js";
 import { WriteOrder } from "./write-order.js";

@@ -3,7 +3,7 @@ import type { MessageInitShape } from "@d-engine/proto";
 import { storage } from "@d-engine/proto";
 import type { Crc32 } from "@d-engine/storage";
 import { type ChunkFrame, type ChunkMetadata, chunkCount, chunkSize } from "./snapshot-codec.js";
-import { FINAL_ACK } from "./snapshot-sending.js";
+import { FINAL_ACK } from "./snapshot-sender.js";
 
 export type Ack = MessageInitShape<typeof storage.SnapshotAckSchema>;
 

@@ -1,6 +1,6 @@
 import { LOG_ORIGIN, type MembershipConfiguration, nodeId } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { MemberPlaces } from "./member-places.js";
+import { MemberAddresses } from "./member-addresses.js";
 
 const configuration: MembershipConfiguration = {
   logId: LOG_ORIGIN,
@@ -15,7 +15,7 @@ const recordsOf = (places: Record<number, { address: string; zone: string }>) =>
 });
 
 it("shows current and leaving members with their latest addresses and zones", () => {
-  const places = new MemberPlaces(
+  const places = new MemberAddresses(
     recordsOf({ 1: { address: "new:1", zone: "a" }, 3: { address: "new:3", zone: "" } }),
   );
   const { members, leaving, outgoingVoters } = places.shown(configuration);
@@ -28,13 +28,13 @@ it("shows current and leaving members with their latest addresses and zones", ()
 });
 
 it("returns the same configuration object if no member has moved", () => {
-  expect(new MemberPlaces(recordsOf({})).shown(configuration)).toBe(configuration);
-  expect(new MemberPlaces(undefined).shown(configuration)).toBe(configuration);
+  expect(new MemberAddresses(recordsOf({})).shown(configuration)).toBe(configuration);
+  expect(new MemberAddresses(undefined).shown(configuration)).toBe(configuration);
 });
 
 it("shows clients a new address once it has been reached, even if it is not recorded", () => {
   const said = { 1: { address: "newer:1", zone: "" }, 2: { address: "unreached:2", zone: "" } };
-  const places = new MemberPlaces(recordsOf({ 1: { address: "new:1", zone: "" } }), {
+  const places = new MemberAddresses(recordsOf({ 1: { address: "new:1", zone: "" } }), {
     announced: (id) => (said as Record<number, { address: string; zone: string }>)[id],
     isReachedAt: (_, address) => address !== "unreached:2",
   });

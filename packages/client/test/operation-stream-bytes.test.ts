@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { type RunningKvNode, startLeader } from "../../node/src/driver/testing/start-kv-node.js";
-import { OperationLink } from "../src/connections/operations/session-link.js";
+import { OperationLink } from "../src/connections/operations/operation-link.js";
 import { PROXY_LIMITS } from "../src/connections/request-limits.js";
 import type { TransportAnswer } from "../src/protocol/client-transport.js";
-import { OperationStreamWire } from "./session-wire.js";
+import { OperationStreamWire } from "./operation-stream-wire.js";
 
 const key = new Uint8Array(Buffer.from("k"));
 const silenceTimeoutMs = 2_000;

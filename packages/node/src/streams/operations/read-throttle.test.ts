@@ -2,7 +2,7 @@ import { EngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
 import { VirtualClock } from "../../driver/testing/virtual-clock.js";
 import { Cancellation } from "./cancellation.js";
-import { type PendingRead, ReadThrottle } from "./read-turns.js";
+import { type PendingRead, ReadThrottle } from "./read-throttle.js";
 
 let clock: VirtualClock;
 let throttle: ReadThrottle;

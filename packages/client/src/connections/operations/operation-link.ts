@@ -1,9 +1,9 @@
 import { backoffMs, type Clock, type Random } from "@d-engine/core";
 import type { TransportAnswer, TransportCallOptions } from "../../protocol/client-transport.js";
+import type { MakeCall, OperationRequest } from "./operation-call.js";
+import { OperationStream, type OperationStreamOptions } from "./operation-stream.js";
+import type { OperationStreamEnd } from "./operation-stream-end.js";
 import type { OpenRequest } from "./request-stream.js";
-import type { MakeCall, OperationRequest } from "./session-call.js";
-import type { OperationStreamEnd } from "./session-end.js";
-import { OperationStream, type OperationStreamOptions } from "./session-stream.js";
 
 export interface OperationLinkSetup {
   readonly address: string;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { memoryLimits } from "./memory-limits.js";
-import { isHeapExhausted, ownQuota, quotaFor } from "./store-room.js";
+import { isHeapExhausted, ownQuota, quotaFor } from "./store-quota.js";
 
 const MIB = 2 ** 20;
 

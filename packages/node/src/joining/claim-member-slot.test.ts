@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import { VirtualClock } from "../driver/testing/virtual-clock.js";
 import { maskedInstanceId } from "../members/instance-mask.js";
 import { encodeGreeting, type Greet, type Greeting } from "../members/introduction.js";
-import { findPlace, type PlaceSetup } from "./find-place.js";
+import { claimMemberSlot, type MemberSlotSetup } from "./claim-member-slot.js";
 
 const clusterId = "c".repeat(32);
 const [own, lost, drawn] = ["1".repeat(32), "2".repeat(32), "3".repeat(32)] as const;
@@ -18,7 +18,7 @@ const members = [1, 2, 3].map((id) => ({
 /** Sets up an empty node 1. Peers return `greetings`, and `refuse` controls the leader. */
 function newcomer(
   greetings: Readonly<Record<number, Partial<Greeting>>>,
-  changes: Partial<PlaceSetup> = {},
+  changes: Partial<MemberSlotSetup> = {},
 ) {
   const clock = new VirtualClock();
   const asked: cluster.JoinRequest[] = [];
@@ -81,7 +81,7 @@ function newcomer(
   };
   const say = () => undefined;
   const logger = { debug: say, info: say, warn: (line: string) => warned.push(line), error: say };
-  const place = findPlace({
+  const place = claimMemberSlot({
     identity: {
       nodeId: 1 as NodeId,
       clusterId,
@@ -111,7 +111,7 @@ function newcomer(
 
 const replaced = { standing: "replaced", knownAs: lost } as const;
 
-describe("findPlace", () => {
+describe("claimMemberSlot", () => {
   it("does not join if the other members are new or unreachable", async () => {
     expect(await newcomer({ 2: {}, 3: {} }).place).toBeUndefined();
     expect(await newcomer({}).place).toBeUndefined();

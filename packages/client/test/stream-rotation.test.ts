@@ -1,11 +1,11 @@
 import { encodePut, Slab } from "@d-engine/codec";
 import { beforeEach, describe, expect, it } from "vitest";
 import { type RunningKvNode, startLeader } from "../../node/src/driver/testing/start-kv-node.js";
-import type { OperationRequest } from "../src/connections/operations/session-call.js";
-import { OperationLink } from "../src/connections/operations/session-link.js";
+import type { OperationRequest } from "../src/connections/operations/operation-call.js";
+import { OperationLink } from "../src/connections/operations/operation-link.js";
 import { NO_LIMITS, PROXY_LIMITS, type RequestLimits } from "../src/connections/request-limits.js";
 import type { TransportAnswer, TransportCallOptions } from "../src/protocol/client-transport.js";
-import { endedBy, OperationStreamWire, type WireStream } from "./session-wire.js";
+import { endedBy, OperationStreamWire, type WireStream } from "./operation-stream-wire.js";
 
 const MIB = 2 ** 20;
 const slab = new Slab();

@@ -2,10 +2,10 @@ import { decodeSessionRequest, encodePut, encodeSessionResponse, Slab } from "@d
 import { beforeEach, describe, expect, it } from "vitest";
 import { type RunningKvNode, startLeader } from "../../node/src/driver/testing/start-kv-node.js";
 import type { GrpcLimits } from "../../server/src/wire/limits.js";
-import { OperationLink } from "../src/connections/operations/session-link.js";
+import { OperationLink } from "../src/connections/operations/operation-link.js";
 import { PROXY_LIMITS } from "../src/connections/request-limits.js";
 import type { TransportAnswer, TransportRequest } from "../src/protocol/client-transport.js";
-import { endedBy, OperationStreamWire } from "./session-wire.js";
+import { endedBy, OperationStreamWire } from "./operation-stream-wire.js";
 
 type Carried = Exclude<TransportRequest, { readonly kind: "metadata" }>;
 
