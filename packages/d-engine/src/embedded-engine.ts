@@ -25,7 +25,6 @@ import {
 import { type DirectoryClaim, EngineFailure } from "@d-engine/server/internal";
 import { CustomEngine, type CustomEngineParts } from "./custom-engine.js";
 import { EngineHandle } from "./engine-handle.js";
-import { keptAlive } from "./kept-alive.js";
 import { ETCD_LIMITS, openAdminPort, openPort, type PortConfig, resolvePort } from "./node-port.js";
 import { startConfigOf } from "./start-config.js";
 
@@ -278,4 +277,37 @@ function withLimits<Settings extends object>(settings: Settings): Settings {
 interface OpenPorts {
   readonly server: GrpcServer | undefined;
   readonly adminServer: AdminServer | undefined;
+}
+
+type Call = (...args: unknown[]) => unknown;
+
+/**
+ * Wraps `target` so that its pending calls and streams keep the process alive. The node's own
+ * timers and files do not, so a program that awaits only such a call would otherwise exit.
+ */
+function keptAlive<T extends object>(target: T, keepAlive: ProcessRef): T {
+  const kept = new Map<unknown, Call>();
+  const proxy: T = new Proxy(target, {
+    get(_, name) {
+      const value: unknown = Reflect.get(target, name, target);
+      if (typeof value !== "function") return value;
+      let call = kept.get(value);
+      if (call === undefined) {
+        call = (...args) => {
+          const result: unknown = Reflect.apply(value, target, args);
+          // A stream is its own iterator.
+          return result === target ? proxy : during(result, keepAlive);
+        };
+        kept.set(value, call);
+      }
+      return call;
+    },
+  });
+  return proxy;
+}
+
+function during(result: unknown, keepAlive: ProcessRef): unknown {
+  if (result instanceof Promise) return keepAlive.during(result);
+  const isStream = typeof result === "object" && result !== null && Symbol.asyncIterator in result;
+  return isStream ? keptAlive(result, keepAlive) : result;
 }

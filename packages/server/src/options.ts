@@ -11,6 +11,7 @@ import {
   shownSetting,
 } from "@d-engine/core";
 import { KV_LIMITS_DEFAULTS, type KvBounds, type KvLimits, resolveKvLimits } from "@d-engine/kv";
+import type { JoinAs } from "@d-engine/node";
 import {
   DRIVER_DEFAULTS,
   type DriverOptions,
@@ -22,7 +23,6 @@ import { STORAGE_BOUNDS, STORAGE_DEFAULTS } from "@d-engine/storage";
 import { isClusterPattern } from "./bootstrap/cluster-pattern.js";
 import { type InitialCluster, parseInitialCluster } from "./bootstrap/initial-cluster.js";
 import { ownNodeId } from "./bootstrap/own-member.js";
-import type { JoinAs } from "./join/join-cluster.js";
 import {
   SECURITY_DEFAULTS,
   SECURITY_RULES,

@@ -3,6 +3,7 @@ import {
   type Logger,
   type NodeId,
   type OpenedStorage,
+  type Random,
   type RecoveryProgress,
   type StateMachine,
   type StorageEngine,
@@ -32,9 +33,11 @@ import { PeerTransport } from "./peers/peer-transport.js";
 import { ProcessRef } from "./process-ref.js";
 import { loggingHandshakes } from "./security/handshake-log.js";
 import { NodeSecurity } from "./security/node-security.js";
-import { systemRandom } from "./system-random.js";
 import { dialer, dialNowhere } from "./wire/dial.js";
 import { messageSizes } from "./wire/message-sizes.js";
+
+/** The `Random` implementation for production, backed by `Math.random`. */
+const systemRandom: Random = Object.freeze({ next: () => Math.random() });
 
 /** Optional logger, progress callback and abort signal for starting a node. */
 export interface StartHooks {

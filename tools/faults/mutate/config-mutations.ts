@@ -23,7 +23,7 @@ export const configMutations: readonly Mutation[] = [
   {
     name: "config-error-shows-secret",
     breaks: "secrets never in messages",
-    file: `${config}/shown-value.ts`,
+    file: `${config}/resolve-config.ts`,
     find: 'if (setting.secret) return "(not shown)";',
     replace: "",
     tests: [`${config}/resolve-config.test.ts`],

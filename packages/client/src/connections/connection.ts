@@ -11,16 +11,17 @@ import type {
   TransportStreamMessages,
   TransportStreamOptions,
 } from "../protocol/client-transport.js";
+import type { WatchInput, WatchOutput } from "../protocol/watch-messages.js";
 import type { ConnectionPorts } from "./connection-ports.js";
+import { ContractWatches } from "./contract/contract-watches.js";
 import type { CallTarget } from "./contract/own-services.js";
-import { startWatches, type WatchInbound } from "./contract/start-watches.js";
 import { UnaryCalls } from "./contract/unary-calls.js";
 import { type Credentials, headersOf, lacksToken } from "./credentials.js";
 import type { InboundStream } from "./inbound-stream.js";
 import { OperationLink } from "./operations/operation-link.js";
 import { PROXY_LIMITS } from "./request-limits.js";
 import { StaleConnectionDetector } from "./stale-connection-detector.js";
-import { startStream } from "./start-stream.js";
+import { type StreamStart, startStream } from "./start-stream.js";
 
 /**
  * Limits and credentials for connections to nodes.
@@ -315,4 +316,26 @@ function withRemainingTime(options: TransportCallOptions, leftMs: number): Trans
 
 function failed(kind: "unreachable" | "aborted", message: string): TransportAnswer {
   return { kind: "failed", failure: { kind, message } };
+}
+
+type WatchInbound = InboundStream<WatchOutput, WatchInput>;
+
+/** Feeds a watch stream from `KvService`, falling back to the common contract's `Watch` RPC. */
+function startWatches(
+  way: CallTarget,
+  start: StreamStart<"watch"> & { readonly revisionNow: () => Promise<number> },
+  stream: WatchInbound,
+): void {
+  const otherwise = (sent: readonly WatchInput[]): void => {
+    if (stream.isOver) return;
+    const watches = new ContractWatches({
+      ...way,
+      revisionNow: start.revisionNow,
+      received: (output, bytes) => stream.received(output, bytes),
+      ended: (failure) => stream.ended(failure),
+    });
+    stream.from(watches);
+    for (const input of sent) watches.send(input);
+  };
+  startStream<"watch">(way.channel, { ...start, otherwise }, stream);
 }

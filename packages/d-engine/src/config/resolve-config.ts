@@ -13,7 +13,8 @@ import type { Given } from "./given.js";
 import { readValue } from "./read-value.js";
 import { CONFIG_DEFAULTS, type ConfigSetting, SETTINGS, settingNamed } from "./schema.js";
 import type { ConfigName, ConfigValues } from "./setting-table.js";
-import { shownValue } from "./shown-value.js";
+
+const shownMax = 80;
 
 /** A parsed value and its source. */
 export interface SourcedValue {
@@ -195,4 +196,29 @@ function anyNodeId({ nodeId, initialCluster }: ConfigValues): number | "auto" {
   const cluster =
     typeof initialCluster === "string" ? parseInitialCluster(initialCluster) : initialCluster;
   return Number(Object.keys(cluster)[0]);
+}
+
+/**
+ * Formats a value for an error message: masks secrets, truncates strings and summarizes objects.
+ */
+function shownValue(setting: ConfigSetting, raw: unknown): string {
+  if (setting.secret) return "(not shown)";
+  const text = plainly(raw);
+  return text.length > shownMax ? `${text.slice(0, shownMax)}…` : text;
+}
+
+function plainly(raw: unknown): string {
+  switch (typeof raw) {
+    case "string":
+      return JSON.stringify(raw.slice(0, shownMax + 1));
+    case "object":
+      if (raw === null) return "null";
+      if (raw instanceof Date) return "a date";
+      return Array.isArray(raw) ? `a list of ${raw.length}` : "a table";
+    case "function":
+    case "symbol":
+      return `a ${typeof raw}`;
+    default:
+      return String(raw);
+  }
 }

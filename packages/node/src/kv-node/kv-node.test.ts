@@ -16,7 +16,7 @@ import { KvNode } from "./kv-node.js";
 
 const slab = new Slab();
 
-async function outcomeOf({ clock }: RunningKvNode, call: Promise<unknown>) {
+async function runUntilSettled({ clock }: RunningKvNode, call: Promise<unknown>) {
   const standing = follow(call);
   await clock.advanceUntil(() => standing().kind !== "pending");
   return standing();
@@ -58,7 +58,7 @@ describe("KvNode.write with commands that depend on cluster time", () => {
     const leader = await startLeader();
     const before = command.slice();
     const fromMs = leader.node.driver.time.nowMs();
-    expect(outcomeOf(await outcomeOf(leader, leader.node.write(command)))).toBe("resolved");
+    expect(outcomeOf(await runUntilSettled(leader, leader.node.write(command)))).toBe("resolved");
     expect(command).toEqual(before);
     const [stamp] = stampsIn(leader);
     expect(stamp).toBeGreaterThanOrEqual(fromMs);
@@ -103,7 +103,7 @@ describe("KvNode.write with commands that depend on cluster time", () => {
     running.storage.automatic = true;
     running.storage.sync();
     await running.clock.advanceUntil(() => running.node.status().leaderReady);
-    expect(outcomeOf(await outcomeOf(running, running.node.write(grant(1, 5_000))))).toBe(
+    expect(outcomeOf(await runUntilSettled(running, running.node.write(grant(1, 5_000))))).toBe(
       "resolved",
     );
   });
@@ -183,7 +183,7 @@ describe("KvNode.write with a feature gate", () => {
     ]) {
       expect(outcomeOf(await settled(node.write(command)))).toBe("VERSION_MISMATCH rejected");
     }
-    expect(outcomeOf(await outcomeOf(leader, node.write(put("k", "v"))))).toBe("resolved");
+    expect(outcomeOf(await runUntilSettled(leader, node.write(put("k", "v"))))).toBe("resolved");
   });
 
   it("requires exactly the feature level that a command needs", async () => {
@@ -215,12 +215,12 @@ describe("KvNode.write with commands that fail when applied", () => {
   it("rejects with the matching error code from both write and writeWith", async () => {
     const leader = await startLeader();
     const { node, clock } = leader;
-    expect(outcomeOf(await outcomeOf(leader, node.write(putBound("k", 9))))).toBe(
+    expect(outcomeOf(await runUntilSettled(leader, node.write(putBound("k", 9))))).toBe(
       "LEASE_NOT_FOUND rejected",
     );
     await resolved(clock, node.write(grant(9, 5_000)));
     const again = node.writeWith(grant(9, 5_000), () => "unseen");
-    expect(outcomeOf(await outcomeOf(leader, again))).toBe("LEASE_EXISTS rejected");
+    expect(outcomeOf(await runUntilSettled(leader, again))).toBe("LEASE_EXISTS rejected");
     const granted = await resolved(clock, node.write(grant(0, 5_000)));
     expect(granted.detail).toMatchObject({ kind: "lease", ttlMs: 5_000 });
   });
@@ -259,8 +259,10 @@ describe("KvNode.query", () => {
     expect(outcomeOf(await settled(node.query(Uint8Array.of(0xff))))).toBe(
       "INVALID_REQUEST rejected",
     );
-    expect(outcomeOf(await outcomeOf(leader, node.query(range(1))))).toBe("COMPACTED rejected");
-    expect(outcomeOf(await outcomeOf(leader, node.query(range(9))))).toBe(
+    expect(outcomeOf(await runUntilSettled(leader, node.query(range(1))))).toBe(
+      "COMPACTED rejected",
+    );
+    expect(outcomeOf(await runUntilSettled(leader, node.query(range(9))))).toBe(
       "INVALID_REQUEST rejected",
     );
   });

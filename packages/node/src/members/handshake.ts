@@ -8,7 +8,6 @@ import {
 import type { MemorySize } from "@d-engine/kv";
 import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 import type { Place } from "../driver/membership/system-command.js";
-import { formatCapacity, parseCapacity } from "./announced-capacity.js";
 import { shortInstanceId } from "./instance-mask.js";
 import { placeHeaders, readPlace } from "./member-place.js";
 
@@ -267,4 +266,16 @@ function isNodeId(value: number): boolean {
 function malformed(key: string, value: string): ReadIdentity {
   const shown = value === "" ? "nothing" : JSON.stringify(value.slice(0, 64));
   return { kind: "malformed", reason: `not a member of this cluster: ${key} is ${shown}` };
+}
+
+/** Formats a node's memory capacity as `heap-total`, in bytes, for the handshake. */
+function formatCapacity({ heapBytes, totalBytes }: MemorySize): string {
+  return `${heapBytes}-${totalBytes}`;
+}
+
+/** Parses a memory capacity. Returns `undefined` if invalid or absent, as from older versions. */
+function parseCapacity(text: unknown): MemorySize | undefined {
+  const match = /^([1-9]\d{0,15})-([1-9]\d{0,15})$/.exec(String(text));
+  const [heapBytes, totalBytes] = [Number(match?.[1]), Number(match?.[2])];
+  return match === null ? undefined : { heapBytes, totalBytes };
 }

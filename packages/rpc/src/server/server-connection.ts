@@ -5,9 +5,10 @@ import { FRAME, H2_CODE, type H2Code, SETTING } from "../http2/frame-types.js";
 import { Http2Connection } from "../http2/http2-connection.js";
 import { Http2Stream, type StreamListener } from "../http2/http2-stream.js";
 import { WINDOW_BYTES } from "../http2/windows.js";
-import { AbandonedStreams } from "./abandoned-streams.js";
 import { HTTP1_REFUSAL, Preface, startsHttp1 } from "./preface.js";
 import { RequestHeaders } from "./request-headers.js";
+
+const idsMax = 256;
 
 /** Shares the event loop among connections, so that a burst of requests cannot starve timers. */
 export interface RequestScheduler {
@@ -249,5 +250,26 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
     if (!this.#isDraining || this.isEnding || this.streams.size > 0) return;
     this.writer.flush();
     this.hangUp();
+  }
+}
+
+/**
+ * Streams that we closed while the client could still be sending. Their late frames must be
+ * ignored, while a frame on any other closed stream is a protocol error (RFC 9113, section 5.1).
+ */
+class AbandonedStreams {
+  readonly #ids = new Set<number>();
+  /** Streams up to this id are no longer tracked, and are assumed to be abandoned. */
+  #forgotten = 0;
+
+  add(id: number): void {
+    this.#ids.add(id);
+    if (this.#ids.size <= idsMax) return;
+    this.#forgotten = Math.max(this.#forgotten, ...this.#ids);
+    this.#ids.clear();
+  }
+
+  has(id: number): boolean {
+    return id <= this.#forgotten || this.#ids.has(id);
   }
 }

@@ -8,11 +8,10 @@ import {
   refusePeer,
 } from "@d-engine/node";
 import { create, storage, toBinary } from "@d-engine/proto";
-import type { CallEnd, OpenCall, ReceivedHeaders } from "@d-engine/rpc";
+import type { CallChannel, CallEnd, CallStart, OpenCall, ReceivedHeaders } from "@d-engine/rpc";
 import type { Crc32 } from "@d-engine/storage";
 import type { Dial } from "../wire/dial.js";
 import { reasonOf } from "./call-end.js";
-import { CallReader } from "./call-reader.js";
 import { PEER_PATHS } from "./peer-methods.js";
 import { type ChunkFrame, decodeChunk } from "./snapshot-codec.js";
 import { type Ack, FINAL, requestAck, SnapshotReceiver } from "./snapshot-receiver.js";
@@ -140,4 +139,39 @@ function refuseAnswer(
   return (
     secret?.refuse(headers, read.identity) ?? refusePeer(identity, read.identity, NO_INSTANCES)
   );
+}
+
+/** Pull-based reader of a streaming call, for a consumer that needs time for each message. */
+class CallReader {
+  readonly call: OpenCall;
+  readonly #waiting: Uint8Array[] = [];
+  #end: CallEnd | undefined;
+  #wake: () => void = () => undefined;
+
+  constructor(calls: CallChannel, start: CallStart) {
+    this.call = calls.open(start, {
+      received: (message) => {
+        this.#waiting.push(message);
+        this.call.pause();
+        this.#wake();
+      },
+      ended: (end) => {
+        this.#end = end;
+        this.#wake();
+      },
+    });
+  }
+
+  /** Resolves to the next message or the final status. The stream pauses between reads. */
+  async next(): Promise<Uint8Array | CallEnd> {
+    for (;;) {
+      const message = this.#waiting.shift();
+      if (message !== undefined) return message;
+      if (this.#end !== undefined) return this.#end;
+      this.call.resume();
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+  }
 }

@@ -1,14 +1,20 @@
-import type { AdminNode, LocalNode, ServedService } from "@d-engine/node";
-import { callerFirst, unimplemented } from "@d-engine/node";
-import { admin as adminProto, auth } from "@d-engine/proto";
-import type { Authentication } from "../auth/log-in.js";
-import { authenticate } from "./authenticate.js";
-import { changeAuth } from "./change-auth.js";
-import { describeAuth } from "./describe-auth.js";
+import { checkedId } from "@d-engine/client/internal";
+import {
+  type AdminNode,
+  callerFirst,
+  decodeRequest,
+  type LocalNode,
+  type ServedService,
+  type ServeUnary,
+  unimplemented,
+} from "@d-engine/node";
+import { admin as adminProto, auth, create, toBinary } from "@d-engine/proto";
+import { changeUsers } from "../auth/change-users.js";
+import { describeUsers } from "../auth/describe-users.js";
+import { type Authentication, logIn } from "../auth/log-in.js";
 import { downloadSnapshot } from "./download-snapshot.js";
 import { saveSnapshot } from "./save-snapshot.js";
 import { status } from "./status.js";
-import { transferLeadership } from "./transfer-leadership.js";
 
 /** Admin RPCs that upstream's API lacks, such as backups and leadership transfer. */
 export function adminService(node: LocalNode, admin: AdminNode | undefined): ServedService {
@@ -36,4 +42,45 @@ export function authService(node: LocalNode, authentication: Authentication): Se
     Describe: callerFirst(node, describeAuth(node)),
   };
   return { service: auth.AuthService, ownCodes: true, unary };
+}
+
+/** Serves the Authenticate RPC, which exchanges a password for a token. */
+function authenticate(node: LocalNode, authentication: Authentication): ServeUnary {
+  return async (bytes, context) => {
+    const given = decodeRequest(auth.AuthenticateRequestSchema, bytes);
+    const { token, lifetimeMs } = await logIn(node, authentication, given, context);
+    const schema = auth.AuthenticateResponseSchema;
+    const response = create(schema, { token, lifetimeMs: BigInt(lifetimeMs) });
+    return { body: toBinary(schema, response) };
+  };
+}
+
+/** Serves changes to users and roles. Only the leader accepts them. */
+function changeAuth(node: LocalNode, { attempts }: Authentication): ServeUnary {
+  return async (bytes, { caller, signal, timeoutMs }) => {
+    const request = decodeRequest(auth.ChangeRequestSchema, bytes);
+    const options = { caller, signal, timeoutMs };
+    const { revision, token } = await changeUsers(node, attempts, request, options);
+    const schema = auth.ChangeResponseSchema;
+    return { body: toBinary(schema, create(schema, { revision: BigInt(revision), token })) };
+  };
+}
+
+/** Serves the list of users and roles. Works on any node. */
+function describeAuth(node: LocalNode): ServeUnary {
+  return async (bytes, { caller, signal, timeoutMs }) => {
+    decodeRequest(auth.DescribeRequestSchema, bytes);
+    const described = await describeUsers(node, { caller, signal, timeoutMs });
+    return { body: toBinary(auth.DescribeResponseSchema, described) };
+  };
+}
+
+/** Transfers leadership and responds once the target is the leader. */
+function transferLeadership(node: LocalNode, admin: AdminNode): ServeUnary {
+  return async (bytes, { caller }) => {
+    node.auth.checkRoot(caller, "transfer leadership");
+    const { targetId } = decodeRequest(adminProto.TransferLeadershipRequestSchema, bytes);
+    await admin.transferLeadership(checkedId(targetId));
+    return { body: new Uint8Array(0) };
+  };
 }

@@ -1,3 +1,4 @@
+import { EngineError } from "@d-engine/core";
 import type {
   AdminNode,
   BugListener,
@@ -12,12 +13,12 @@ import type {
   UserAccounts,
 } from "@d-engine/node";
 import { MemberServices, ofCluster } from "@d-engine/node";
-import { parseHostPort, pathOf } from "@d-engine/rpc";
+import { type HostPort, parseHostPort, pathOf } from "@d-engine/rpc";
 import { nodeClock } from "@d-engine/storage";
 import { Attempts } from "../auth/attempts.js";
 import { Callers } from "../auth/callers.js";
-import { TOKEN_LIFETIME_MS } from "../auth/log-in.js";
-import { userAccounts } from "../auth/user-accounts.js";
+import { makeChange } from "../auth/change-users.js";
+import { type Authentication, logIn, TOKEN_LIFETIME_MS } from "../auth/log-in.js";
 import { isPeerPath } from "../peers/peer-methods.js";
 import { peerServices } from "../peers/peer-services.js";
 import type { PeerTransport } from "../peers/peer-transport.js";
@@ -25,12 +26,12 @@ import type { SnapshotSource } from "../peers/snapshot-source.js";
 import type { NodeSecurity } from "../security/node-security.js";
 import { type LibraryCredentials, type ListenerTls, listenerTls } from "../security/server-tls.js";
 import { adminService, authService } from "../services/operator-services.js";
-import { bind } from "./bind.js";
 import { http1Calls } from "./http1/http1-calls.js";
 import { Http1Server } from "./http1/http1-server.js";
 import { Http2Port } from "./http2/http2-port.js";
 import { type CallSetup, ServedCalls } from "./http2/served-calls.js";
 import { GRPC_LIMITS, type GrpcLimits } from "./limits.js";
+import { usableListenAddress } from "./listen-address.js";
 import { memberRelay } from "./member-relay.js";
 import { completePorts, type LegacyPorts, type NodePorts } from "./node-ports.js";
 import { RequestTurns } from "./request-turns.js";
@@ -266,4 +267,46 @@ function warnOfBug(error: unknown, method: string): void {
     code: "D_ENGINE_BUG",
     detail: `while serving ${method}`,
   });
+}
+
+/**
+ * Binds the server to `listen` (port 0 picks a free port) and resolves to the bound address.
+ * Rejects with `INVALID_ADDRESS`, giving the address, the problem and a suggested fix.
+ */
+async function bind(
+  server: Http2Port,
+  listen: string,
+  tls: ListenerTls | undefined,
+): Promise<HostPort> {
+  const wanted = parseHostPort(usableListenAddress(listen), { portMin: 0 });
+  try {
+    const port = await server.listen(wanted, tls);
+    return parseHostPort(wanted.text.replace(/:\d+$/, `:${port}`));
+  } catch (error) {
+    const cause = error as NodeJS.ErrnoException;
+    const reason = REASONS.get(cause.code ?? "") ?? cause.message;
+    const message = `cannot listen on ${wanted.text}: ${reason}`;
+    throw new EngineError("INVALID_ADDRESS", message, { cause });
+  }
+}
+
+const REASONS: ReadonlyMap<string, string> = new Map([
+  ["EADDRINUSE", "another process is using this port; stop it or choose another port"],
+  ["EACCES", "this user may not bind this port; choose port 1024 or higher"],
+  [
+    "EADDRNOTAVAIL",
+    "this address does not belong to this machine; use one that does, or 127.0.0.1",
+  ],
+  ["ENOTFOUND", "the host name cannot be resolved"],
+  ["EAI_AGAIN", "the host name cannot be resolved at the moment"],
+]);
+
+/** Exposes a node's login and user management to external services, such as the etcd API. */
+function userAccounts(node: LocalNode, authentication: Authentication): UserAccounts {
+  return {
+    logIn: async (given, options) => (await logIn(node, authentication, given, options)).token,
+    change: async (change, password, options) => {
+      await makeChange(node, authentication.attempts, { change, password }, options);
+    },
+  };
 }

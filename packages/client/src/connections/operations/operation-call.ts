@@ -1,5 +1,6 @@
 import {
   type DecodedSessionResult,
+  type SessionFailure,
   type SessionOperation,
   type SessionScanEntry,
   sessionOperationSize,
@@ -11,8 +12,8 @@ import type {
   TransportFailure,
   TransportRequest,
 } from "../../protocol/client-transport.js";
+import { engineCodeOfSessionNumber, leaderHintOf } from "../../protocol/wire-errors.js";
 import { decodeQuery, policyOf } from "../../protocol/wire-messages.js";
-import { failureOfResult } from "./result-failure.js";
 
 /** The requests that an operation stream can carry. */
 export type OperationRequest = Exclude<TransportRequest, { readonly kind: "metadata" }>;
@@ -214,4 +215,17 @@ function operationOf(id: number, request: OperationRequest, givenMs: number): Se
       return { kind: "query", id, timeoutMs, query: request.query, policy };
     }
   }
+}
+
+/** Converts an operation's error result to a `TransportFailure`. */
+function failureOfResult(result: SessionFailure): TransportFailure {
+  const { code: number, message, leaderId, leaderAddress, retryAfterMs } = result;
+  const code = engineCodeOfSessionNumber(number);
+  if (code === "OUTCOME_UNKNOWN") return { kind: "deadline", message };
+  if (code === undefined) {
+    // An unknown error number from a newer version leaves the write's outcome unknown.
+    return { kind: "refused", code: "OUTCOME_UNKNOWN", message: `error ${number}: ${message}` };
+  }
+  const leader = leaderHintOf(leaderId, leaderAddress);
+  return { kind: "refused", code, message, leader, retryAfterMs };
 }

@@ -102,7 +102,7 @@ export class OperationStream {
       bytesReceived: setup.bytesReceived,
       hasPendingCalls: () => this.#unanswered > 0,
       onQuiet: () => this.#streams.ping(),
-      onLook: () => this.#streams.sweep(),
+      onTick: () => this.#streams.sweep(),
       onSilent: () => {
         this.#break(`the node sent nothing for ${options.silenceTimeoutMs} ms`, true);
       },

@@ -1,10 +1,11 @@
 import type { AuthUser } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
 import type { Command } from "commander";
+import { askSecret, canAsk } from "../ask-secret.js";
 import type { CliIo } from "../cli-io.js";
+import { readSecret, secretOf } from "../credential-options.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
 import type { Finish } from "../finish.js";
-import { type NewPasswordOptions, readNewPassword } from "../new-password.js";
 import { addRemoteOptions, type RemoteOptions, withAuth } from "../remote-options.js";
 import { authChanges } from "../run-auth.js";
 
@@ -117,3 +118,31 @@ function lineOf({ name, roles, tokens, hasPassword }: AuthUser): string {
   ];
   return parts.join("\t");
 }
+
+interface NewPasswordOptions {
+  readonly newPasswordFile?: string;
+}
+
+/** Reads a new password from a file, an interactive prompt, or the first line of stdin. */
+async function readNewPassword(
+  user: string,
+  { newPasswordFile }: NewPasswordOptions,
+  io: CliIo,
+): Promise<string> {
+  if (newPasswordFile !== undefined) return await readSecret(newPasswordFile);
+  if (!canAsk()) {
+    const input = await io.readStdin(inputBytesMax);
+    const line = secretOf(input, "standard input");
+    if (line !== "") return line;
+    throw new EngineError(
+      "INVALID_REQUEST",
+      "no password provided: write it to standard input or pass --new-password-file",
+    );
+  }
+  const password = await askSecret(`new password for ${user}: `);
+  const again = await askSecret("repeat the password: ");
+  if (password === again && password !== "") return password;
+  throw new EngineError("INVALID_REQUEST", "the passwords do not match or are empty");
+}
+
+const inputBytesMax = 4_096;

@@ -1,7 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { EngineError } from "@d-engine/core";
-import { type GroupGuard, startGuard } from "./group-guard.js";
 
 /** A command's exit code, or the signal that killed it. */
 export interface CommandEnd {
@@ -113,4 +112,37 @@ function statOf(pid: string): { state?: string | undefined; group?: number } {
     // The process has exited in the meantime.
     return {};
   }
+}
+
+/** Kills a process group if this process dies first, even by SIGKILL. */
+interface GroupGuard {
+  watch(groupId: number): void;
+  /** Dismisses the guard after the group has exited. */
+  release(): void;
+}
+
+/** Reads the group ID, then kills the group if the pipe closes before a second line arrives. */
+const SCRIPT = `read -r id || exit
+read -r _ && exit
+kill -s TERM -- "-$id"
+sleep 3
+kill -s KILL -- "-$id"`;
+
+/**
+ * Start the guard before the group, to minimize the time during which the group is unguarded. On a
+ * machine without a shell, the guard does nothing.
+ */
+function startGuard(): GroupGuard {
+  const shell = spawn("/bin/sh", ["-c", SCRIPT], {
+    stdio: ["pipe", "ignore", "ignore"],
+    // Keep terminal signals away from the guard.
+    detached: true,
+  });
+  shell.on("error", () => undefined);
+  shell.stdin.on("error", () => undefined);
+  shell.unref();
+  return {
+    watch: (groupId) => void shell.stdin.write(`${groupId}\n`),
+    release: () => void shell.stdin.end("ended\n"),
+  };
 }

@@ -1,8 +1,11 @@
 import { strangeCharacter } from "@d-engine/client/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
+import { compareOfLine } from "./compare-line.js";
 import { readJsonScript } from "./json-script.js";
-import type { ScriptPart } from "./script.js";
-import { readTextScript } from "./text-script.js";
+import { type ScriptPart, scriptError } from "./script.js";
+import { stepOfLine } from "./step-line.js";
+
+const sections = ["if", "then", "else"] as const;
 
 /**
  * Parses a transaction script, as JSON if it starts with a brace and as text otherwise.
@@ -24,5 +27,37 @@ function partsOf(text: string): readonly ScriptPart[] {
     if (!isEngineError(error) || strange === undefined) throw error;
     const message = `${error.message}; the script contains ${strange}`;
     throw new EngineError(error.code, message, { cause: error });
+  }
+}
+
+/**
+ * Parses the script format of `etcdctl txn`: comparisons, success steps and failure steps,
+ * separated by blank lines. Lines that start with `#` are comments.
+ */
+function readTextScript(text: string): ScriptPart[] {
+  const parts: ScriptPart[] = [];
+  let at = 0;
+  for (const [index, written] of text.split(/\r?\n/).entries()) {
+    const line = index + 1;
+    const content = written.trim();
+    if (content.startsWith("#")) continue;
+    if (content === "") at += 1;
+    else parts.push(partOf(content, line, sections[at]));
+  }
+  return parts;
+}
+
+function partOf(text: string, line: number, part: (typeof sections)[number] | undefined) {
+  switch (part) {
+    case "if":
+      return { line, part, condition: compareOfLine(text, line) };
+    case "then":
+    case "else":
+      return { line, part, step: stepOfLine(text, line) };
+    default:
+      throw scriptError(
+        line,
+        "a transaction has three parts separated by blank lines: comparisons, then, else",
+      );
   }
 }

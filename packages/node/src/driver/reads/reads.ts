@@ -1,3 +1,4 @@
+import type { Consistency } from "@d-engine/client";
 import {
   type CancelSignal,
   type Clock,
@@ -15,7 +16,6 @@ import type { DriverOptions } from "../options.js";
 import type { DriverReadOptions } from "../request-options.js";
 import { TurnBudget } from "../turn-budget.js";
 import { Gauge } from "../waiter.js";
-import { consistencyOf } from "./consistency.js";
 import { LongRead, PendingRead } from "./pending-read.js";
 import { ReadQueue } from "./read-queue.js";
 import { ReadScheduler } from "./read-scheduler.js";
@@ -261,5 +261,23 @@ function unserved(): EngineError {
   return new EngineError(
     "CLUSTER_UNAVAILABLE",
     "read timed out in the queue: this node is receiving more reads than it can serve",
+  );
+}
+
+/** Resolves a read's consistency level. Throws `INVALID_REQUEST` if it is not allowed. */
+function consistencyOf(
+  asked: Consistency | undefined,
+  { defaultConsistency, allowClientOverride }: DriverOptions,
+): Consistency {
+  if (asked === undefined || asked === defaultConsistency) return defaultConsistency;
+  if (asked !== "linearizable" && asked !== "lease" && asked !== "eventual") {
+    const known = "linearizable, lease or eventual";
+    const message = `consistency must be ${known}, got ${JSON.stringify(asked)}`;
+    throw new EngineError("INVALID_REQUEST", message);
+  }
+  if (allowClientOverride) return asked;
+  throw new EngineError(
+    "INVALID_REQUEST",
+    `this node serves ${defaultConsistency} reads only (allowClientOverride is off), got ${asked}`,
   );
 }

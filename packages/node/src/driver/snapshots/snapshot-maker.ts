@@ -27,7 +27,6 @@ import type { Counters } from "../metrics/metrics.js";
 import type { DriverObserver } from "../observer.js";
 import type { DriverOptions } from "../options.js";
 import { Cooldown } from "./cooldown.js";
-import { Deferred } from "./deferred.js";
 import { FairShare } from "./fair-share.js";
 import { Pacer } from "./pacer.js";
 import { type Applied, ReplayCost } from "./replay-cost.js";
@@ -286,3 +285,18 @@ function closing(): EngineError {
 const configurationKey = new Uint8Array([SNAPSHOT_NAMESPACE.configuration]);
 /** Well under a millisecond of work, yet large enough for efficient disk writes. */
 const pieceBytes = 64 * 1024;
+
+/** A promise with exposed `resolve` and `reject`. It never causes an unhandled rejection. */
+class Deferred<T> {
+  readonly promise: Promise<T>;
+  resolve!: (value: T) => void;
+  reject!: (error: unknown) => void;
+
+  constructor() {
+    this.promise = new Promise<T>((resolve, reject) => {
+      this.resolve = resolve;
+      this.reject = reject;
+    });
+    this.promise.catch(() => undefined);
+  }
+}

@@ -1,6 +1,7 @@
+import { sessionNumberOf } from "@d-engine/client/internal";
 import { encodeWatchAnswer, encodeWatchAnswerHead, joinWatchAnswers } from "@d-engine/codec";
 import { assertNever, type Clock, EngineError } from "@d-engine/core";
-import { kvService } from "@d-engine/proto";
+import { create, kvService, toBinary } from "@d-engine/proto";
 import type { LocalNode } from "../../kv-node/local-node.js";
 import type { LocalWatch, WatchMessage, WatchSpec } from "../../watch/local-watch.js";
 import { concernsWatch } from "../../watch/watch-errors.js";
@@ -11,7 +12,6 @@ import type { ServedCall, ServedStream, ServeStream } from "../served-call.js";
 import type { StreamTurns } from "../stream-turns.js";
 import type { UnreadAnswers } from "../unread-answers.js";
 import { type EncodedEvents, EventEncoder } from "./event-encoder.js";
-import { encodeCanceled, encodeCreated, encodeProgress } from "./watch-messages.js";
 import { messageBytesMax, type Outgoing, PumpedWatch, WatchPump } from "./watch-pump.js";
 import type { WatchQuota } from "./watch-quota.js";
 
@@ -208,4 +208,32 @@ function specOf(wanted: kvService.WatchCreate): WatchSpec {
     progress,
     needsLeader: true,
   };
+}
+
+type Response = kvService.WatchStreamResponse["response"];
+
+/** Encodes the `KvService.Watch` response that confirms the creation of watch `id`. */
+function encodeCreated(id: bigint, revision: number): Uint8Array {
+  const value = create(kvService.WatchCreatedSchema, { revision: BigInt(revision) });
+  return encode(id, { case: "created", value });
+}
+
+function encodeProgress(id: bigint, revision: number): Uint8Array {
+  return encode(id, { case: "progress", value: BigInt(revision) });
+}
+
+/** `error` is `undefined` if the client canceled the watch itself. */
+function encodeCanceled(id: bigint, error: EngineError | undefined): Uint8Array {
+  const { code, message, oldestRevision } = error ?? {};
+  const value = create(kvService.WatchCanceledSchema, {
+    code: code === undefined ? 0 : sessionNumberOf(code),
+    message: message ?? "",
+    compactRevision: BigInt(oldestRevision ?? 0),
+  });
+  return encode(id, { case: "canceled", value });
+}
+
+function encode(id: bigint, response: Response): Uint8Array {
+  const message = create(kvService.WatchStreamResponseSchema, { id, response });
+  return toBinary(kvService.WatchStreamResponseSchema, message);
 }

@@ -1,1 +1,0 @@
-export type { JoinAs } from "@d-engine/node";
