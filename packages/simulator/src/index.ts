@@ -1,6 +1,6 @@
+export { EqualStates } from "./checkers/equal-states.js";
 export type { HistoryOperation, Instant } from "./checkers/history.js";
 export { parseHistory } from "./checkers/history-file.js";
-export { EqualStates } from "./checkers/i12-equal-states.js";
 export type {
   HistoryCounts,
   HistoryVerdict,

@@ -1,15 +1,14 @@
-import { refusalsAreFinal } from "./checkers/c3-refused-means-no-effect.js";
+import { findLeftovers, findTimerLeak } from "./checkers/bounded-resources.js";
 import type { HistoryOperation } from "./checkers/history.js";
-import { findStorm } from "./checkers/l4-no-storm.js";
-import { unsettledMembers } from "./checkers/l5-members-settled.js";
-import { findLeftovers, findTimerLeak } from "./checkers/l6-bounded.js";
-import { lostMembersReturn } from "./checkers/l7-lost-members-return.js";
 import { checkHistory, type HistoryCounts } from "./checkers/linearizability.js";
+import { refusalsAreFinal } from "./checkers/refusals-are-final.js";
+import { lostMembersReturn } from "./checkers/self-healing.js";
+import { unsettledMembers } from "./checkers/settled-membership.js";
+import { findStorm } from "./checkers/stability.js";
 import { Cluster } from "./cluster/cluster.js";
 import type { SimulatedNode } from "./cluster/simulated-node.js";
-import { isStranded } from "./cluster/stranded.js";
 import { Coordination } from "./coordination/coordination.js";
-import { brokenOf, isAnsweredEnough, ruleOf } from "./run-words.js";
+import { brokenOf, isAnsweredEnough, ruleOf } from "./run-helpers.js";
 import { FaultInjector } from "./swarm/inject-faults.js";
 import type { Plan } from "./swarm/plan.js";
 import { drawClients } from "./workload/draw-clients.js";
@@ -370,3 +369,15 @@ const electionTimeoutsMax = 30;
 const silentMs = 40_000;
 /** How long to observe the idle cluster. */
 const idleElectionTimeouts = 10;
+
+/** Whether so many directories are lost that only an operator can restore service. */
+function isStranded({ nodes, roster, isFounded }: Cluster): boolean {
+  // Bootstrap needs all initial members, so the others wait forever for one that stopped.
+  const hasStopped = ({ id, isFirst, isSpent }: SimulatedNode) =>
+    isFirst && isSpent && roster.has(id);
+  if (!isFounded && nodes.some(hasStopped)) return true;
+  const isLost = nodes.some(({ isDamaged }) => isDamaged);
+  const canServe = ({ isDamaged, hasEntries }: SimulatedNode): boolean =>
+    !isDamaged && (hasEntries || isFounded || !isLost);
+  return !roster.isQuorum((id) => nodes.some((node) => node.id === id && canServe(node)));
+}

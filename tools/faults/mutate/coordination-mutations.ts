@@ -73,7 +73,7 @@ export const coordinationMutations: readonly Mutation[] = [
   },
   {
     name: "schedule-ends-the-run-of-another",
-    breaks: "R18: the end of a lost run counts",
+    breaks: "lock-fencing: the end of a lost run counts",
     file: `${recipes}/src/schedule/run-keys.ts`,
     find: "            .if({ key: this.run, createRevision: token })\n",
     replace: "",

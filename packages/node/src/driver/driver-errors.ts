@@ -26,7 +26,7 @@ export function rateLimited(what: string, retryAfterMs: number): EngineError {
 export function diskFull(): EngineError {
   return new EngineError(
     "DISK_FULL",
-    "the disk is full and has no room for another log segment; reads still work, and writes resume once space is freed",
+    "the disk is full and has no space for another log segment; reads still work, and writes resume once space is freed",
   );
 }
 

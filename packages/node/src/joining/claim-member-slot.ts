@@ -99,7 +99,7 @@ export async function claimMemberSlot(setup: MemberSlotSetup): Promise<Joined | 
       continue;
     }
     if (attempt.why !== lastLogged) {
-      logger.warn(`this node is empty, and waits to be taken in by its cluster: ${attempt.why}`);
+      logger.warn(`this node has no data and is waiting to rejoin its cluster: ${attempt.why}`);
       lastLogged = attempt.why;
     }
     await sleep(clock, pauseMs, { signal, ref: false });

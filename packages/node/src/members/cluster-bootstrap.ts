@@ -343,7 +343,7 @@ export class ClusterBootstrap implements BootstrapGate {
   #participate(why: string): void {
     if (this.#highestTermSeen > 0) this.#node?.abstain(this.#highestTermSeen);
     this.#mayParticipate = true;
-    this.#setup.logger.info(`this node takes part in its cluster: ${why}`);
+    this.#setup.logger.info(`this node has finished bootstrapping: ${why}`);
   }
 
   #markMissing({ id }: Member, why: string): void {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { findStorm, type IdlePeriod } from "./l4-no-storm.js";
-import { findTimerLeak } from "./l6-bounded.js";
+import { findTimerLeak } from "./bounded-resources.js";
+import { findStorm, type IdlePeriod } from "./stability.js";
 
 const stretch: IdlePeriod = {
   durationMs: 1_000,

@@ -1,7 +1,7 @@
 import { assertNever } from "@d-engine/core";
 import type { Action, AnsweredOperation, KeyHistory, KeyState } from "./key-history.js";
 import { ABSENT } from "./key-history.js";
-import { SetHash } from "./set-name.js";
+import { SetHash } from "./set-hash.js";
 import type { SupplyMode } from "./unanswered-supply.js";
 import { UnansweredSupply } from "./unanswered-supply.js";
 

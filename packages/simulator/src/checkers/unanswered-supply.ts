@@ -1,6 +1,6 @@
 import type { Action, KeyHistory, KeyState, UnansweredClass } from "./key-history.js";
 import { ABSENT } from "./key-history.js";
-import type { SetHash } from "./set-name.js";
+import type { SetHash } from "./set-hash.js";
 
 /**
  * How the search counts writes with unknown outcomes. `exact` uses each at most once. `relaxed` may

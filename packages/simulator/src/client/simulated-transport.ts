@@ -4,9 +4,12 @@ import {
   type TransportAnswer,
   type TransportCallOptions,
   type TransportMethod,
+  type TransportRequest,
   type TransportRequestOf,
   withinCluster,
 } from "@d-engine/client/internal";
+import { decodeKvQuery, decodeWriteCommand } from "@d-engine/codec";
+import { assertNever } from "@d-engine/core";
 import type { Cluster } from "../cluster/cluster.js";
 import { CLUSTER_ID } from "../cluster/node-outside.js";
 import type { Prng } from "../prng.js";
@@ -14,7 +17,6 @@ import type { ClusterPlan } from "../swarm/plan.js";
 import type { Process } from "../world/process.js";
 import { WorldClock } from "../world/world-clock.js";
 import { standaloneClient } from "./client-place.js";
-import { describeRequest } from "./describe-request.js";
 import { SimulatedChannel } from "./simulated-channel.js";
 import { SIMULATED_PROXY_LIMITS, SimulatedProxy } from "./simulated-proxy.js";
 
@@ -95,4 +97,36 @@ export class SimulatedTransport extends NodeConnections {
     const { process } = this.#last;
     return process && { id: process.nodeId, incarnation: process.incarnation };
   }
+}
+
+/** Formats a request for the trace. */
+function describeRequest(request: TransportRequest): string {
+  switch (request.kind) {
+    case "write": {
+      const command = decodeWriteCommand(request.command);
+      return JSON.stringify(command, (_name, value: unknown) =>
+        value instanceof Uint8Array ? textOf(value) : value,
+      );
+    }
+    case "read":
+      return `${request.keys.map(textOf).join(", ")} ${request.consistency ?? ""}`;
+    case "scan":
+      return `${textOf(request.prefix)}* ${request.consistency ?? ""}`;
+    case "query":
+      return `${decodeKvQuery(request.query).kind} ${request.consistency ?? ""}`;
+    case "metadata":
+      return "";
+    default:
+      return assertNever(request);
+  }
+}
+
+const shownBytes = 60;
+
+/** Shows printable ASCII, and replaces other bytes with dots. */
+function textOf(bytes: Uint8Array): string {
+  const shown = Array.from(bytes.subarray(0, shownBytes), (byte) =>
+    byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : ".",
+  ).join("");
+  return bytes.length > shownBytes ? `${shown}… (${bytes.length} bytes)` : shown;
 }

@@ -174,5 +174,5 @@ const logPatterns: readonly (readonly [CoverageName, string])[] = [
   ["disk failure stopped a node", "EIO"],
   ["torn tail cut", "cut an incomplete batch"],
   ["silent voter gave way to a learner", "votes in its place"],
-  ["disk full: writes refused", "no room for another log segment: this node"],
+  ["disk full: writes refused", "no space for another log segment: this node"],
 ];

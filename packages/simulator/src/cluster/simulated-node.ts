@@ -1,5 +1,16 @@
-import type { Entry, HardState, LogIndex, NodeIdentity, OpenedStorage } from "@d-engine/core";
-import { InvariantViolation, LOG_ORIGIN, type RaftStatus } from "@d-engine/core";
+import {
+  type BatchId,
+  type Entry,
+  type HardState,
+  InvariantViolation,
+  LOG_ORIGIN,
+  type LogIndex,
+  type LogStore,
+  type LogWrite,
+  type NodeIdentity,
+  type OpenedStorage,
+  type RaftStatus,
+} from "@d-engine/core";
 import type { Driver, KvNode } from "@d-engine/node";
 import type { DiskContents } from "@d-engine/storage/testing";
 import type { NodeMirror } from "../checkers/node-mirror.js";
@@ -12,7 +23,6 @@ import type { Directory, ObservedMachine, SimulatedNodeSetup } from "./node-setu
 import { PendingDirectory } from "./pending-directory.js";
 import { keepSnapshot, type PulledSnapshot, pullSnapshot } from "./pull-snapshot.js";
 import { startSimulated } from "./start-simulated.js";
-import { writeFirstLog } from "./write-first-log.js";
 
 /** One member: the production driver and a state machine, in a restartable process. */
 export class SimulatedNode {
@@ -395,4 +405,18 @@ export class SimulatedNode {
     const { members, clusterId = CLUSTER_ID } = this.#setup;
     return identityOf(this.id, this.#directories, { clusterId, members, joinedAt });
   }
+}
+
+/** Writes an initial log, and resolves with the write once it is durable. */
+async function writeFirstLog(
+  log: LogStore,
+  hardState: HardState,
+  entries: readonly Entry[],
+): Promise<LogWrite> {
+  const write = { batch: 1 as BatchId, hardState, entries, commitIndex: LOG_ORIGIN.index };
+  await new Promise<void>((persisted, failed) => {
+    log.start({ persisted: () => persisted(), failed });
+    log.write(write);
+  });
+  return write;
 }

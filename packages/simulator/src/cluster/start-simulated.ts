@@ -8,8 +8,8 @@ import { channelsOf, connecting, MemberProgram } from "./member-program.js";
 import { loggerOf, rejectionError } from "./node-outside.js";
 import type { Directory, ObservedMachine, SimulatedNodeSetup } from "./node-setup.js";
 import { observeStorage } from "./observed-storage.js";
+import { openOrRejoin } from "./open-or-rejoin.js";
 import type { SimulatedNode } from "./simulated-node.js";
-import { openOrRejoin } from "./take-place.js";
 
 /** The number of applied entries between state comparisons. */
 const stateHashEvery = 64;
@@ -42,8 +42,8 @@ export async function startSimulated(
   const clock = new ProcessClock(process, node.clock, setup.stalls, random.split("clock"));
   const onLog = (message: string): void => {
     if (!process.alive) return;
-    if (message.startsWith("this node takes part in its cluster")) node.formerIsKnown(false);
-    if (message.startsWith("this node is empty, and waits to be taken in"))
+    if (message.startsWith("this node has finished bootstrapping")) node.formerIsKnown(false);
+    if (message.startsWith("this node has no data and is waiting to rejoin"))
       node.formerIsKnown(true);
     setup.onLog(node, message);
   };

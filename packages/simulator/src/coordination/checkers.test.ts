@@ -4,7 +4,7 @@ import type { JournalEntry } from "../checkers/equal-stores.js";
 import { pairOf, type TwinEvent, type TwinRecord } from "../twin/twin-record.js";
 import { toBytes } from "../workload/call.js";
 import { rangeFault, txnFault } from "./check-answers.js";
-import { expiryFault } from "./check-lives.js";
+import { expiryFault } from "./check-expiry.js";
 import { firstUndelivered, type WatchTruth, watchFault } from "./check-watches.js";
 import type { SeenExpiringKey, SeenRange, SeenTxn, SeenWatch } from "./observations.js";
 import { Past } from "./past.js";
@@ -309,6 +309,6 @@ describe("expiryFault", () => {
 
   it("detects an early expiry, and the expiry of a held lease", () => {
     expect(expiryFault(life, endAt(999))).toContain("T1");
-    expect(expiryFault(life, endAt(1_099))).toContain("R18");
+    expect(expiryFault(life, endAt(1_099))).toContain("lock-fencing");
   });
 });

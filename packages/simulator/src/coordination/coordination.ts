@@ -1,7 +1,7 @@
 import type { JournalEntry } from "../checkers/equal-stores.js";
 import type { Cluster } from "../cluster/cluster.js";
 import { rangeFault, txnFault } from "./check-answers.js";
-import { expiriesOf, expiryFault } from "./check-lives.js";
+import { expiriesOf, expiryFault } from "./check-expiry.js";
 import { firstUndelivered, watchFault } from "./check-watches.js";
 import { runLessee } from "./lessee.js";
 import { Observations } from "./observations.js";

@@ -11,15 +11,14 @@ import type { CallHeaders } from "@d-engine/rpc";
 import type { Prng } from "../prng.js";
 import type { Process } from "../world/process.js";
 import type { World } from "../world/world.js";
-import { type AdmittedPeers, receivedOf, type Sender } from "./acquaintances.js";
-import { describeMessage } from "./describe-message.js";
+import { type AdmittedPeers, receivedOf, type Sender } from "./admitted-peers.js";
 import {
   type NetworkCounters,
   type NetworkFaults,
   type NetworkProfile,
   NO_FAULTS,
 } from "./network-profile.js";
-import { type AddressLink, ProcessPeers } from "./process-way.js";
+import { type AddressLink, ProcessPeers } from "./process-peers.js";
 
 /** A message in flight. */
 export interface Parcel {
@@ -392,4 +391,17 @@ export class Network {
 
 function linkOf(from: number, to: number): number {
   return from * 0x1_0000 + to;
+}
+
+/** Formats a message for the trace. */
+function describeMessage(from: number, message: Message): string {
+  const rest: Record<string, unknown> = { ...message };
+  delete rest.kind;
+  if (message.kind === "appendEntries") {
+    rest.entries = message.entries.map(({ term, index }) => `${term}/${index}`);
+  }
+  if (message.kind === "installSnapshot") {
+    rest.chunks = message.chunks.map(({ sequence }) => sequence);
+  }
+  return `from ${from} ${JSON.stringify(rest)}`;
 }

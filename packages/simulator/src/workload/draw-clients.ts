@@ -1,7 +1,7 @@
 import type { HistoryOperation } from "../checkers/history.js";
 import type { Cluster } from "../cluster/cluster.js";
 import type { Prng } from "../prng.js";
-import { brokenOf } from "../run-words.js";
+import { brokenOf } from "../run-helpers.js";
 import type { Caller } from "./call.js";
 import { EmbeddedCaller } from "./embedded-caller.js";
 import { RoutedCaller } from "./routed-caller.js";

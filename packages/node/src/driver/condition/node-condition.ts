@@ -62,7 +62,8 @@ export class NodeCondition {
     const { loop, logger } = this.#setup;
     loop.room.available = available;
     if (available) logger.info("disk space for the log is available again; accepting writes");
-    else logger.warn("the disk has no room for another log segment: this node is rejecting writes");
+    else
+      logger.warn("the disk has no space for another log segment: this node is rejecting writes");
     this.#failover.review();
     return this.refusesWrites;
   }

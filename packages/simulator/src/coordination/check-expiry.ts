@@ -20,7 +20,7 @@ export function expiryFault(
     return `T1: ${attempt}, requested at ${callMs} with a TTL of ${ttlMs} ms, expired early at ${end.atMs}`;
   }
   if (end.atMs < heldMs) {
-    return `R18: ${attempt} expired at ${end.atMs}, but its lease was still held at ${heldMs}`;
+    return `lock-fencing: ${attempt} expired at ${end.atMs}, but its lease was still held at ${heldMs}`;
   }
   return undefined;
 }

@@ -1,4 +1,4 @@
-import type { AppliedOnce } from "./c2-applied-once.js";
+import type { AppliedOnce } from "./applied-once.js";
 
 /** Refusals are final: a rejected write is never applied. Checked at the end of a run. */
 export function refusalsAreFinal(

@@ -1,7 +1,7 @@
 import type { Logger, LogIndex, Member, NodeId } from "@d-engine/core";
 import { isSameAddress, PeerAdmission, PeerLinks, type PeerWayParts } from "@d-engine/node";
 import type { Process } from "../world/process.js";
-import { AdmittedPeers } from "./acquaintances.js";
+import { AdmittedPeers } from "./admitted-peers.js";
 
 /** A process's link to a member at one of its known addresses. */
 export interface AddressLink {

@@ -1,6 +1,6 @@
 import { LOG_ORIGIN, type Member, type NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { type SettledMembers, unsettledMembers } from "./l5-members-settled.js";
+import { type SettledMembers, unsettledMembers } from "./settled-membership.js";
 
 const members = [1, 2].map((id): Member => {
   return { id: id as NodeId, address: `node-${id}:1`, status: "active" };
