@@ -1,7 +1,4 @@
-/**
- * The gRPC status codes.
- * @internal
- */
+/** The gRPC status codes. @internal */
 export const CALL_STATUS = {
   OK: 0,
   CANCELLED: 1,
@@ -29,10 +26,7 @@ export type CallStatus = keyof typeof CALL_STATUS;
 
 const names: readonly string[] = Object.keys(CALL_STATUS);
 
-/**
- * Returns the name of a gRPC status code.
- * @internal
- */
+/** Returns the name of a gRPC status code. @internal */
 export function callStatusName(code: number): string {
   return names[code] ?? `status ${code}`;
 }

@@ -1,7 +1,4 @@
-/**
- * gRPC metadata, with lowercase names and printable ASCII values.
- * @internal
- */
+/** gRPC metadata, with lowercase names and printable ASCII values. @internal */
 export type CallHeaders = Readonly<Record<string, string>>;
 
 /**
@@ -12,20 +9,14 @@ export interface ReceivedHeaders {
   get(name: string): readonly (string | Uint8Array)[];
 }
 
-/**
- * A call's final status: a `CALL_STATUS` code, a message and the trailers.
- * @internal
- */
+/** A call's final status: a `CALL_STATUS` code, a message and the trailers. @internal */
 export interface CallEnd {
   readonly code: number;
   readonly details: string;
   readonly metadata: ReceivedHeaders;
 }
 
-/**
- * Parameters for starting a call.
- * @internal
- */
+/** Parameters for starting a call. @internal */
 export interface CallStart {
   /** `/package.Service/Method`. */
   readonly path: string;
@@ -42,20 +33,14 @@ export interface CallStart {
   readonly greeted?: ((headers: ReceivedHeaders) => void) | undefined;
 }
 
-/**
- * Receives the messages and final status of a call.
- * @internal
- */
+/** Receives the messages and final status of a call. @internal */
 export interface CallListener {
   received(message: Uint8Array): void;
   /** Called once, after all messages. */
   ended(end: CallEnd): void;
 }
 
-/**
- * A bidirectional streaming call.
- * @internal
- */
+/** A bidirectional streaming call. @internal */
 export interface OpenCall {
   /** `taken` is called once the message has been handed to the connection. */
   send(message: Uint8Array, taken?: () => void): void;

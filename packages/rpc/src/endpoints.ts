@@ -1,9 +1,6 @@
 import { EngineError } from "@d-engine/core";
 
-/**
- * A parsed `host:port`. In text form, an IPv6 host is in brackets.
- * @internal
- */
+/** A parsed `host:port`. In text form, an IPv6 host is in brackets. @internal */
 export interface HostPort {
   readonly host: string;
   readonly port: number;
@@ -11,10 +8,7 @@ export interface HostPort {
   readonly text: string;
 }
 
-/**
- * Options for `parseHostPort`.
- * @internal
- */
+/** Options for `parseHostPort`. @internal */
 export interface ParseHostPortOptions {
   /** Pass 0 for a listen address, where the OS may choose the port. @defaultValue 1 */
   readonly portMin?: 0 | 1;

@@ -1,9 +1,6 @@
 import type { DescMethod } from "@d-engine/proto";
 
-/**
- * Returns the `:path` of a gRPC method.
- * @internal
- */
+/** Returns the `:path` of a gRPC method. @internal */
 export function pathOf(method: DescMethod): string {
   return `/${method.parent.typeName}/${method.name}`;
 }

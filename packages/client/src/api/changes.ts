@@ -1,9 +1,6 @@
 import { EngineError } from "@d-engine/core";
 
-/**
- * The observable value behind a `Changes` stream.
- * @internal
- */
+/** The observable value behind a `Changes` stream. @internal */
 export interface ChangeSource<Value> {
   readonly current: Value;
   /** True until the first value is available. */
@@ -16,10 +13,7 @@ export interface ChangeSource<Value> {
   subscribe(listener: () => void): () => void;
 }
 
-/**
- * Cancellation and keep-alive options for a `Changes` stream.
- * @internal
- */
+/** Cancellation and keep-alive options for a `Changes` stream. @internal */
 export interface ChangesOptions {
   /** Rejects the pending `next()` with the signal's reason. */
   readonly signal?: AbortSignal | undefined;

@@ -96,10 +96,7 @@ export interface WatchMembershipOptions {
   readonly timeoutMs?: number;
 }
 
-/**
- * The members and the leader, as reported by one node.
- * @internal
- */
+/** The members and the leader, as reported by one node. @internal */
 export interface ClusterView {
   /** The log index of this configuration. */
   readonly version: number;

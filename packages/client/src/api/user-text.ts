@@ -18,10 +18,7 @@ export function userText(bytes: Uint8Array): string {
   );
 }
 
-/**
- * Returns the first line of a password or token file, without the line ending.
- * @internal
- */
+/** Returns the first line of a password or token file, without the line ending. @internal */
 export function userSecret(bytes: Uint8Array): string {
   return userText(bytes).split("\n", 1)[0] ?? "";
 }

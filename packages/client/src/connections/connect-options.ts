@@ -69,10 +69,7 @@ export interface ConnectOptions extends CredentialOptions {
   readonly grpcFraming?: "own" | "library" | undefined;
 }
 
-/**
- * Validated `ConnectOptions` with defaults applied.
- * @internal
- */
+/** Validated `ConnectOptions` with defaults applied. @internal */
 export interface ResolvedConnectOptions {
   readonly endpoints: readonly string[];
   readonly timeoutMs: number;

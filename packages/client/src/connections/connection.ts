@@ -23,10 +23,7 @@ import { PROXY_LIMITS } from "./request-limits.js";
 import { StaleConnectionDetector } from "./stale-connection-detector.js";
 import { type StreamStart, startStream } from "./start-stream.js";
 
-/**
- * Limits and credentials for connections to nodes.
- * @internal
- */
+/** Limits and credentials for connections to nodes. @internal */
 export interface ConnectionOptions {
   /** Timeout for connecting, and for the handshake of an operation stream. */
   readonly connectTimeoutMs: number;

@@ -7,10 +7,7 @@ import { withinCluster } from "./known-cluster.js";
 import { withRelays } from "./relaying-channel.js";
 import { NO_LIMITS } from "./request-limits.js";
 
-/**
- * Creates a lazily connecting channel to the node at `address`.
- * @internal
- */
+/** Creates a lazily connecting channel to the node at `address`. @internal */
 export function nodeChannel(address: string, options: ChannelOptions): NodeChannel {
   return new Http2Channel(address, options);
 }

@@ -16,10 +16,7 @@ import type { ConnectionPorts } from "./connection-ports.js";
  * @internal
  */
 export const FOR_CLUSTER_HEADER = "x-d-engine-for-cluster";
-/**
- * Response header with the node's cluster id.
- * @internal
- */
+/** Response header with the node's cluster id. @internal */
 export const CLUSTER_HEADER = "x-d-engine-cluster-id";
 
 /**

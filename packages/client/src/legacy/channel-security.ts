@@ -5,10 +5,7 @@ import type { TlsContext } from "@d-engine/rpc/http2";
 import type { ChannelCredentials } from "@grpc/grpc-js";
 import loadGrpcJs from "#load-grpc-js";
 
-/**
- * The credentials and options that secure a gRPC library channel.
- * @internal
- */
+/** The credentials and options that secure a gRPC library channel. @internal */
 export interface ChannelSecurity {
   readonly credentials: ChannelCredentials;
   /** Merge these into the channel options. */
@@ -19,10 +16,7 @@ const overrideKey = "grpc.ssl_target_name_override";
 /** A placeholder SNI name: the gRPC library would send an IP address, which TLS forbids. */
 const namelessServer = "node.invalid";
 
-/**
- * Returns the security settings for a channel to `address` (`host:port`).
- * @internal
- */
+/** Returns the security settings for a channel to `address` (`host:port`). @internal */
 export function channelSecurity(tls: TlsContext | undefined, address: string): ChannelSecurity {
   const { credentials } = loadGrpcJs();
   if (tls === undefined) return { credentials: credentials.createInsecure(), options: {} };

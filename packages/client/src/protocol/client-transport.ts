@@ -8,10 +8,7 @@ import type {
 } from "../api/client-types.js";
 import type { WatchInput, WatchOutput } from "./watch-messages.js";
 
-/**
- * A request to a node. Its bytes must not be modified while the call is in flight.
- * @internal
- */
+/** A request to a node. Its bytes must not be modified while the call is in flight. @internal */
 export type TransportRequest =
   | {
       readonly kind: "write";
@@ -37,25 +34,16 @@ export type TransportRequest =
     }
   | { readonly kind: "metadata" };
 
-/**
- * The kinds of calls that a client makes.
- * @internal
- */
+/** The kinds of calls that a client makes. @internal */
 export type TransportMethod = TransportRequest["kind"];
 
-/**
- * The request type for a given method.
- * @internal
- */
+/** The request type for a given method. @internal */
 export type TransportRequestOf<Method extends TransportMethod> = Extract<
   TransportRequest,
   { readonly kind: Method }
 >;
 
-/**
- * The result of a write.
- * @internal
- */
+/** The result of a write. @internal */
 export interface WriteAnswer {
   readonly succeeded: boolean;
   /** The store revision after the write. */
@@ -66,10 +54,7 @@ export interface WriteAnswer {
   readonly detail?: Uint8Array | undefined;
 }
 
-/**
- * The result type for each method. The caller owns the bytes.
- * @internal
- */
+/** The result type for each method. The caller owns the bytes. @internal */
 export interface TransportResults {
   readonly write: WriteAnswer;
   /** The values in key order, with `undefined` for missing keys. */
@@ -80,10 +65,7 @@ export interface TransportResults {
   readonly metadata: ClusterView;
 }
 
-/**
- * Options for one attempt.
- * @internal
- */
+/** Options for one attempt. @internal */
 export interface TransportCallOptions {
   /** Milliseconds until the call fails with `deadline`. Must be positive. */
   readonly timeoutMs: number;
@@ -121,60 +103,39 @@ export type TransportFailure =
       readonly cause?: unknown;
     };
 
-/**
- * The outcome of one attempt.
- * @internal
- */
+/** The outcome of one attempt. @internal */
 export type TransportAnswer<Method extends TransportMethod = TransportMethod> =
   | { readonly kind: "answered"; readonly result: TransportResults[Method] }
   | { readonly kind: "failed"; readonly failure: TransportFailure };
 
-/**
- * A request to open a stream from a node.
- * @internal
- */
+/** A request to open a stream from a node. @internal */
 export type TransportStreamRequest =
   | { readonly kind: "watchMembership" }
   /** Multiplexes many watches, which are created by messages on the stream. */
   | { readonly kind: "watch" };
 
-/**
- * The kinds of streams that a client opens.
- * @internal
- */
+/** The kinds of streams that a client opens. @internal */
 export type TransportStreamKind = TransportStreamRequest["kind"];
 
-/**
- * The request type for a given stream kind.
- * @internal
- */
+/** The request type for a given stream kind. @internal */
 export type TransportStreamRequestOf<Kind extends TransportStreamKind> = Extract<
   TransportStreamRequest,
   { readonly kind: Kind }
 >;
 
-/**
- * The type of message received on each kind of stream.
- * @internal
- */
+/** The type of message received on each kind of stream. @internal */
 export interface TransportStreamMessages {
   readonly watchMembership: MembershipSnapshot;
   readonly watch: WatchOutput;
 }
 
-/**
- * The type of message sent on each kind of stream.
- * @internal
- */
+/** The type of message sent on each kind of stream. @internal */
 export interface TransportStreamInputs {
   readonly watchMembership: never;
   readonly watch: WatchInput;
 }
 
-/**
- * Options for one stream.
- * @internal
- */
+/** Options for one stream. @internal */
 export interface TransportStreamOptions {
   /** The stream fails with `deadline` if no message arrives within this many milliseconds. */
   readonly timeoutMs: number;
@@ -187,10 +148,7 @@ export interface TransportStreamOptions {
   readonly revisionNow?: (() => Promise<number>) | undefined;
 }
 
-/**
- * The next message or failure on a stream.
- * @internal
- */
+/** The next message or failure on a stream. @internal */
 export type TransportStreamEvent<Message> =
   | { readonly kind: "received"; readonly message: Message }
   | { readonly kind: "failed"; readonly failure: TransportFailure };

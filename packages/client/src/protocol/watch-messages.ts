@@ -1,10 +1,7 @@
 import type { KeySpan } from "@d-engine/codec";
 import type { WatchEvent } from "../api/watch-types.js";
 
-/**
- * A client message on a watch stream.
- * @internal
- */
+/** A client message on a watch stream. @internal */
 export type WatchInput =
   | ({
       readonly kind: "create";
@@ -20,10 +17,7 @@ export type WatchInput =
   | { readonly kind: "cancel"; readonly id: number }
   | { readonly kind: "progress"; readonly id: number };
 
-/**
- * Converts the `only` option to the wire's exclusion filters.
- * @internal
- */
+/** Converts the `only` option to the wire's exclusion filters. @internal */
 export function leftOut(only: WatchEvent["kind"] | undefined): {
   readonly noPut: boolean;
   readonly noDelete: boolean;
@@ -31,10 +25,7 @@ export function leftOut(only: WatchEvent["kind"] | undefined): {
   return { noPut: only === "delete", noDelete: only === "put" };
 }
 
-/**
- * A server message on a watch stream. The receiver owns the bytes.
- * @internal
- */
+/** A server message on a watch stream. The receiver owns the bytes. @internal */
 export type WatchOutput = { readonly id: number } & (
   | { readonly kind: "created"; readonly revision: number }
   | {

@@ -96,10 +96,7 @@ interface WireForm {
   readonly status: WireStatus;
 }
 
-/**
- * Names of the gRPC statuses in use.
- * @internal
- */
+/** Names of the gRPC statuses in use. @internal */
 export type WireStatus =
   | "ABORTED"
   | "DATA_LOSS"
@@ -113,20 +110,11 @@ export type WireStatus =
   | "UNAVAILABLE"
   | "UNIMPLEMENTED";
 
-/**
- * Trailer with the leader hint of a `NOT_LEADER` error. See `formatLeaderTrailer`.
- * @internal
- */
+/** Trailer with the leader hint of a `NOT_LEADER` error. See `formatLeaderTrailer`. @internal */
 export const LEADER_TRAILER = "x-raft-leader";
-/**
- * Trailer with the error's decimal number, as returned by `sessionNumberOf`.
- * @internal
- */
+/** Trailer with the error's decimal number, as returned by `sessionNumberOf`. @internal */
 export const CODE_TRAILER = "x-d-engine-code";
-/**
- * Trailer with the retry delay of a `RATE_LIMITED` error, in decimal milliseconds.
- * @internal
- */
+/** Trailer with the retry delay of a `RATE_LIMITED` error, in decimal milliseconds. @internal */
 export const RETRY_AFTER_TRAILER = "x-d-engine-retry-after-ms";
 
 const codeOfNumber: ReadonlyMap<number, EngineErrorCode> = new Map(

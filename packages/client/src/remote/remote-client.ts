@@ -39,10 +39,7 @@ import { RetryingCaller } from "../routing/retrying-caller.js";
 import { RemoteMembership } from "./remote-membership.js";
 import { ClientWatches } from "./watch/client-watches.js";
 
-/**
- * A client's transport, clock and randomness. The simulator replaces them all.
- * @internal
- */
+/** A client's transport, clock and randomness. The simulator replaces them all. @internal */
 export interface ClientPorts {
   readonly transport: ClientTransport;
   readonly clock: Clock;
@@ -117,10 +114,7 @@ export class RemoteClient extends EncodingClient implements EngineClient {
     this.#caller.expectRetry();
   }
 
-  /**
-   * Takes the endpoints from `source` instead of the list given at construction.
-   * @internal
-   */
+  /** Takes the endpoints from `source` instead of the list given at construction. @internal */
   endpointsFrom(source: () => readonly string[]): this {
     this.#cache.seedsFrom(source);
     return this;

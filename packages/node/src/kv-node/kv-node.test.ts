@@ -4,7 +4,7 @@ import { KvStateMachine } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
 import { put, text, utf8 } from "../driver/testing/commands.js";
 import { grant, keepAlive, kv, putBound, putFor } from "../driver/testing/kv-commands.js";
-import { follow, resolved, settled } from "../driver/testing/outcome.js";
+import { follow, outcomeOf, resolved, settled } from "../driver/testing/outcome.js";
 import {
   type RunningKvNode,
   startCluster,

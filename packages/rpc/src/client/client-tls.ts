@@ -26,10 +26,7 @@ export interface ClientTls {
 /** A TLS protocol version. */
 export type TlsVersion = "1.2" | "1.3";
 
-/**
- * Validated TLS settings, reusable across connections.
- * @internal
- */
+/** Validated TLS settings, reusable across connections. @internal */
 export interface TlsContext {
   readonly context: SecureContext;
   readonly serverName: string | undefined;

@@ -8,10 +8,7 @@ import { ConnectAttempt, type FailedAttempt } from "./connect-attempt.js";
 import { Keepalive, type KeepaliveOptions } from "./keepalive.js";
 import { type CallOwner, OutgoingCall } from "./outgoing-call.js";
 
-/**
- * Options for `Http2Calls`.
- * @internal
- */
+/** Options for `Http2Calls`. @internal */
 export interface Http2CallsOptions extends KeepaliveOptions {
   /** The value of the `:authority` header. */
   readonly authority: string;

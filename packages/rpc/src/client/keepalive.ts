@@ -1,9 +1,6 @@
 import type { ClientConnection } from "./client-connection.js";
 
-/**
- * Keepalive and idle settings for a connection.
- * @internal
- */
+/** Keepalive and idle settings for a connection. @internal */
 export interface KeepaliveOptions {
   /** Send a PING after this long without traffic while calls are open. */
   readonly keepaliveMs: number;

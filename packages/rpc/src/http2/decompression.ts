@@ -8,10 +8,7 @@ export const DECOMPRESSORS: ReadonlyMap<string, Decompress> = new Map([
   ["gzip", gunzip],
 ]);
 
-/**
- * The value of the header `grpc-accept-encoding`.
- * @internal
- */
+/** The value of the header `grpc-accept-encoding`. @internal */
 export const ACCEPTED_ENCODINGS: readonly string[] = ["identity", ...DECOMPRESSORS.keys()];
 
 /** Starts one decompression, and calls `done` when it finishes or is skipped. */

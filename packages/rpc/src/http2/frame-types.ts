@@ -1,7 +1,4 @@
-/**
- * Frame types (RFC 9113, section 6).
- * @internal
- */
+/** Frame types (RFC 9113, section 6). @internal */
 export const FRAME = {
   data: 0,
   headers: 1,
@@ -18,10 +15,7 @@ export const FRAME = {
 /** Frame flags. A bit's meaning depends on the frame type. */
 export const FLAG = { endStream: 1, ack: 1, endHeaders: 4, padded: 8, priority: 32 } as const;
 
-/**
- * Error codes for RST_STREAM and GOAWAY (RFC 9113, section 7).
- * @internal
- */
+/** Error codes for RST_STREAM and GOAWAY (RFC 9113, section 7). @internal */
 export const H2_CODE = {
   noError: 0,
   protocolError: 1,
@@ -35,16 +29,10 @@ export const H2_CODE = {
   enhanceYourCalm: 11,
 } as const;
 
-/**
- * An HTTP/2 error code.
- * @internal
- */
+/** An HTTP/2 error code. @internal */
 export type H2Code = (typeof H2_CODE)[keyof typeof H2_CODE];
 
-/**
- * SETTINGS identifiers (RFC 9113, section 6.5.2).
- * @internal
- */
+/** SETTINGS identifiers (RFC 9113, section 6.5.2). @internal */
 export const SETTING = {
   headerTableSize: 1,
   enablePush: 2,

@@ -1,7 +1,4 @@
-/**
- * Headers to send, in order.
- * @internal
- */
+/** Headers to send, in order. @internal */
 export type HeaderFields = readonly (readonly [name: string, value: string])[];
 
 interface TableEntry {

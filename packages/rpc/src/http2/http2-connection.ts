@@ -27,10 +27,7 @@ import type { HeaderField } from "./static-table.js";
 import { quietTimer } from "./timers.js";
 import { WINDOW_BYTES } from "./windows.js";
 
-/**
- * The settings that differ between the client and server sides of a connection.
- * @internal
- */
+/** The settings that differ between the client and server sides of a connection. @internal */
 export interface ConnectionSides<Headers extends HeaderList> {
   /** Maximum size of a received header list. */
   readonly headerBytesMax: number;
@@ -50,10 +47,7 @@ const controlBacklogBytesMax = 2 * 1024 * 1024;
 const hangUpMs = 1_000;
 const empty = Buffer.alloc(0);
 
-/**
- * The parts of an HTTP/2 connection (RFC 9113) that clients and servers share.
- * @internal
- */
+/** The parts of an HTTP/2 connection (RFC 9113) that clients and servers share. @internal */
 export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   implements StreamOwner
 {

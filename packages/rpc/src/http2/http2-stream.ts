@@ -4,10 +4,7 @@ import type { HeaderFields } from "./header-encoder.js";
 import type { HeaderList } from "./header-list.js";
 import { MESSAGE_PREFIX_BYTES } from "./message-reader.js";
 
-/**
- * Describes how a stream ended prematurely.
- * @internal
- */
+/** Describes how a stream ended prematurely. @internal */
 export interface BrokenStream {
   /** The RST_STREAM error code, or `undefined` if the connection was lost. */
   readonly code: number | undefined;
@@ -32,10 +29,7 @@ export interface StreamListener {
   broken(how: BrokenStream): void;
 }
 
-/**
- * The connection operations that a stream needs.
- * @internal
- */
+/** The connection operations that a stream needs. @internal */
 export interface StreamOwner {
   readonly writer: FrameWriter;
   sendHeaders(stream: Http2Stream, fields: HeaderFields, isLast: boolean): void;
@@ -61,10 +55,7 @@ interface Piece {
 /** The reason used when the connection is lost. */
 const gone: BrokenStream = { code: undefined, isUntouched: false };
 
-/**
- * One HTTP/2 stream, which carries one request and its response.
- * @internal
- */
+/** One HTTP/2 stream, which carries one request and its response. @internal */
 export class Http2Stream {
   readonly id: number;
   readonly openedMs: number;

@@ -2,22 +2,13 @@ import { constants } from "node:buffer";
 import { ByteQueue } from "./byte-queue.js";
 import { ACCEPTED_ENCODINGS, DECOMPRESSORS, queueDecompression } from "./decompression.js";
 
-/**
- * Each gRPC message starts with a one-byte compressed flag and a four-byte length.
- * @internal
- */
+/** Each gRPC message starts with a one-byte compressed flag and a four-byte length. @internal */
 export const MESSAGE_PREFIX_BYTES = 5;
 
-/**
- * Why the body of a call was rejected.
- * @internal
- */
+/** Why the body of a call was rejected. @internal */
 export type BadMessage = "tooLarge" | "incomplete" | "unknownEncoding" | "garbled";
 
-/**
- * Receives the messages of a call, in order.
- * @internal
- */
+/** Receives the messages of a call, in order. @internal */
 export interface MessageListener {
   /** Receives a message in its own buffer, or in a reused buffer after `lend`. */
   message(bytes: Buffer): void;
@@ -27,10 +18,7 @@ export interface MessageListener {
   failed(kind: BadMessage, message: string): void;
 }
 
-/**
- * The stream that a reader gets its bytes from.
- * @internal
- */
+/** The stream that a reader gets its bytes from. @internal */
 export interface MessageSource {
   /** Identifies the connection. */
   readonly owner: object;

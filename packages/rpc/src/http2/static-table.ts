@@ -62,10 +62,7 @@ vary
 via
 www-authenticate`;
 
-/**
- * A header field.
- * @internal
- */
+/** A header field. @internal */
 export interface HeaderField {
   readonly name: string;
   readonly value: string;

@@ -6,10 +6,7 @@ import type { ChangeOptions, NewMember, ReplaceOptions, SnapshotOptions } from "
 const changeChecks = { ...CALL_CHECKS, version: isNumber };
 const snapshotChecks = { ...CALL_CHECKS, consistency: isOneOf("linearizable", "eventual") };
 
-/**
- * Argument checks shared by all `ClusterAdmin` implementations.
- * @internal
- */
+/** Argument checks shared by all `ClusterAdmin` implementations. @internal */
 export const ADMIN_CALLS = {
   members: declareOptions<CallOptions>("members", CALL_CHECKS),
   status: declareOptions<CallOptions>("status", CALL_CHECKS),

@@ -124,16 +124,10 @@ export interface AuthAdmin extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/**
- * A request to `AuthService.Change`.
- * @internal
- */
+/** A request to `AuthService.Change`. @internal */
 export type AuthRequest = MessageInitShape<typeof auth.ChangeRequestSchema>;
 
-/**
- * The transport for auth requests.
- * @internal
- */
+/** The transport for auth requests. @internal */
 export interface AuthPort {
   change(request: AuthRequest, options?: CallOptions): Promise<{ readonly token: string }>;
   describe(options?: CallOptions): Promise<auth.DescribeResponse>;
@@ -149,10 +143,7 @@ interface ChangeParts {
   readonly password?: string;
 }
 
-/**
- * Implements `AuthAdmin` on top of any `AuthPort`.
- * @internal
- */
+/** Implements `AuthAdmin` on top of any `AuthPort`. @internal */
 export class PortAuthAdmin implements AuthAdmin {
   readonly #port: AuthPort;
 

@@ -7,16 +7,10 @@ import { shownArgument } from "./shown-argument.js";
 const warnedMax = 100;
 const warned = new Set<string>();
 
-/**
- * Throws `INVALID_REQUEST` if `value` is not valid for the argument `name` of `call`.
- * @internal
- */
+/** Throws `INVALID_REQUEST` if `value` is not valid for the argument `name` of `call`. @internal */
 export type ArgumentCheck = (value: unknown, call: string, name: string) => void;
 
-/**
- * Requires a check for every field of `Options`, so new fields cannot be forgotten.
- * @internal
- */
+/** Requires a check for every field of `Options`, so new fields cannot be forgotten. @internal */
 export type FieldChecks<Options> = { readonly [Field in keyof Required<Options>]: ArgumentCheck };
 
 /** Throws `INVALID_REQUEST` with the expected and the actual value. */
@@ -24,61 +18,34 @@ export function refuseArgument(call: string, name: string, demand: string, got: 
   throw new EngineError("INVALID_REQUEST", `${call}: ${name} must be ${demand}, got ${got}`);
 }
 
-/**
- * Builds an argument check from a predicate.
- * @internal
- */
+/** Builds an argument check from a predicate. @internal */
 export function checkOf(demand: string, fits: (value: unknown) => boolean): ArgumentCheck {
   return (value, call, name) => {
     if (!fits(value)) refuseArgument(call, name, demand, shownArgument(value));
   };
 }
 
-/**
- * Accepts any number, including `Infinity`. Ranges are checked elsewhere.
- * @internal
- */
+/** Accepts any number, including `Infinity`. Ranges are checked elsewhere. @internal */
 export const isNumber = checkOf("a number", (value) => typeof value === "number");
-/**
- * Accepts a non-negative integer.
- * @internal
- */
+/** Accepts a non-negative integer. @internal */
 export const isInteger = checkOf("an integer, 0 or more", (value) => {
   return Number.isSafeInteger(value) && Number(value) >= 0;
 });
-/**
- * Accepts a boolean.
- * @internal
- */
+/** Accepts a boolean. @internal */
 export const isBoolean = checkOf("true or false", (value) => typeof value === "boolean");
-/**
- * Accepts a string.
- * @internal
- */
+/** Accepts a string. @internal */
 export const isText = checkOf("a string", (value) => typeof value === "string");
-/**
- * Accepts a function.
- * @internal
- */
+/** Accepts a function. @internal */
 export const isFunction = checkOf("a function", (value) => typeof value === "function");
-/**
- * Accepts any non-null object.
- * @internal
- */
+/** Accepts any non-null object. @internal */
 export const isObject = checkOf("an object", (value) => {
   return typeof value === "object" && value !== null;
 });
-/**
- * Accepts a string or a `Uint8Array`.
- * @internal
- */
+/** Accepts a string or a `Uint8Array`. @internal */
 export const isBytes = checkOf("a string or a Uint8Array", (value) => {
   return typeof value === "string" || value instanceof Uint8Array;
 });
-/**
- * Accepts an array.
- * @internal
- */
+/** Accepts an array. @internal */
 export const isArray = checkOf("an array", Array.isArray);
 const hasAborted = checkOf("an AbortSignal", (value) => {
   return typeof value === "object" && value !== null && "aborted" in value;
@@ -104,33 +71,21 @@ function listenersMaxOf(target: EventTarget): number {
   }
 }
 
-/**
- * Accepts anything. Use it for arguments that are validated elsewhere.
- * @internal
- */
+/** Accepts anything. Use it for arguments that are validated elsewhere. @internal */
 export const isAnything: ArgumentCheck = () => undefined;
 
-/**
- * Accepts a string, and never includes the value in an error message.
- * @internal
- */
+/** Accepts a string, and never includes the value in an error message. @internal */
 export const isSecret: ArgumentCheck = (value, call, name) => {
   if (typeof value !== "string") refuseArgument(call, name, "a string", `a ${typeof value}`);
 };
 
-/**
- * Accepts one of the given strings.
- * @internal
- */
+/** Accepts one of the given strings. @internal */
 export function isOneOf(...choices: readonly string[]): ArgumentCheck {
   const shown = choices.map((choice) => JSON.stringify(choice)).join(", ");
   return checkOf(`one of ${shown}`, (value) => choices.includes(value as string));
 }
 
-/**
- * Wraps `check` to also accept `undefined` and `null`.
- * @internal
- */
+/** Wraps `check` to also accept `undefined` and `null`. @internal */
 export function optional(check: ArgumentCheck): ArgumentCheck {
   return (value, call, name) => {
     if (value !== undefined && value !== null) check(value, call, name);

@@ -19,10 +19,7 @@ import type { KvOutcome, KvWriteOutcome } from "./kv-port.js";
 import { isLease, leaseIdOf } from "./lease.js";
 import { checkKeepLease, checkTtl } from "./ttl.js";
 
-/**
- * Checks the options of `put` for all clients.
- * @internal
- */
+/** Checks the options of `put` for all clients. @internal */
 export const checkPut = declareOptions<PutOptions>("put", {
   ...CALL_CHECKS,
   ttlMs: isNumber,

@@ -1,10 +1,7 @@
 import type { CommandResult, KvCommand, KvQuery, KvQueryResult } from "@d-engine/codec";
 import type { CallOptions, ReadOptions } from "../client-types.js";
 
-/**
- * The outcome of a command.
- * @internal
- */
+/** The outcome of a command. @internal */
 export interface KvOutcome {
   readonly succeeded: boolean;
   /** The store revision after the command. */
@@ -13,19 +10,13 @@ export interface KvOutcome {
   readonly detail: CommandResult | undefined;
 }
 
-/**
- * The outcome of a write of any kind.
- * @internal
- */
+/** The outcome of a write of any kind. @internal */
 export interface KvWriteOutcome extends KvOutcome {
   /** Whether the key of a single-key write existed before. */
   readonly existed: boolean;
 }
 
-/**
- * The low-level command and query interface that the typed operations are built on.
- * @internal
- */
+/** The low-level command and query interface that the typed operations are built on. @internal */
 export interface KvPort {
   /** Executes a command as a write. Its bytes must not be modified until the call settles. */
   execute(command: KvCommand, options?: CallOptions): Promise<KvOutcome>;

@@ -12,10 +12,7 @@ import { READ_CHECKS, type ReadOptions } from "../client-types.js";
 import { type KeySelection, spanOf } from "../key-selection.js";
 import type { KeyRecord } from "../watch-types.js";
 
-/**
- * Options that control which keys and fields a range read returns.
- * @internal
- */
+/** Options that control which keys and fields a range read returns. @internal */
 export interface RangeShape {
   /**
    * The maximum number of keys to return. `more` in the result says whether any were left out.

@@ -73,10 +73,7 @@ const checkRangeStep = declareOptions<StepOf<"range">>("a range in a transaction
   keys: isAnything,
 });
 
-/**
- * The conditions and the two branches of a transaction.
- * @internal
- */
+/** The conditions and the two branches of a transaction. @internal */
 export interface TxnParts {
   readonly if?: readonly TxnCondition[];
   readonly then?: readonly TxnStep[];

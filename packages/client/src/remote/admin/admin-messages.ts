@@ -27,10 +27,7 @@ import type {
 import { engineCodeOfSessionNumber, leaderHintOf } from "../../protocol/wire-errors.js";
 import { roleOfWire } from "../../protocol/wire-messages.js";
 
-/**
- * Validates a new member and builds the change that adds it.
- * @internal
- */
+/** Validates a new member and builds the change that adds it. @internal */
 export function additionOf({ id, address, status = "promotable" }: NewMember): MembershipChange {
   if (status !== "promotable" && status !== "readOnly") {
     const message = `member status must be promotable or readOnly, got ${JSON.stringify(status)}`;
@@ -40,10 +37,7 @@ export function additionOf({ id, address, status = "promotable" }: NewMember): M
   return { kind: "addNode", nodeId: checkedId(id), address: text, status };
 }
 
-/**
- * Builds the change that removes one or more members atomically.
- * @internal
- */
+/** Builds the change that removes one or more members atomically. @internal */
 export function removalOf(ids: number | readonly number[]): MembershipChange {
   const [first, ...more] = idsOf(ids);
   return more.length === 0
@@ -51,10 +45,7 @@ export function removalOf(ids: number | readonly number[]): MembershipChange {
     : { kind: "batchRemove", nodeIds: [first, ...more] };
 }
 
-/**
- * Builds the change that promotes one or more learners atomically.
- * @internal
- */
+/** Builds the change that promotes one or more learners atomically. @internal */
 export function promotionOf(ids: number | readonly number[]): MembershipChange {
   const [first, ...more] = idsOf(ids);
   return more.length === 0
@@ -62,10 +53,7 @@ export function promotionOf(ids: number | readonly number[]): MembershipChange {
     : { kind: "batchPromote", nodeIds: [first, ...more], status: "active" };
 }
 
-/**
- * Throws `INVALID_REQUEST` if `id` is not a valid node id.
- * @internal
- */
+/** Throws `INVALID_REQUEST` if `id` is not a valid node id. @internal */
 export function checkedId(id: number): NodeId {
   try {
     return nodeId(id);

@@ -19,10 +19,7 @@ export function connectAuth(endpoints: readonly string[], options: ConnectOption
   return new PortAuthAdmin(connectAuthPort(endpoints, options));
 }
 
-/**
- * Creates the transport used by `connectAuth`.
- * @internal
- */
+/** Creates the transport used by `connectAuth`. @internal */
 export function connectAuthPort(endpoints: readonly string[], options: ConnectOptions): AuthPort {
   const resolved = resolveConnectOptions(endpoints, options);
   const caller = new AdminCaller(resolved, clusterPorts(resolved));
