@@ -1,27 +1,29 @@
 import { defineConfig } from "vitest/config";
 
-// Tests import the workspace's packages as sources, so that no stale build is ever tested.
+// Tests import workspace packages from source, so a stale build is never tested.
 const conditions = ["d-engine-source", "node", "import", "default"];
 const exclude = ["**/node_modules/**", "**/dist/**", ".tmp/**", ".chaos/**"];
 
 /**
- * Groups whose files run one after the other, or two at a time: a node that gets no turn for a whole
- * election timeout loses its leadership, as it should. All other files are of the group `in-process`,
- * new ones too. `npm test` runs that and `walk`; the others have a command each, `npm run test:nodes`.
+ * Groups that run only one or two files at a time, because a node starved of CPU for an election
+ * timeout loses leadership. All other files, including new ones, belong to `in-process`. `npm test`
+ * runs `in-process` and `walk`; each other group has a script, such as `test:nodes`.
  */
 const oneByOne = {
-  /** Data, programs and output of released versions on nodes of today, and one cluster of processes. */
+  /** Compatibility with released data, programs and output, plus one multi-process cluster. */
   walk: [
     "tools/checks/compatibility/{stored-data,programs}/!(later-releases).test.ts",
     "tools/checks/compatibility/surface/nodes.test.ts",
     "examples/three-nodes.test.ts",
   ],
-  /** Nodes and clients over real sockets, as processes or with real timeouts. */
+  /** Nodes and clients that use real sockets, processes or timeouts. */
   nodes: [
     "packages/{rpc,client,server,d-engine}/test/**/*.test.ts",
     "tools/build/npm-start.test.ts",
   ],
-  /** What is shown to users, tried as it stands: pages, examples, packages, other languages. */
+  /**
+   * User-facing material, run as published: docs, examples, packages and other languages' clients.
+   */
   docs: [
     "tools/checks/{interop,packages}/**/*.test.ts",
     "tools/checks/readme.test.ts",
@@ -30,7 +32,7 @@ const oneByOne = {
     "examples/!(three-nodes).test.ts",
     "examples/*/**/*.test.ts",
   ],
-  /** Those that break, measure or load nodes, or wait for the absence of elections. */
+  /** Tests that inject faults, measure or load nodes, or wait to see that no election happens. */
   faults: [
     "tools/faults/{fuzz/hostile,fuzz/live,chaos/directories,chaos/disks,chaos/ownership,chaos/pods,chaos/scenarios,chaos/versions}/**/*.test.ts",
     "tools/faults/{chaos,chaos/failover,chaos/soak,crash-test}/{chaos,failover,soak,crash-test}.test.ts",
@@ -45,10 +47,10 @@ const shared = {
   setupFiles: "tools/checks/equal-bytes.ts",
   pool: "forks",
   testTimeout: 60_000,
-  // What is bound to happen is waited for, however busy the machine is.
+  // Poll long enough for a busy machine.
   expect: { poll: { timeout: 15_000 } },
   hookTimeout: 120_000,
-  // Tests keep no state in modules, and load the same ones. Once for each worker is enough.
+  // Tests keep no state in modules, so each worker can load them once.
   isolate: false,
 } as const;
 
@@ -63,7 +65,7 @@ export default defineConfig({
           name: "in-process",
           include: ["**/*.test.ts"],
           exclude: [...exclude, ...Object.values(oneByOne).flat()],
-          // By default one processor less than there are, which is one of two.
+          // The default is one less than the CPU count, which wastes half of a two-core machine.
           maxWorkers: "100%",
           sequence: { groupOrder: 0 },
         },
@@ -76,9 +78,9 @@ export default defineConfig({
           name,
           include,
           exclude,
-          // Two files side by side where they mostly wait: for processes, answers and installations.
+          // Run two files at once in groups that mostly wait on processes, responses and installs.
           maxWorkers: name === "nodes" || name === "docs" ? 2 : 1,
-          // Of tests that mostly wait for elections, each with a cluster of its own.
+          // Concurrent tests each have their own cluster and mostly wait for elections.
           maxConcurrency: name === "faults" ? 2 : 3,
           sequence: { groupOrder: at + 1 },
         },

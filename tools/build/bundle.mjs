@@ -1,10 +1,9 @@
 /**
- * Joins the compiled modules of each package into few files, as each file costs a start of Node.js
- * about a millisecond and there are some hundreds: as 680 modules `import "d-engine"` took 640 ms on
- * two slow cores, as 120 files it takes 330. What a package offers, to others in `exports` and
- * to itself in `imports`, is made from the file that the condition `d-engine-modules` names, as
- * the file that `default` names. With that condition Node.js takes the modules themselves, for whom
- * a profile is to tell the files apart.
+ * Bundles each package's compiled modules into a few files. Each file adds about 1 ms to startup:
+ * on two slow cores `import "d-engine"` took 640 ms as 680 modules and 330 ms as 120 files.
+ *
+ * For every entry in `exports` and `imports`, the `d-engine-modules` condition names the input and
+ * `default` the output. Run Node.js with that condition to profile the unbundled modules.
  */
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
@@ -12,13 +11,13 @@ import { fileURLToPath } from "node:url";
 
 const packages = join(join(dirname(fileURLToPath(import.meta.url)), "..", ".."), "packages");
 
-/** Joins the modules of every package in which some are newer than what was made of them. */
+/** Rebundles every package that has a module newer than its bundle. */
 export async function bundlePackages() {
   const stale = readdirSync(packages)
     .map((name) => join(packages, name))
     .filter((folder) => isStale(folder));
   if (stale.length === 0) return;
-  // Loading the bundler takes longer than looking whether it is needed.
+  // Imported lazily: loading the bundler takes longer than the staleness check.
   const { build } = await import("rolldown");
   for (const folder of stale) {
     rmSync(join(folder, "lib"), { recursive: true, force: true });
@@ -29,7 +28,7 @@ export async function bundlePackages() {
           module,
         ]),
       ),
-      // Other packages stay what they are: each is there once, whoever asks for it.
+      // Other packages stay external, so each is loaded only once.
       external: /^[^./]/,
       platform: "node",
       plugins: [typeScriptMaps],
@@ -45,7 +44,7 @@ export async function bundlePackages() {
   }
 }
 
-/** Lets maps lead to the sources, and not to the modules that were made of them. */
+/** Makes source maps point to the TypeScript sources instead of the compiled modules. */
 const typeScriptMaps = {
   name: "typescript-maps",
   /** @param {string} id */
@@ -80,8 +79,8 @@ function entriesOf(folder) {
 }
 
 /**
- * What the star in `./dist/*\/index.js` or `./dist/*.js` stands for: each name with which that is a file. A
- * path without a star stands for itself.
+ * Lists the values of the wildcard in `./dist/*.js` for which a file exists. A path without a
+ * wildcard yields one empty string.
  * @param {string} folder @param {string} path
  */
 export function namesFor(folder, path) {

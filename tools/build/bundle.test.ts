@@ -43,7 +43,7 @@ beforeEach(async () => {
 
 afterEach(() => rmSync(checkout, { recursive: true, force: true }));
 
-/** A compiled module, written `agoSeconds` ago. */
+/** Writes a compiled module, backdated by `agoSeconds`. */
 function module(name: string, code: string, agoSeconds = 60): void {
   const path = join(checkout, "packages/one/dist", `${name}.js`);
   writeFileSync(path, code);
@@ -58,7 +58,7 @@ function module(name: string, code: string, agoSeconds = 60): void {
 
 const made = (name: string) => join(checkout, "packages/one/lib", name);
 
-it("joins the modules of a package, with each class there once for all that it offers", async () => {
+it("bundles a package so that all entry points share one copy of each class", async () => {
   await bundlePackages();
   const { Part } = await import(pathToFileURL(made("index.js")).href);
   const two = await import(pathToFileURL(made("two.js")).href);
@@ -70,7 +70,7 @@ it("joins the modules of a package, with each class there once for all that it o
   expect(sources).toContain("../src/part.ts");
 });
 
-it("does so again when a module has changed, and only then", async () => {
+it("rebundles only when a module has changed", async () => {
   await bundlePackages();
   const { mtimeMs } = statSync(made("index.js"));
   await bundlePackages();

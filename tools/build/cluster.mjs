@@ -1,6 +1,6 @@
 /**
- * `npm run cluster`: three nodes on this machine, each a process of its own, with their lines
- * side by side. Ctrl-C stops all of them.
+ * `npm run cluster`: runs three local nodes, one process each, and interleaves their output. Ctrl-C
+ * stops them all.
  *
  *   npm run cluster -- --data-dir ./cluster-data --base-port 9081
  */
@@ -12,7 +12,7 @@ import { parseArgs } from "node:util";
 import { ensureBuiltOrExit } from "./ensure-built.mjs";
 
 const nodeCount = 3;
-const colours = [36, 33, 35]; // cyan, yellow, magenta
+const colors = [36, 33, 35]; // cyan, yellow, magenta
 const killAfterMs = 10_000;
 
 const { values } = parseArgs({
@@ -48,14 +48,14 @@ function run(id) {
   const dataDir = join(resolve(values["data-dir"]), String(id));
   const args = ["start", "--json", "--log-level", "info", "--node-id", String(id)];
   args.push("--data-dir", dataDir, "--initial-cluster", initialCluster);
-  // A group of its own: Ctrl-C reaches this process alone, which then stops the nodes in turn.
+  // Own process group, so Ctrl-C reaches only this process, which then stops the nodes.
   const child = spawn(process.execPath, [main, ...args], {
     detached: true,
     stdio: ["ignore", "pipe", "pipe"],
   });
   createInterface({ input: child.stdout }).on("line", (line) => onEvent(id, line));
   createInterface({ input: child.stderr }).on("line", (line) => onLog(id, line));
-  child.on("error", (error) => say(id, `cannot be started: ${error.message}`));
+  child.on("error", (error) => say(id, `failed to start: ${error.message}`));
   child.on("exit", (code, signal) => onExit(id, code, signal));
   return child;
 }
@@ -66,9 +66,9 @@ function onEvent(id, line) {
   if (event === undefined) return say(id, line);
   if (event.event === "ready") {
     say(id, `ready on ${event.address}, data in ${event.dataDir}`);
-    tellLeader(event.leaderId, event.term);
+    printLeader(event.leaderId, event.term);
     readyCount += 1;
-    if (readyCount === nodeCount) tellWhatToTry();
+    if (readyCount === nodeCount) printHints();
   } else if (event.event === "closing" || event.event === "closed") {
     say(id, event.event);
   }
@@ -80,17 +80,17 @@ function onLog(id, line) {
   if (entry === undefined) return say(id, line);
   say(id, entry.msg ?? entry.message ?? line);
   const led = /^leader in term (\d+)/.exec(entry.msg ?? "");
-  if (led !== null) tellLeader(id, Number(led[1]));
+  if (led !== null) printLeader(id, Number(led[1]));
 }
 
 /** @param {number} id @param {number} term */
-function tellLeader(id, term) {
+function printLeader(id, term) {
   if (leader === `${id}/${term}`) return;
   leader = `${id}/${term}`;
   console.log(bold(`── node ${id} leads in term ${term} ──`));
 }
 
-function tellWhatToTry() {
+function printHints() {
   const endpoints = ids.map(address).join(",");
   console.log("try, in another terminal (Ctrl-C here stops all nodes):");
   console.log(`  npx d-engine put greeting hello --endpoints ${endpoints}`);
@@ -124,8 +124,8 @@ function stopAll(signal) {
 /** @param {number} id @param {string} text */
 function say(id, text) {
   const label = `node ${id} |`;
-  const coloured = process.stdout.isTTY ? `\u001b[${colours[id - 1]}m${label}\u001b[0m` : label;
-  console.log(`${coloured} ${text}`);
+  const colored = process.stdout.isTTY ? `\u001b[${colors[id - 1]}m${label}\u001b[0m` : label;
+  console.log(`${colored} ${text}`);
 }
 
 /** @param {string} text */
@@ -138,6 +138,6 @@ function parse(line) {
   try {
     return JSON.parse(line);
   } catch {
-    return undefined; // not one of ours: shown as it is
+    return undefined; // not JSON: the caller prints the raw line
   }
 }

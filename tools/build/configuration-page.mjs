@@ -2,7 +2,7 @@
  * Generates docs/configuration.md from the schema of the settings.
  *
  *   node tools/build/configuration-page.mjs           replaces the page
- *   node tools/build/configuration-page.mjs --check   changes nothing; exit code 1 when it would
+ *   node tools/build/configuration-page.mjs --check   writes nothing; exits with 1 if out of date
  */
 import { spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";

@@ -1,11 +1,10 @@
 /**
- * Makes the checkout runnable: installs packages when `node_modules` is missing or older than
- * `package-lock.json`, then compiles. Plain Node without dependencies, because on a fresh clone
- * there are none yet. Says one line when it installs, nothing when all is up to date, and passes
- * a failing tool's output and exit code on.
+ * Makes the checkout runnable: installs packages if `node_modules` is missing or older than
+ * `package-lock.json`, then compiles. Has no dependencies, because a fresh clone has none yet.
+ * Prints nothing when up to date, and forwards a failing tool's output and exit code.
  *
- * Usage: node tools/build/ensure-built.mjs [PROJECT…]    a project is a folder with a tsconfig.json;
- *                                                  without one the packages are built
+ * Usage: node tools/build/ensure-built.mjs [PROJECT…]
+ * A project is a folder with a tsconfig.json. The default is all packages.
  */
 import { spawn } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -16,13 +15,13 @@ import { bundlePackages } from "./bundle.mjs";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
 
-/** Tells what `npm ci` starts, `prepare` of this checkout, that we have started npm. */
+/** Set for `npm ci`, so that the checkout's `prepare` script knows that we started it. */
 const installing = "D_ENGINE_INSTALLING";
 
-/** Holds the process id of an npm that installs. */
+/** PID file of the running `npm ci`. */
 const installer = join(root, ".tmp", "installing");
 
-/** Thrown after the tool's output was printed: only the exit code is left to pass on. */
+/** Thrown after the tool's output was printed, so it carries only the exit code. */
 export class ToolFailure extends Error {
   /** @param {string} tool @param {number} exitCode */
   constructor(tool, exitCode) {
@@ -32,20 +31,20 @@ export class ToolFailure extends Error {
 }
 
 /**
- * Installs and compiles what is not up to date. Rejects with `ToolFailure`.
+ * Installs and compiles whatever is out of date. Rejects with `ToolFailure`.
  * @param {readonly string[]} [projects] folders to compile, relative to the checkout
  */
 export async function ensureBuilt(projects = ["."]) {
-  await otherInstallation();
+  await waitForOtherInstall();
   if (!isInstalled()) {
     say("installing packages with npm ci (needs the network, about ten seconds) …");
     const startedMs = performance.now();
     const [command, args] = npm(["ci", "--no-fund", "--no-audit", "--loglevel=error"]);
-    const tellOthers = (/** @type {number | undefined} */ id) => {
+    const writePidFile = (/** @type {number | undefined} */ id) => {
       mkdirSync(dirname(installer), { recursive: true });
       writeFileSync(installer, String(id));
     };
-    await runQuietly("npm ci", command, args, tellOthers).finally(() => {
+    await runQuietly("npm ci", command, args, writePidFile).finally(() => {
       rmSync(installer, { force: true });
     });
     say(`installed in ${((performance.now() - startedMs) / 1000).toFixed(1)} s`);
@@ -59,39 +58,39 @@ export async function ensureBuilt(projects = ["."]) {
 }
 
 /**
- * Waits for an npm that installs here already. It may have outlived a Ctrl-C that ended whoever started it,
- * and two of them in one folder leave packages out.
+ * Waits for an npm that is already installing here, such as one orphaned by Ctrl-C. Two concurrent
+ * installs in one folder leave packages missing.
  */
-async function otherInstallation() {
-  let isTold = false;
+async function waitForOtherInstall() {
+  let announced = false;
   while (isRunning(installer)) {
-    if (!isTold) say("waiting for an installation that is still running here …");
-    isTold = true;
+    if (!announced) say("waiting for another installation in this folder to finish …");
+    announced = true;
     await pause(500);
   }
 }
 
-/** No installation takes longer; then the id may be that of another process. */
+/** An older PID file is ignored, because its PID may have been reused. */
 const installMsMax = 600_000;
 
-/** @param {string} file with the id of a process */
+/** @param {string} file a PID file */
 function isRunning(file) {
   try {
     const id = Number(readFileSync(file, "utf8"));
     const isOld = Date.now() - statSync(file).mtimeMs > installMsMax;
     return !isOld && process.kill(id, 0) && !isZombie(id);
   } catch {
-    return false; // nobody installs, or has ended without a word
+    return false; // no PID file, or the process has exited
   }
 }
 
-/** In a container there may be nobody who buries an orphan. @param {number} id */
+/** A container may have no init process to reap orphans. @param {number} id */
 function isZombie(id) {
   const path = `/proc/${id}/stat`;
   return existsSync(path) && readFileSync(path, "latin1").includes(") Z ");
 }
 
-/** Whether this process was started by an installation that `ensureBuilt` has begun. */
+/** Whether this process was spawned by an installation that `ensureBuilt` started. */
 export function isInstalling() {
   return process.env[installing] !== undefined;
 }
@@ -108,7 +107,7 @@ function modifiedMs(path) {
 }
 
 /**
- * The npm that runs us, or else the one on the path.
+ * Returns the command for the npm that started this script, or else the npm on PATH.
  * @param {string[]} args
  * @returns {[string, string[]]}
  */
@@ -118,9 +117,9 @@ function npm(args) {
 }
 
 /**
- * Runs a tool to its end; its output is shown only when it fails.
+ * Runs a tool to completion and prints its output only if it fails.
  * @param {string} name @param {string} command @param {string[]} args
- * @param {(id: number | undefined) => void} [onStart] is told the id of the process
+ * @param {(id: number | undefined) => void} [onStart] receives the PID
  * @returns {Promise<void>}
  */
 function runQuietly(name, command, args, onStart) {
@@ -154,7 +153,7 @@ function say(line) {
 }
 
 /**
- * For scripts that cannot go on without a build: ends the process with the tool's exit code.
+ * Like `ensureBuilt`, but exits with the failing tool's exit code.
  * @param {readonly string[]} [projects]
  */
 export async function ensureBuiltOrExit(projects) {

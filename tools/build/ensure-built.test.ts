@@ -13,7 +13,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
-// A checkout in miniature: the real script, an npm and a compiler that write down their calls.
+// A miniature checkout: the real script, with a fake npm and compiler that log their calls.
 const fakeNpm = `
 const fs = require("node:fs");
 fs.appendFileSync("calls.txt", "npm " + process.argv.slice(2).join(" ") + "\\n");
@@ -50,7 +50,7 @@ afterEach(() => rmSync(checkout, { recursive: true, force: true }));
 
 function run(args: readonly string[] = [], env: Readonly<Record<string, string>> = {}) {
   const npm = join(checkout, "npm-cli.js");
-  // The script accepts npm_execpath only with the suffix that npm's own has.
+  // The script accepts npm_execpath only if it ends in ".js".
   copyFileSync(npm, join(checkout, "npm-cli.js"));
   const result = spawnSync(process.execPath, ["tools/build/ensure-built.mjs", ...args], {
     cwd: checkout,
@@ -72,14 +72,14 @@ function markInstalled(ageSeconds: number): void {
 const install = "npm ci --no-fund --no-audit --loglevel=error";
 
 describe("ensure-built", () => {
-  it("installs, then compiles, where nothing is installed, and says so", () => {
+  it("installs, reports it and compiles when nothing is installed", () => {
     const { status, calls, stderr } = run();
     expect(status).toBe(0);
     expect(calls).toEqual([install, "tsc -b ."]);
     expect(stderr).toMatch(/^installing packages .*\ninstalled in .* s\n$/);
   });
 
-  it("only compiles, without a word, when the installation is newer than the lock file", () => {
+  it("compiles silently when the installation is newer than the lock file", () => {
     markInstalled(-60);
     const { status, calls, stdout, stderr } = run();
     expect({ status, calls, stdout, stderr }).toEqual({
@@ -95,14 +95,14 @@ describe("ensure-built", () => {
     expect(run().calls).toEqual([install, "tsc -b ."]);
   });
 
-  it("waits for an installation that outlived whoever started it", () => {
-    // Stands for an npm that goes on: it installs in a moment, and ends.
+  it("waits for an orphaned installation to finish", () => {
+    // Simulates an orphaned npm that finishes installing shortly.
     const script = `setTimeout(() => fs.writeFileSync("node_modules/.package-lock.json", "{}"), 700)`;
     const other = spawn(process.execPath, ["-e", script], { cwd: checkout, stdio: "ignore" });
     mkdirSync(join(checkout, ".tmp"));
     writeFileSync(join(checkout, ".tmp/installing"), String(other.pid));
     const { calls, stderr } = run();
-    expect(stderr).toBe("waiting for an installation that is still running here …\n");
+    expect(stderr).toBe("waiting for another installation in this folder to finish …\n");
     expect(calls).toEqual(["tsc -b ."]);
   });
 
@@ -111,14 +111,14 @@ describe("ensure-built", () => {
     expect(run([".", "bench"]).calls).toEqual(["tsc -b . bench"]);
   });
 
-  it("passes a failed installation on: output, exit code, nothing compiled", () => {
+  it("forwards the output and exit code of a failed install and does not compile", () => {
     const { status, calls, stderr } = run([], { FAKE_NPM_EXIT: "7" });
     expect(status).toBe(7);
     expect(calls).toEqual([install]);
     expect(stderr).toContain("registry is down\nnpm ci failed with exit code 7\n");
   });
 
-  it("passes a failed compilation on: output and exit code", () => {
+  it("forwards the output and exit code of a failed compilation", () => {
     markInstalled(-60);
     const { status, stderr } = run([], { FAKE_TSC_EXIT: "2" });
     expect(status).toBe(2);

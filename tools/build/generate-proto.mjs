@@ -2,11 +2,10 @@
  * Generates packages/proto/src/gen from packages/proto/proto.
  *
  *   node tools/build/generate-proto.mjs           replaces the committed code
- *   node tools/build/generate-proto.mjs --check   changes nothing; exit code 1 when it would
+ *   node tools/build/generate-proto.mjs --check   writes nothing; exits with 1 if out of date
  *
- * Both programs it runs come with `npm install`, and neither opens a connection: buf's binary is
- * an optional dependency of its own per platform, which the `buf` launcher finds without any
- * install script having run, and the plugin is a local program.
+ * Works offline after `npm install`: the `buf` launcher finds its binary in a per-platform optional
+ * dependency without any install script, and the plugin runs locally.
  */
 import { spawnSync } from "node:child_process";
 import {
@@ -86,7 +85,7 @@ function filesBelow(directory) {
     .map((found) => relative(directory, join(found.parentPath ?? found.path, found.name)));
 }
 
-/** Thrown rather than exited on, so that the scratch folder is removed on every way out. */
+/** Thrown instead of exiting, so that the scratch folder is always removed. */
 class GenerateError extends Error {}
 
 /**

@@ -19,12 +19,12 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }));
 interface Started {
   readonly child: ChildProcess;
   output(): string;
-  /** Resolves when the output matches, rejects when the process ends before. */
+  /** Resolves when the output matches; rejects if the process exits first. */
   says(pattern: RegExp): Promise<void>;
   readonly exited: Promise<number | null>;
 }
 
-/** Runs `npm start` in a process group of its own, as a terminal does. */
+/** Runs `npm start` in its own process group, as a terminal does. */
 function npmStart(...args: readonly string[]): Started {
   const child = spawn("npm", ["start", "--", ...args], {
     cwd: root,
@@ -41,7 +41,7 @@ function npmStart(...args: readonly string[]): Started {
   }
   const exited = new Promise<number | null>((resolve) => child.once("close", resolve));
   onTestFinished(() => {
-    if (groupLives(child)) process.kill(-child.pid!, "SIGKILL");
+    if (isGroupAlive(child)) process.kill(-child.pid!, "SIGKILL");
   });
   const says = async (pattern: RegExp) => {
     const said = new Promise<void>((resolve) => {
@@ -51,15 +51,15 @@ function npmStart(...args: readonly string[]): Started {
       look();
     });
     const ended = exited.then((code) => {
-      throw new Error(`ended with code ${code} before ${pattern}:\n${output}`);
+      throw new Error(`exited with code ${code} before printing ${pattern}:\n${output}`);
     });
     await Promise.race([said, ended]);
   };
   return { child, output: () => output, says, exited };
 }
 
-/** Whether any process is left of those that npm, the shell and the node were. */
-function groupLives(child: ChildProcess): boolean {
+/** Whether npm, its shell or the node is still running. */
+function isGroupAlive(child: ChildProcess): boolean {
   try {
     process.kill(-child.pid!, 0);
     return true;
@@ -78,7 +78,7 @@ async function listenOn(port: number): Promise<Server> {
 const lastLine = (text: string) => text.trimEnd().split("\n").at(-1);
 
 describe("npm start", () => {
-  it("serves with the options it is given, and ends cleanly on Ctrl-C", async () => {
+  it("serves with the given options and shuts down cleanly on Ctrl-C", async () => {
     const port = await freePort();
     const started = npmStart("--data-dir", folder, "--listen", `127.0.0.1:${port}`);
     await started.says(/^ready\b/m);
@@ -87,12 +87,12 @@ describe("npm start", () => {
     process.kill(-started.child.pid!, "SIGINT"); // to the whole group, as the terminal does
     await started.exited;
     expect(lastLine(started.output())).toBe("closed cleanly");
-    expect(groupLives(started.child)).toBe(false);
+    expect(isGroupAlive(started.child)).toBe(false);
   });
 
-  it("ends cleanly where one Ctrl-C arrives twice, from the terminal and from npm", async () => {
-    // bash replaces itself by its last command: npm is then the parent of the node, and passes on
-    // the signal that the terminal has sent to both.
+  it("shuts down cleanly when both the terminal and npm deliver the same Ctrl-C", async () => {
+    // bash execs its last command, so npm becomes the node's parent and forwards the signal that
+    // the terminal already sent to both.
     vi.stubEnv("npm_config_script_shell", "bash");
     onTestFinished(() => void vi.unstubAllEnvs());
     const port = await freePort();
@@ -103,12 +103,12 @@ describe("npm start", () => {
     expect(lastLine(started.output())).toBe("closed cleanly");
   });
 
-  it("leaves no orphan behind when only npm is told to end", async () => {
+  it("leaves no orphan when only npm receives SIGTERM", async () => {
     const port = await freePort();
     const started = npmStart("--data-dir", folder, "--listen", `127.0.0.1:${port}`);
     await started.says(/^ready\b/m);
     process.kill(started.child.pid!, "SIGTERM");
-    // Its end is told when the pipes are closed, and the node holds them to its own end.
+    // `exited` resolves when the pipes close, and the node holds them until it exits.
     await started.exited;
     expect(lastLine(started.output())).toBe("closed cleanly");
   });

@@ -1,9 +1,9 @@
 /**
- * Gives all packages one version, and publishes them. docs/releasing.md has the steps around it.
+ * Sets the version of all packages, or publishes them. See docs/releasing.md for the full process.
  *
- *   node tools/build/release.mjs VERSION                writes it into manifests, lock, image and changelog
+ *   node tools/build/release.mjs VERSION                updates manifests, lock, images, changelog
  *   node tools/build/release.mjs --next VERSION         starts work on the version after a release
- *   node tools/build/release.mjs --publish [--dry-run]  publishes what is checked out and built
+ *   node tools/build/release.mjs --publish [--dry-run]  publishes the current build
  */
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -25,7 +25,8 @@ const read = (path) => readFileSync(join(root, path), "utf8");
 function edit(path, change) {
   const text = read(path);
   const changed = change(text);
-  if (changed === text) throw new Error(`${path}: nothing to be changed; is it prepared already?`);
+  if (changed === text)
+    throw new Error(`${path}: nothing to change; is the release already prepared?`);
   writeFileSync(join(root, path), changed);
 }
 
@@ -82,13 +83,13 @@ function publish(dryRun) {
   const problems = [
     ...packages
       .filter((manifest) => manifest.repository === undefined)
-      .map(({ name }) => `${name} names no repository, without which nobody can prove its origin`),
+      .map(({ name }) => `${name} has no repository field, which provenance requires`),
     ...(read("CHANGELOG.md").includes(`\n## ${version} (`)
       ? []
       : [`no ${version} in CHANGELOG.md`]),
     ...(execFileSync("git", ["status", "--porcelain"], { cwd: root }).length === 0
       ? []
-      : ["there are changes that are not committed"]),
+      : ["the working tree has uncommitted changes"]),
   ];
   for (const problem of problems) process.stderr.write(`${problem}\n`);
   if (problems.length > 0 && !dryRun) throw new Error("nothing was published");

@@ -1,6 +1,6 @@
 /**
- * `npm start`: builds what is not up to date, then runs `d-engine start` in this very process, so
- * that exit codes and signals need no forwarding. Arguments are those of `d-engine start`.
+ * `npm start`: rebuilds if needed, then runs `d-engine start` in this process, so exit codes and
+ * signals need no forwarding. Takes the arguments of `d-engine start`.
  */
 import { dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -16,9 +16,9 @@ process.argv.splice(1, 1, main, "start");
 await import(pathToFileURL(main).href);
 
 /**
- * npm runs us below a shell. A SIGTERM to npm ends npm and that shell, but never reaches us: we
- * would hold the data directory and the port with nobody left who knows. A changed parent is
- * taken for that SIGTERM. Ctrl-C goes to the whole process group and needs none of this.
+ * npm runs this script through a shell. SIGTERM to npm kills both but never reaches us, leaving an
+ * orphan that holds the data directory and port. So a change of parent counts as SIGTERM. Ctrl-C
+ * needs no help, because it goes to the whole process group.
  */
 function endWithParent() {
   const parent = process.ppid;

@@ -4,12 +4,12 @@ import { readText } from "../../checks/tidy/checkout.js";
 import { ADVICE } from "./advice.js";
 import { metricsPage } from "./metrics-page.js";
 
-it("docs/metrics.md has the metrics that a node shows (npm run metrics-page)", async () => {
+it("keeps docs/metrics.md in sync with the node's metrics (npm run metrics-page)", async () => {
   const page = metricsPage(readText("docs/metrics.md"));
   await expect(page).toMatchFileSnapshot("../../../docs/metrics.md");
 });
 
-it("gives advice on metrics that there are", () => {
+it("gives advice only for metrics that exist", () => {
   const names = new Set([...METRICS, ...Object.values(HISTOGRAMS)].map(({ name }) => name));
   expect(Object.keys(ADVICE).filter((name) => !names.has(name))).toEqual([]);
 });

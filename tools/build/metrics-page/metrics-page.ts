@@ -7,7 +7,7 @@ interface Row {
   readonly help: string;
 }
 
-/** `docs/metrics.md`: the text around it, and a line for each metric of the node. */
+/** Returns `docs/metrics.md` with its table regenerated from the node's metrics. */
 export function metricsPage(template: string): string {
   const rows: readonly Row[] = [...METRICS, ...Object.values(HISTOGRAMS)];
   const watched = rows.filter(({ name }) => ADVICE[name] !== undefined);
@@ -27,7 +27,7 @@ function line(row: Row): string {
   return `| ${nameOf(row)} | ${meaning} | ${ADVICE[row.name]} |`;
 }
 
-/** Kinds are not shown, as names tell them: counters end in `_total`, histograms in `_duration_seconds`. */
+/** Omits the metric type, which the suffix (`_total`, `_duration_seconds`) already shows. */
 function nameOf({ name, label }: Row): string {
   return `\`${METRIC_PREFIX}${name}${label === undefined ? "" : `{${label}}`}\``;
 }

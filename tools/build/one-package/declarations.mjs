@@ -1,7 +1,7 @@
 /**
- * Reads declaration files (`.d.ts`) name by name: where each name is declared, and what the
- * declaration refers to. Whole files would bring every name of a package along, with the types of
- * libraries that nobody has installed.
+ * Reads `.d.ts` files name by name, tracking where each is declared and what it refers to. Taking
+ * whole files would pull in every name of a package, including types of libraries that users have
+ * not installed.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -14,12 +14,12 @@ import { referencesIn } from "./references.mjs";
  */
 
 /**
- * What a name stands for: a declaration of ours, whose `from` is a file, or one of a library.
+ * A resolved name: our own declaration (`from` is a file) or a library's.
  * @typedef {{ own: boolean, from: string, name: string }} Target
  */
 
 /**
- * One statement that declares a name. Its references are places in `text`.
+ * A statement that declares a name. Its references are offsets into `text`.
  * @typedef {object} Piece
  * @property {string} comment
  * @property {string} text
@@ -27,42 +27,44 @@ import { referencesIn } from "./references.mjs";
  */
 
 /**
- * Where a name comes from: another file or library, or else this file.
+ * The origin of a name: another file, a library, or (without `specifier`) this file.
  * @typedef {{ specifier: string | undefined, name: string, typeOnly: boolean, comment?: string }} Link
  */
 
 /**
  * @typedef {object} DeclarationFile
  * @property {string} text
- * @property {Map<string, Node[]>} declared the statements behind each name
+ * @property {Map<string, Node[]>} declared the statements that declare each name
  * @property {Map<string, Link>} imported
  * @property {Map<string, Link>} exported
- * @property {string[]} stars what is exported as a whole
+ * @property {string[]} stars the specifiers of `export *` statements
  */
 
-/** The name of no file: what stands in place of types that TypeScript brings along. */
+/** Name of the virtual file that holds replacements for TypeScript's built-in types. */
 const language = "language";
 
-/** Takes more than one argument only from TypeScript 5.6 on. */
+/** The built-in `AsyncIterableIterator` takes several type arguments only since TypeScript 5.6. */
 const languageTypes = `
 export interface AsyncIterableIterator<T, TReturn = any, TNext = any> extends AsyncIterator<T, TReturn, TNext> {
     [Symbol.asyncIterator](): AsyncIterableIterator<T, TReturn, TNext>;
 }`;
 
-/** All declarations that can be reached from ours. */
+/** Resolves every declaration reachable from our own. */
 export class Declarations {
   /** @type {Map<string, DeclarationFile>} */
   #files = new Map();
   #ownFile;
 
-  /** @param {(specifier: string) => string | undefined} ownFile the types of a package of ours */
+  /**
+   * @param {(specifier: string) => string | undefined} ownFile finds a workspace package's types
+   */
   constructor(ownFile) {
     this.#ownFile = ownFile;
     this.#files.set(language, readText(language, languageTypes));
   }
 
   /**
-   * All names that a file offers.
+   * Returns every name that a file exports.
    * @param {string} path
    * @returns {Map<string, { target: Target, typeOnly: boolean, comment?: string | undefined }>}
    */
@@ -71,7 +73,7 @@ export class Declarations {
   }
 
   /**
-   * The statements that declare a name of ours.
+   * Returns the statements that declare one of our names.
    * @param {Target} target
    * @returns {Piece[]}
    */
@@ -91,7 +93,7 @@ export class Declarations {
   }
 
   /**
-   * What is referred to, and where its name ends; `undefined` for what is of the language, such as
+   * Resolves a reference to its target and end offset. Returns `undefined` for built-ins such as
    * `Promise`.
    * @param {string} path
    * @param {import("./references.mjs").Found} reference
@@ -109,8 +111,9 @@ export class Declarations {
     }
     const { target } = this.#follow(path, link);
     if (!target.own || target.name !== "*") return { target, end };
-    // A file as a whole is a name in the one that refers to it, and in no other.
-    if (member === undefined) throw new Error(`${path} refers to all of ${target.from}`);
+    // A namespace import exists only in the importing file, so resolve the member instead.
+    if (member === undefined)
+      throw new Error(`${path} refers to the whole namespace of ${target.from}`);
     return { target: this.#exportedBy(target.from, member.name).target, end: member.end };
   }
 
@@ -124,7 +127,8 @@ export class Declarations {
       const { declared, imported } = this.#file(path);
       if (declared.has(name)) return { target: { own: true, from: path, name }, typeOnly };
       const link = imported.get(name);
-      if (link === undefined) throw new Error(`${path} exports ${name}, which is not there`);
+      if (link === undefined)
+        throw new Error(`${path} exports ${name}, which it neither declares nor imports`);
       const found = this.#follow(path, link);
       return { ...found, typeOnly: typeOnly || found.typeOnly };
     }
@@ -162,7 +166,7 @@ export class Declarations {
   #own(path, specifier) {
     const file = this.#find(path, specifier);
     if (file === undefined)
-      throw new Error(`${path} exports all of ${specifier}, which is not ours`);
+      throw new Error(`${path} has an export * from the external package ${specifier}`);
     return file;
   }
 

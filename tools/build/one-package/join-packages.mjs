@@ -1,8 +1,7 @@
 /**
- * Makes one package of all that users install: `lib` of the checkout, which `npm pack` and
- * installations from a git URL take. It needs no other package, ours or of others, and its modules
- * are CommonJS, which every Node.js, test runner and bundler can load, by `import` and `require`
- * alike. So each class is there once.
+ * Bundles everything that users install into the checkout's `lib`, which `npm pack` and git URL
+ * installs use. The result has no dependencies. It is CommonJS, so every Node.js version, test
+ * runner and bundler can both `import` and `require` it and get the same classes.
  */
 import { cpSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
@@ -15,10 +14,10 @@ const root = join(here, "..", "..", "..");
 const packages = join(root, "packages");
 const main = join(packages, "d-engine");
 const lib = join(root, "lib");
-/** Written last: without it nothing is complete. */
+/** Written last, so its presence marks a complete build. */
 const notices = join(lib, "licences-of-others.txt");
 
-/** Joins the packages, which are built, if something has changed since they were joined. */
+/** Bundles the built packages into `lib` if any changed since the last run. */
 export async function joinPackages() {
   if (!isStale()) return;
   rmSync(lib, { recursive: true, force: true });
@@ -26,7 +25,7 @@ export async function joinPackages() {
   /** @param {string} specifier */
   const isForeign = (specifier) => isBuiltin(specifier) || peers.has(packageName(specifier));
   const modules = await joinModules(isForeign);
-  // Loading the bundler takes longer than looking whether it is needed.
+  // Imported lazily: loading the bundler takes longer than the staleness check.
   const { joinTypes } = await import("./join-types.mjs");
   const types = joinTypes(entriesOf(main, "types"), (specifier) =>
     isForeign(specifier) ? undefined : typesOf(root, specifier),
@@ -41,8 +40,8 @@ export async function joinPackages() {
 }
 
 /**
- * @param {(specifier: string) => boolean} isForeign what stays outside
- * @returns {Promise<string[]>} the paths of all modules that were joined
+ * @param {(specifier: string) => boolean} isForeign selects the imports that stay external
+ * @returns {Promise<string[]>} the paths of all bundled modules
  */
 async function joinModules(isForeign) {
   const { build } = await import("rolldown");
@@ -61,15 +60,15 @@ async function joinModules(isForeign) {
       format: "cjs",
       comments: false,
       entryFileNames: "[name].cjs",
-      // In a folder of their own: where a module works out a path, Next.js reads every file beside it as
-      // code, and its build fails at declarations of types.
+      // Chunks get their own folder. When a module computes a path, Next.js parses every sibling
+      // file as code, and its build fails on type declarations.
       chunkFileNames: "shared/[hash].cjs",
     },
   });
   return output.flatMap((file) => (file.type === "chunk" ? Object.keys(file.modules) : []));
 }
 
-/** Has inside what the packages import by a name that they put together (`load-etcd.ts`). */
+/** Bundles the etcd package, which `load-etcd.ts` imports by a computed name. */
 const withEtcd = {
   name: "with-etcd",
   /** @param {string} code */
@@ -79,7 +78,7 @@ const withEtcd = {
       : undefined,
 };
 
-/** Keeps the gRPC library in a file of its own, which only the client's deprecated exports load. */
+/** Keeps the gRPC library in a separate file that only the client's deprecated exports load. */
 const lazyGrpcJs = {
   name: "lazy-grpc-js",
   /** @param {string} source */
@@ -87,7 +86,7 @@ const lazyGrpcJs = {
     source === "@grpc/grpc-js" ? { id: "../grpc-js.cjs", external: true } : null,
 };
 
-/** The files of the page that operators open, where `imports` of the manifest expect them. */
+/** Copies the web console's files to where the manifest's `imports` expects them. */
 function copyConsole() {
   const web = join(packages, "console", "web");
   const page = readdirSync(web).filter((name) => /\.(?:html|css|svg)$/.test(name));
@@ -107,7 +106,7 @@ function copy(from, names, to) {
   for (const name of names) cpSync(join(from, name), join(lib, to, name));
 }
 
-/** Whether any of the packages, or this program, has changed since. */
+/** Whether a package or this script changed since `lib` was built. */
 function isStale() {
   const made = modifiedMs(notices);
   const sources = readdirSync(packages).flatMap((name) => {

@@ -1,6 +1,4 @@
-/**
- * Joins the types of all packages: a file for each entry, and one for what several entries share.
- */
+/** Bundles the types of all packages: one file per entry point, plus one for shared types. */
 import { isBuiltin } from "node:module";
 import { dirname, relative } from "node:path";
 import { Declarations } from "./declarations.mjs";
@@ -14,16 +12,16 @@ const shared = "shared-types";
 
 /**
  * @param {Readonly<Record<string, string>>} entries the `.d.ts` file of each entry, by name
- * @param {(specifier: string) => string | undefined} ownFile the types of a package of ours
- * @returns {Map<string, string>} the texts, by name of the entry; without an ending
+ * @param {(specifier: string) => string | undefined} ownFile finds a workspace package's types
+ * @returns {Map<string, string>} file contents by entry name, without extension
  */
 export function joinTypes(entries, ownFile) {
   const declarations = new Declarations(ownFile);
-  const places = placesOf(entries, declarations);
+  const places = assignFiles(entries, declarations);
   const offered = Object.values(entries).flatMap((path) => [
     ...declarations.exportsOf(path).values(),
   ]);
-  // What users can import keeps its name, so that it is the one in messages of the compiler.
+  // Exported types get first pick of names, so compiler errors show the names that users know.
   const names = namesFor([...offered.map(({ target }) => idOf(target)), ...places.keys()]);
   const files = new Map([...Object.keys(entries), shared].map((name) => [name, new Output(name)]));
   /** @param {Output} file @param {Target} target */
@@ -53,15 +51,15 @@ export function joinTypes(entries, ownFile) {
 const idOf = ({ from, name }) => `${from}\0${name}`;
 
 /**
- * Everything that the entries need, with the file that it goes to.
+ * Collects every declaration that the entry points need, and assigns it an output file.
  * @param {Readonly<Record<string, string>>} entries
  * @param {Declarations} declarations
  */
-function placesOf(entries, declarations) {
+function assignFiles(entries, declarations) {
   /** @type {Map<string, { target: Target, pieces: readonly Piece[], home: string }>} */
   const places = new Map();
   for (const [entry, path] of Object.entries(entries)) {
-    // Grows while it is gone through: what is needed by what the entry offers.
+    // Worklist: grows during iteration until it holds all transitive dependencies.
     const needed = new Map(
       [...declarations.exportsOf(path).values()].map(({ target }) => [idOf(target), target]),
     );
@@ -78,7 +76,7 @@ function placesOf(entries, declarations) {
 }
 
 /**
- * A name for each target that no other one has, as they may meet in one file.
+ * Gives each target a unique name, because any two may end up in the same file.
  * @param {Iterable<string>} ids
  */
 function namesFor(ids) {
@@ -86,7 +84,7 @@ function namesFor(ids) {
   const taken = new Set();
   for (const id of new Set(ids)) {
     const [from = "", own = ""] = id.split("\0");
-    // What has no name of its own is called as the library is.
+    // Default and namespace imports are named after their library.
     const wanted = own === "default" || own === "*" ? from.replace(/\W+/g, "_") : own;
     let name = wanted;
     for (let number = 2; taken.has(name); number++) name = `${wanted}_${number}`;
@@ -96,7 +94,7 @@ function namesFor(ids) {
   return names;
 }
 
-/** One file that is written. */
+/** An output declaration file. */
 class Output {
   #imports = new Set();
   /** @type {string[]} */
@@ -111,7 +109,7 @@ class Output {
 
   /** @param {Target} target @param {string} name */
   importForeign({ from, name: original }, name) {
-    // Of a module in either format: this file is a CommonJS one.
+    // This file is CommonJS, but the imported module may be ESM or CommonJS.
     const how = isBuiltin(from) ? "" : ' with { "resolution-mode": "import" }';
     const what = original === "*" ? `* as ${name}` : `{ ${renamed(original, name)} }`;
     this.#imports.add(`import type ${what} from "${from}"${how};`);

@@ -10,7 +10,9 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-/** Joins entries that are given by name, with files around them; packages are folders of those. */
+/**
+ * Writes `files` and bundles the named entries. Folders named `our-*` act as workspace packages.
+ */
 function joined(files: Readonly<Record<string, string>>, ...entries: readonly string[]) {
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
@@ -22,7 +24,7 @@ function joined(files: Readonly<Record<string, string>>, ...entries: readonly st
   );
 }
 
-it("takes what the entry offers and what that needs, with its comments, and nothing else", () => {
+it("includes only the entry's exports and their dependencies, with comments", () => {
   const texts = joined(
     {
       "one.d.ts": 'export { run } from "our-runner";',
@@ -46,7 +48,7 @@ export {
 `);
 });
 
-it("keeps what several entries offer in one place, so that it is the same type", () => {
+it("declares a type exported by several entries only once", () => {
   const texts = joined(
     {
       "one.d.ts": 'export type { Same } from "./same.js";',
@@ -67,7 +69,7 @@ it("keeps what several entries offer in one place, so that it is the same type",
   );
 });
 
-it("gives one of two equal names another, wherever it stands, and leaves type parameters alone", () => {
+it("renames a clashing name everywhere and leaves type parameters alone", () => {
   const texts = joined(
     {
       "one.d.ts": `import * as all from "./other.js";
@@ -86,7 +88,7 @@ export type First<Item> = Item extends (infer all)[] ? all : import("./other.js"
   expect(text).toContain("type First<Item> = Item extends (infer all)[] ? all : Item_2;");
 });
 
-it("takes from libraries what stays outside, by a name even if it has none there", () => {
+it("imports external types, and names default and namespace imports", () => {
   const texts = joined(
     {
       "one.d.ts": `import session, { type Cookie } from "their-session";

@@ -21,9 +21,9 @@ export function readManifest(folder) {
 }
 
 /**
- * The files behind all that `d-engine` offers to programs, by the name that each has after the name
- * of the package: `client`, `adapters/keyv`. What is `d-engine` itself is called `index`.
- * @param {string} folder of the package `d-engine`
+ * Maps each public entry point of `d-engine` (`client`, `adapters/keyv`) to its file. The main
+ * entry is called `index`.
+ * @param {string} folder the folder of the `d-engine` package
  * @param {"types" | "default"} condition
  * @returns {Record<string, string>}
  */
@@ -41,7 +41,7 @@ export function entriesOf(folder, condition) {
 }
 
 /**
- * What users install beside our packages if they want to: never joined with them.
+ * Returns the optional peer dependencies, which are never bundled.
  * @param {string} packages the folder of all our packages
  * @returns {ReadonlySet<string>}
  */
@@ -52,14 +52,14 @@ export function peersOf(packages) {
   return new Set(peers.flatMap((names) => Object.keys(names)));
 }
 
-/** `@scope/name/deep` is of the package `@scope/name`. @param {string} specifier */
+/** Returns `@scope/name` for `@scope/name/deep`. @param {string} specifier */
 export function packageName(specifier) {
   return specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/");
 }
 
 /**
- * The declarations of an installed package.
- * @param {string} root where it is installed
+ * Returns the path of an installed package's type declarations.
+ * @param {string} root the folder that contains `node_modules`
  * @param {string} specifier
  * @returns {string}
  */
@@ -77,7 +77,7 @@ export function typesOf(root, specifier) {
   return file;
 }
 
-/** What the star in `./deep/*` stands for in `./deep/name`. @param {string} pattern @param {string} path */
+/** Returns `name` for `./deep/*` and `./deep/name`. @param {string} pattern @param {string} path */
 function starIn(pattern, path) {
   const [before = "", after] = pattern.split("*");
   if (after === undefined) return pattern === path ? "" : undefined;
@@ -92,15 +92,15 @@ function pick(target) {
 }
 
 /**
- * The folder of the package that a file belongs to.
+ * Returns the root folder of the package that contains a file.
  * @param {string} file
  * @returns {string}
  */
 export function packageFolder(file) {
   const folder = dirname(file);
   const path = join(folder, "package.json");
-  // Some have further manifests inside, which tell the kind of their modules and nothing else.
+  // Some packages have nested, nameless manifests that only set the module type.
   if (existsSync(path) && readManifest(folder).name !== undefined) return folder;
-  if (basename(folder) === "") throw new Error(`${file} is of no package`);
+  if (basename(folder) === "") throw new Error(`${file} is not inside a package`);
   return packageFolder(folder);
 }

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { packageFolder, readManifest } from "./manifests.mjs";
 
 /**
- * The licences of the packages of others that some files are from, as they ask for.
+ * Returns the license notices required by the third-party packages that the files come from.
  * @param {readonly string[]} files
  */
 export function noticesOf(files) {

@@ -10,7 +10,7 @@ const [all, main, adapters] = [root, join(ours, "d-engine"), join(ours, "adapter
 );
 
 describe("the package d-engine", () => {
-  it("has every adapter: a new one needs a file of one line in packages/d-engine/src/adapters", () => {
+  it("re-exports every adapter from a one-line file in packages/d-engine/src/adapters", () => {
     const folder = join(main!.name, "src", "adapters");
     const offered = readdirSync(join(ours, folder)).map((name) => basename(name, ".ts"));
     const existing = readdirSync(join(ours, "adapters", "src"), { withFileTypes: true });
@@ -23,7 +23,7 @@ describe("the package d-engine", () => {
     }
   });
 
-  it("offers the same when everything is packed as one, also to TypeScript that reads no exports", () => {
+  it("has the same entry points in the single package, also in typesVersions", () => {
     const subpaths = Object.keys(main!.exports!).filter((path) => path !== "./internal");
     expect(Object.keys(all!.exports!)).toEqual([...subpaths, "./package.json"]);
     const deeper = subpaths.slice(1).map((path) => path.replace("./", ""));
@@ -31,7 +31,7 @@ describe("the package d-engine", () => {
     expect(all!.version).toBe(main!.version);
   });
 
-  it("names what adapters work with as optional peers, as strict package managers ask for that", () => {
+  it("lists the adapters' libraries as optional peers, as strict package managers require", () => {
     expect(all!.peerDependencies).toEqual(adapters!.peerDependencies);
     expect(all!.peerDependenciesMeta).toEqual(adapters!.peerDependenciesMeta);
   });

@@ -1,8 +1,8 @@
 /**
- * What npm runs before it packs this checkout, for `npm pack` and for an installation from a git URL:
- * makes `lib`, the package `d-engine`. npm also runs it at the end of `npm ci`.
+ * The `prepare` script: builds `lib` for `npm pack` and git URL installs. npm also runs it at the
+ * end of `npm ci`.
  */
 import { ensureBuiltOrExit, isInstalling } from "../ensure-built.mjs";
 
-// We run `npm ci` ourselves where nothing is installed, and that runs us: once is enough.
+// `ensureBuilt` may run `npm ci`, which runs this script again. Do not recurse.
 if (!isInstalling()) await ensureBuiltOrExit();

@@ -1,7 +1,7 @@
 /** @typedef {import("./declarations.mjs").Node} Node */
 
 /**
- * A name that a declaration uses. It has a `specifier` in `import("…").name`, and a `member` in
+ * A name used by a declaration. `specifier` is set for `import("…").name`, and `member` for
  * `name.member`.
  * @typedef {object} Found
  * @property {number} start
@@ -12,7 +12,7 @@
  */
 
 /**
- * All places in a statement where a name of its file, or of another one, stands: its own name too.
+ * Finds every use of a local or imported name in a statement, including the name it declares.
  * @param {Node} statement
  * @returns {Found[]}
  */
@@ -24,7 +24,7 @@ export function referencesIn(statement) {
 }
 
 /**
- * Where each kind of node may name something. Whatever is not listed is looked through for these.
+ * The fields that can hold a name, by node type. Other nodes are searched recursively.
  * @type {Readonly<Record<string, (node: Node) => readonly (Node | null | undefined)[]>>}
  */
 const names = {
@@ -54,7 +54,7 @@ function computedKey({ computed, key }) {
 
 /**
  * @param {Node} node
- * @param {ReadonlySet<string>} bound type parameters that hold here
+ * @param {ReadonlySet<string>} bound type parameters in scope
  * @param {Found[]} found
  */
 function visit(node, bound, found) {
@@ -78,13 +78,14 @@ function visit(node, bound, found) {
 }
 
 /**
- * Of `a.b.c` the name `a` with its member `b`; nothing for what is no name, such as the key in `["x"]`.
+ * For `a.b.c`, returns the name `a` with member `b`. Returns `undefined` for non-names such as
+ * `["x"]`.
  * @param {Node | null | undefined} node
  * @returns {Found | undefined}
  */
 function named(node) {
   if (node?.type === "Identifier") {
-    // The node of a variable's name includes its type.
+    // A variable's identifier node also spans its type annotation.
     return { start: node.start, end: node.start + node.name.length, name: node.name };
   }
   if (node?.type === "TSQualifiedName") return memberOf(node.left, node.right);
@@ -106,7 +107,7 @@ function typeParametersOf(node) {
   return params.map((/** @type {Node} */ { name }) => name.name);
 }
 
-/** Names that `infer` gives, which hold in both branches behind it. @param {Node} node @returns {string[]} */
+/** Returns the names bound by `infer`. @param {Node} node @returns {string[]} */
 function inferredIn(node) {
   const own = node.type === "TSInferType" ? [node.typeParameter.name.name] : [];
   const children = Object.values(node).flat();
